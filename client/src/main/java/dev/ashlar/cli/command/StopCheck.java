@@ -45,11 +45,15 @@ final class StopCheck {
       ClusterStatus status = RiskCommand.leaderStatus(fs);
       Set<String> addresses = addresses(in, status, fs.admin().activity().servers());
       Set<String> absent = new HashSet<>();
+      Set<String> leaving = new HashSet<>(addresses);
       for (Inventory.Server server : fs.admin().inventory().servers()) {
         if (addresses.contains(host(server.address()))
             || server.maintenanceLeftMs() > 0
             || !server.state().equals("up")) {
           absent.add(server.name());
+        }
+        if (server.maintenanceLeftMs() > 0) {
+          leaving.add(host(server.address()));
         }
       }
       List<String> obstacles = new ArrayList<>();
@@ -57,7 +61,7 @@ final class StopCheck {
       long masters =
           status.masters().stream()
               .filter(master ->
-                  !addresses.contains(host(master.clientAddress()))
+                  !leaving.contains(host(master.clientAddress()))
                       && !behind.contains(master.name()))
               .count();
       if (masters <= status.masters().size() / 2) {

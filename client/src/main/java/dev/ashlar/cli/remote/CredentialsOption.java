@@ -4,6 +4,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.security.Credentials;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
 import org.apache.commons.cli.Option;
@@ -22,16 +23,41 @@ public final class CredentialsOption {
         "TLS credentials for a secure cluster (default: $" + Credentials.VARIABLE + ")");
   }
 
-  /** The absolute path for a client, or null for none. A cluster on loopback has no default. */
+  /** The absolute path for a command, or null for none. The default is for one cluster only. */
   public static @Nullable Path directory(Invocation in) {
-    String cluster = Objects.requireNonNullElse(in.terminal().variable(Connection.VARIABLE), "");
-    if (in.has(NAME)
-        || in.terminal().environment().containsKey(Credentials.VARIABLE)
-        || in.text(Connection.OPTION, cluster).matches("(127\\.|localhost\\b|\\[::1]).*")) {
+    if (isGiven(in)) {
       return given(in);
     }
+    String cluster =
+        in.text(
+            Connection.OPTION,
+            Objects.requireNonNullElse(in.terminal().variable(Connection.VARIABLE), ""));
     HostDefaults defaults = HostDefaults.load(in.terminal());
-    return defaults == null ? null : defaults.credentials();
+    return defaults != null && (cluster.isEmpty() || defaults.mayBe(cluster))
+        ? defaults.credentials()
+        : null;
+  }
+
+  /**
+   * For a mount or a gateway, which acts for other users. Its default is the directory "client"
+   * beside an administrator's credentials.
+   */
+  public static @Nullable Path directoryForServing(Invocation in) {
+    Path directory = directory(in);
+    return directory != null
+            && !isGiven(in)
+            && Files.isDirectory(directory.resolveSibling("client"))
+        ? directory.resolveSibling("client")
+        : directory;
+  }
+
+  public static @Nullable Credentials loadForServing(Invocation in) throws AshlarException {
+    Path directory = directoryForServing(in);
+    return directory == null ? null : Credentials.load(directory);
+  }
+
+  private static boolean isGiven(Invocation in) {
+    return in.has(NAME) || in.terminal().environment().containsKey(Credentials.VARIABLE);
   }
 
   /** The absolute path that the flag or the environment names, or null for none. */

@@ -2,11 +2,19 @@ package dev.ashlar.cli.remote;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.client.ClientConfig;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -18,12 +26,14 @@ import org.jspecify.annotations.Nullable;
  * The cluster and the credentials that commands use when neither flags nor the environment name
  * them. {@code ashlar init} and {@code join} write them to {@code client.conf}.
  */
-public record HostDefaults(List<String> masters, Path credentials) {
+public record HostDefaults(List<String> masters, @Nullable Path credentials) {
   public static final String FILE = "client.conf";
   public static final Path SYSTEM_DIRECTORY = Path.of("/etc/ashlar");
 
   /** The present masters, one to a line. This host's chunk server keeps the file up to date. */
   public static final Path KNOWN_MASTERS = Path.of("/var/lib/ashlar/masters");
+
+  private static final int MAX_BYTES = 16 << 10;
 
   public static Path userDirectory(Terminal terminal) {
     String config = terminal.variable("XDG_CONFIG_HOME");
@@ -46,12 +56,17 @@ public record HostDefaults(List<String> masters, Path credentials) {
       Properties settings = new Properties();
       settings.load(reader);
       Set<String> masters = new LinkedHashSet<>();
-      if (directory.equals(SYSTEM_DIRECTORY) && Files.isReadable(KNOWN_MASTERS)) {
-        masters.addAll(Files.readAllLines(KNOWN_MASTERS));
+      if (directory.equals(SYSTEM_DIRECTORY)) {
+        masters.addAll(readMasters(KNOWN_MASTERS));
       }
-      masters.addAll(List.of(required(settings, "cluster").split("\\s*,\\s*", -1)));
+      String cluster = settings.getProperty("cluster", "").strip();
+      if (cluster.isEmpty()) {
+        throw new IOException("it has no line cluster=");
+      }
+      masters.addAll(ClientConfig.of(cluster).masters());
+      String credentials = settings.getProperty("credentials", "").strip();
       return new HostDefaults(
-          List.copyOf(masters), directory.resolve(required(settings, "credentials")));
+          List.copyOf(masters), credentials.isEmpty() ? null : directory.resolve(credentials));
     } catch (IOException | IllegalArgumentException e) {
       throw new UncheckedIOException(
           new FailedException(
@@ -59,12 +74,42 @@ public record HostDefaults(List<String> masters, Path credentials) {
     }
   }
 
-  private static String required(Properties settings, String key) throws IOException {
-    String value = settings.getProperty(key, "").strip();
-    if (value.isEmpty()) {
-      throw new IOException("it has no line " + key + "=");
+  /** The file is only a hint from an unprivileged server, so all but addresses is ignored. */
+  public static List<String> readMasters(Path file) {
+    if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
+      return List.of();
     }
-    return value;
+    try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+      return new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8)
+          .lines()
+          .filter(line -> line.matches("([\\w.-]+|\\[[\\w:.%]+]):[1-9]\\d{0,4}"))
+          .toList();
+    } catch (IOException e) {
+      return List.of();
+    }
+  }
+
+  /**
+   * Whether another list of masters may mean this cluster. A name may not resolve yet at a boot.
+   */
+  boolean mayBe(String otherCluster) {
+    try {
+      return !Collections.disjoint(
+          resolve(masters), resolve(ClientConfig.of(otherCluster).masters()));
+    } catch (UnknownHostException | IllegalArgumentException e) {
+      return true;
+    }
+  }
+
+  private static List<String> resolve(List<String> addresses) throws UnknownHostException {
+    List<String> resolved = new ArrayList<>();
+    for (String address : addresses) {
+      int colon = address.lastIndexOf(':');
+      for (InetAddress host : InetAddress.getAllByName(address.substring(0, colon))) {
+        resolved.add(host.getHostAddress() + address.substring(colon));
+      }
+    }
+    return resolved;
   }
 
   public String cluster() {

@@ -11,6 +11,7 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.config.Addresses;
 import dev.ashlar.host.config.Setting;
@@ -196,7 +197,7 @@ public final class ChunkServerCommand extends DescribedCommand {
     }
     a.show("masters", List.copyOf(masters));
     Path mastersFile = a.path("masters-file");
-    masters.addAll(mastersFile == null ? List.of() : MastersFile.read(mastersFile));
+    masters.addAll(mastersFile == null ? List.of() : HostDefaults.readMasters(mastersFile));
     Timing t = Timing.DEFAULT;
     RebuildLimits r = RebuildLimits.DEFAULT;
     try {

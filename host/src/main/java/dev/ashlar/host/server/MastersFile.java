@@ -1,9 +1,9 @@
 package dev.ashlar.host.server;
 
+import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.linux.AtomicFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -23,24 +23,15 @@ final class MastersFile {
 
   private MastersFile() {}
 
-  /** The file is only a hint, so one that is missing or damaged gives no addresses. */
-  static List<String> read(Path file) {
-    try {
-      return Files.readAllLines(file).stream()
-          .filter(line -> line.matches("[\\w.:%\\[\\]-]+:\\d{1,5}"))
-          .toList();
-    } catch (IOException e) {
-      return List.of();
-    }
-  }
-
   /** Updates the file until the process ends. */
   static void keep(Path file, Supplier<List<String>> masters) {
     Thread.ofPlatform()
         .daemon()
         .name("masters-file")
         .start(() -> {
-          for (List<String> stored = read(file); ; LockSupport.parkNanos(INTERVAL.toNanos())) {
+          for (List<String> stored = HostDefaults.readMasters(file);
+              ;
+              LockSupport.parkNanos(INTERVAL.toNanos())) {
             List<String> present = masters.get();
             try {
               if (!present.isEmpty() && !present.equals(stored)) {

@@ -32,6 +32,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -54,7 +55,7 @@ final class Cluster implements AutoCloseable {
     fs =
         AshlarFileSystem.connect(
             config(settings.masters()).withMasterDeadline(deadline),
-            Credentials.load(settings.credentials()));
+            settings.credentials() == null ? null : Credentials.load(settings.credentials()));
   }
 
   /** The addresses are listed twice, so that the client tries no neighboring ports. */
@@ -75,6 +76,10 @@ final class Cluster implements AutoCloseable {
 
   static Cluster open(Terminal terminal) throws IOException {
     return new Cluster(settings(), terminal, MASTER_DEADLINE);
+  }
+
+  void warn(String text) {
+    terminal.err().println("ashlar: warning: " + Terminal.harmless(text));
   }
 
   ClusterAdmin admin() {
@@ -132,7 +137,9 @@ final class Cluster implements AutoCloseable {
       throws UsageException, IOException, InterruptedException {
     List<String> line =
         new ArrayList<>(
-            List.of("--cluster=" + settings.cluster(), "--credentials=" + settings.credentials()));
+            List.of(
+                "--cluster=" + settings.cluster(),
+                "--credentials=" + Objects.toString(settings.credentials(), "")));
     line.addAll(List.of(arguments));
     var _ = command.run(new Invocation(Program.parse(command, line), terminal));
   }
@@ -174,7 +181,7 @@ final class Cluster implements AutoCloseable {
 
   static void awaitService(String unit, String failure, Condition condition) throws IOException {
     if (!await(START_TIMEOUT, condition)) {
-      throw new FailedException(failure + ": see 'journalctl -u " + unit + "' and 'ashlar doctor'");
+      throw new FailedException(failure + " see 'journalctl -u " + unit + "' and 'ashlar doctor'");
     }
   }
 
@@ -205,9 +212,11 @@ final class Cluster implements AutoCloseable {
     }
     awaitService(
         Host.SERVER_UNIT,
-        "The disks have not entered service",
+        "The disks have not entered service. If 'ashlar disk list' shows one as held, use 'ashlar disk accept'. Otherwise",
         () ->
-            disksOf(server).stream().filter(isNew.and(disk -> disk.state().equals("up"))).count()
+            disksOf(server).stream()
+                    .filter(isNew.and(disk -> disk.state().matches("up|full")))
+                    .count()
                 >= paths.size());
     String present = status().policy();
     String chosen =

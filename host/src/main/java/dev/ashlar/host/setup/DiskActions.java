@@ -51,7 +51,8 @@ public final class DiskActions {
         throw new FailedException("This host's chunk server is not running: see 'ashlar doctor'");
       }
       Plan plan = new Plan();
-      String ca = Files.readString(Cluster.settings().credentials().resolve(PemFiles.CA));
+      Path credentials = Cluster.settings().credentials();
+      String ca = credentials == null ? "" : Files.readString(credentials.resolve(PemFiles.CA));
       List<DiskDir> disks =
           new Storage(
                   plan, Storage.label(ca, server.name()), Host.requiresEncryption(in.terminal()))
@@ -61,7 +62,7 @@ public final class DiskActions {
           () -> {
             configure(in.terminal(), disks);
             Host.run("systemctl", "reload-or-restart", Host.SERVER_UNIT);
-            cluster.admit(server.name(), disks, replaced == null);
+            cluster.admit(server.name(), disks, replaced == null && Host.isMarked(Host.ETC));
           });
       if (replaced != null) {
         retire(plan, cluster, server, find(cluster, server, replaced), disks.getFirst());
@@ -139,7 +140,7 @@ public final class DiskActions {
             if (disk.path().equals(old.path().toString())
                 && !disk.id().isEmpty()
                 && !disk.mode().equals("removed")) {
-              if (disk.state().matches("up|full") && !disk.mode().equals("failed")) {
+              if (disk.state().matches("up|full|suspect") && !disk.mode().equals("failed")) {
                 cluster.run("disk", "drain", disk.id(), "--wait");
               }
               cluster.run("disk", "remove", disk.id());

@@ -108,7 +108,7 @@ public final class MountCommand extends DescribedCommand {
             in.has("allow-other"),
             flags(in));
     http.check(in);
-    Credentials own = in.has("writeback") ? CredentialsOption.load(in) : null;
+    Credentials own = in.has("writeback") ? CredentialsOption.loadForServing(in) : null;
     if (own != null && Objects.requireNonNullElse(own.identity().uid(), 0) != 0) {
       throw new UsageException(
           "--writeback needs credentials without a uid, because it cannot predict their permission checks");
@@ -127,7 +127,7 @@ public final class MountCommand extends DescribedCommand {
     }
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
-                config.withMasterDeadline(timeout), CredentialsOption.load(in));
+                config.withMasterDeadline(timeout), CredentialsOption.loadForServing(in));
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
         AshlarMount mount =
             AshlarMount.start(
@@ -154,7 +154,7 @@ public final class MountCommand extends DescribedCommand {
     for (boolean first = true; ; first = false) {
       try (AshlarFileSystem fs =
           AshlarFileSystem.connect(
-              config.withMasterDeadline(PROBE_TIMEOUT), CredentialsOption.load(in))) {
+              config.withMasterDeadline(PROBE_TIMEOUT), CredentialsOption.loadForServing(in))) {
         var _ = fs.resolve(remote);
         return;
       } catch (AshlarException e) {
@@ -208,7 +208,7 @@ public final class MountCommand extends DescribedCommand {
         flags.remove(flag);
       }
     }
-    Credentials credentials = CredentialsOption.load(in);
+    Credentials credentials = CredentialsOption.loadForServing(in);
     if (in.has("read-only") || (credentials != null && credentials.identity().readOnly())) {
       flags.add(MountOptions.Flag.RO);
     }
@@ -231,7 +231,8 @@ public final class MountCommand extends DescribedCommand {
         new ArrayList<>(
             List.of("mount", target.toString(), "--foreground", "--log=" + logFile(in, target)));
     // The new process has another working directory.
-    arguments.add("--credentials=" + Objects.toString(CredentialsOption.directory(in), ""));
+    arguments.add(
+        "--credentials=" + Objects.toString(CredentialsOption.directoryForServing(in), ""));
     for (Option option : in.line().getOptions()) {
       if (!Set.of("log", CredentialsOption.NAME).contains(option.getLongOpt())) {
         arguments.add(

@@ -110,7 +110,8 @@ public final class S3Command extends CompoundCommand {
     Logs.toStandardError();
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
-                Connection.config(in).withMemoryBytes(BUFFER_BYTES), CredentialsOption.load(in));
+                Connection.config(in).withMemoryBytes(BUFFER_BYTES),
+                CredentialsOption.loadForServing(in));
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
       S3Gateway.requireSupport(fs, settings.root());
       S3Gateway gateway;

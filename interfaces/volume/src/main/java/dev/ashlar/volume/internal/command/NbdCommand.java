@@ -104,7 +104,8 @@ public final class NbdCommand extends DescribedCommand {
     Duration ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
     Logs.toStandardError();
     try (AshlarFileSystem fs =
-            AshlarFileSystem.connect(clientConfig(in, memory), CredentialsOption.load(in));
+            AshlarFileSystem.connect(
+                clientConfig(in, memory), CredentialsOption.loadForServing(in));
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
       String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);

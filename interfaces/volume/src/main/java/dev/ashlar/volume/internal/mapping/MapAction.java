@@ -74,7 +74,7 @@ public final class MapAction {
     in = call.invocation();
     name = call.name(0);
     cluster = String.join(",", Connection.config(in).masters());
-    Credentials credentials = CredentialsOption.load(in);
+    Credentials credentials = CredentialsOption.loadForServing(in);
     readOnly =
         in.has("read-only")
             || name.isSnapshot()
@@ -301,7 +301,7 @@ public final class MapAction {
         new ArrayList<>(
             List.of(
                 "--cluster=" + cluster,
-                "--credentials=" + Objects.toString(CredentialsOption.directory(in), ""),
+                "--credentials=" + Objects.toString(CredentialsOption.directoryForServing(in), ""),
                 "--io-timeout=" + ioTimeout.toSeconds() + "s"));
     if (readOnly) {
       options.add("--read-only");
