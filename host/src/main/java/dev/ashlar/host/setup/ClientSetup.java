@@ -28,6 +28,7 @@ final class ClientSetup {
     }
     Path directory = Libc.isRoot() ? Host.ETC : HostDefaults.userDirectory(in.terminal());
     Path credentials = directory.resolve("credentials").resolve(IdentityRole.CLIENT.label());
+    Host.requireOurs(directory);
     if (!invitation.fits(credentials)
         || Files.exists(directory.resolve(Host.SERVER_CONFIG.getFileName()))) {
       throw new FailedException("This host already belongs to a cluster: run 'ashlar leave' first");
@@ -39,6 +40,7 @@ final class ClientSetup {
             + " and the masters' addresses to "
             + directory,
         () -> {
+          Host.mark(directory);
           invitation.unpack(credentials);
           if (Libc.isRoot() && Host.succeeds("id", Host.USER)) {
             Host.run("chown", "-R", "-h", Host.USER + ":", credentials.toString());

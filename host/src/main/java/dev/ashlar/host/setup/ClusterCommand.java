@@ -3,13 +3,14 @@ package dev.ashlar.host.setup;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
-import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.maintenance.BackgroundBackup;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.Closeable;
@@ -20,7 +21,6 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
 import org.apache.commons.cli.Option;
 
 /** {@code ashlar cluster}: stops and starts all hosts in order, through SSH. */
@@ -76,11 +76,15 @@ public final class ClusterCommand extends CompoundCommand {
   private static void stop(Invocation in) throws UsageException, IOException, InterruptedException {
     try (Closeable _ = Host.lock();
         Cluster cluster = Cluster.open(in.terminal())) {
+      List<String> stopped = Host.lines(STOPPED); // by a run that was interrupted
+      List<Inventory.Server> servers = serversOrNone(cluster, !stopped.isEmpty());
       List<String> hosts =
-          cluster.servers().stream()
-              .filter(server -> server.state().equals("up"))
-              .map(Inventory.Server::name)
-              .toList();
+          servers.isEmpty()
+              ? stopped
+              : servers.stream()
+                  .filter(server -> server.state().equals("up") || stopped.contains(server.name()))
+                  .map(Inventory.Server::name)
+                  .toList();
       systemctl(in, hosts, "--version");
       Plan plan = new Plan();
       plan.add(
@@ -96,14 +100,16 @@ public final class ClusterCommand extends CompoundCommand {
                   e);
             }
           });
-      plan.add("Back up the metadata onto the disks", () -> backUp(in, cluster));
-      plan.add(
-          "Put the servers into maintenance, so that a late one causes no rebuild",
-          () -> {
-            for (String host : hosts) {
-              cluster.beginMaintenance(host, Duration.ofDays(30));
-            }
-          });
+      if (!servers.isEmpty()) {
+        plan.add("Back up the metadata onto the disks", () -> backUp(cluster));
+        plan.add(
+            "Put the servers into maintenance, so that a late one causes no rebuild",
+            () -> {
+              for (String host : hosts) {
+                cluster.beginMaintenance(host, Duration.ofDays(30));
+              }
+            });
+      }
       plan.add("Stop the chunk servers", () -> systemctl(in, hosts, "stop", Host.SERVER_UNIT));
       plan.add(
           "Stop the masters; 'ashlar cluster start' on this host resumes",
@@ -112,19 +118,29 @@ public final class ClusterCommand extends CompoundCommand {
     }
   }
 
+  private static List<Inventory.Server> serversOrNone(Cluster cluster, boolean mayBeDown)
+      throws IOException {
+    try {
+      return cluster.servers();
+    } catch (AshlarException e) {
+      if (mayBeDown && Retry.isTemporary(e)) {
+        return List.of();
+      }
+      throw e;
+    }
+  }
+
   /** A stop must also work when the cluster is too full or too degraded for a backup. */
-  private static void backUp(Invocation in, Cluster cluster) {
-    Consumer<String> warn =
-        text -> in.terminal().err().println("ashlar cluster: warning: " + Terminal.harmless(text));
+  private static void backUp(Cluster cluster) {
     try {
       var _ =
           BackgroundBackup.take(
               cluster.admin(),
               new SecureRandom().nextLong(),
               RecoveryRequest.PinBackup.DEFAULT,
-              warn);
+              cluster::warn);
     } catch (IOException e) {
-      warn.accept("There is no new backup: " + Program.explain(e));
+      cluster.warn("There is no new backup: " + Program.explain(e));
     }
   }
 
@@ -147,9 +163,7 @@ public final class ClusterCommand extends CompoundCommand {
                 systemctl(in, List.of(host), "start", Host.MASTER_UNIT, Host.SERVER_UNIT);
                 started.add(host);
               } catch (FailedException e) {
-                in.terminal()
-                    .err()
-                    .println("ashlar cluster: warning: " + Terminal.harmless(Program.explain(e)));
+                cluster.warn(Program.explain(e));
               }
             }
           });
@@ -158,7 +172,7 @@ public final class ClusterCommand extends CompoundCommand {
           () -> {
             Cluster.awaitService(
                 Host.SERVER_UNIT,
-                "Not all servers are up",
+                "Not all servers are up:",
                 () ->
                     cluster.servers().stream()
                         .allMatch(server ->

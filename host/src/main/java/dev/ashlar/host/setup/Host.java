@@ -39,6 +39,10 @@ final class Host {
   static final Path MASTER_CONFIG = ETC.resolve("master.conf");
   static final Path SERVER_CONFIG = ETC.resolve("chunk-server.conf");
   static final Path ENVIRONMENT = ETC.resolve("environment");
+
+  /** Marks a configuration directory whose CA and credentials are ours to replace and delete. */
+  static final String MARKER = "setup";
+
   static final String USER = "ashlar";
   static final String MASTER_UNIT = "ashlar-master.service";
   static final String SERVER_UNIT = "ashlar-chunk-server.service";
@@ -70,6 +74,28 @@ final class Host {
       throw new FailedException("Another command is changing this host: wait for it to end");
     }
     return channel;
+  }
+
+  static void mark(Path directory) throws IOException {
+    makeDirectory(directory, 0755);
+    write(
+        directory.resolve(MARKER),
+        "'ashlar init' or 'ashlar join' wrote this directory, and 'ashlar leave' clears it.\n");
+  }
+
+  static boolean isMarked(Path directory) {
+    return Files.exists(directory.resolve(MARKER));
+  }
+
+  /** Refuses a directory in which somebody has put a configuration by hand. */
+  static void requireOurs(Path directory) throws FailedException {
+    if (!isMarked(directory)
+        && Stream.of("ca", "credentials", "master.conf", "chunk-server.conf", HostDefaults.FILE)
+            .anyMatch(name -> Files.exists(directory.resolve(name)))) {
+      throw new FailedException(
+          directory
+              + " was set up by hand, and this command would overwrite it. To start over, move it away");
+    }
   }
 
   static String name() throws IOException {

@@ -12,10 +12,10 @@ import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.host.admin.SecurityCommand;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.linux.MountEntry;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.security.IdentityRole;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -57,7 +57,9 @@ public final class LeaveCommand extends DescribedCommand {
     if (operands.isEmpty()
         && !Files.exists(Host.MASTER_CONFIG)
         && !Files.exists(Host.SERVER_CONFIG)) {
-      forget(plan, Libc.isRoot() ? Host.ETC : HostDefaults.userDirectory(in.terminal()));
+      Path directory = Libc.isRoot() ? Host.ETC : HostDefaults.userDirectory(in.terminal());
+      stopClients(plan, directory);
+      forget(plan, directory);
       plan.execute(in);
       return ExitCode.GOOD;
     }
@@ -87,8 +89,13 @@ public final class LeaveCommand extends DescribedCommand {
       throws IOException {
     Quorum quorum = new Quorum(cluster);
     Optional<Inventory.Server> server = cluster.server(name);
-    Optional<ClusterStatus.Master> master =
-        quorum.memberOn(name, server.map(Inventory.Server::address).orElse("?:0"));
+    String address = server.map(Inventory.Server::address).orElse("");
+    boolean takenOver =
+        cluster.servers().stream()
+            .anyMatch(other ->
+                !other.name().equals(name)
+                    && Quorum.hostOf(other.address()).equals(Quorum.hostOf(address)));
+    Optional<ClusterStatus.Master> master = quorum.memberOn(name, takenOver ? "" : address);
     if (server.isEmpty() && master.isEmpty() && !local) {
       throw new FailedException(
           "No host is named "
@@ -128,11 +135,7 @@ public final class LeaveCommand extends DescribedCommand {
   private static void cleanUp(
       Plan plan, @Nullable ChunkServerConfig server, @Nullable MasterConfig master, boolean retired)
       throws IOException {
-    if (!Files.exists(Host.CA)) {
-      throw new FailedException(
-          "This host was set up by hand: retire it from another host, or with 'ashlar server drain' and 'ashlar masters remove'");
-    }
-    requireNoMounts();
+    stopClients(plan, Host.ETC);
     plan.add(
         "Stop and disable the services, and unmount the disks",
         () -> {
@@ -160,26 +163,34 @@ public final class LeaveCommand extends DescribedCommand {
     forget(plan, Host.ETC);
   }
 
-  private static void requireNoMounts() throws IOException {
-    for (MountEntry mount : MountEntry.all()) {
-      if (mount.type().startsWith("fuse.ashlar")) {
-        throw new FailedException(
-            mount.point() + " still uses the cluster: unmount it, or unmap its volume");
-      }
+  private static void stopClients(Plan plan, Path directory) throws IOException {
+    if (!Host.isMarked(directory)) {
+      throw new FailedException(
+          "Neither 'ashlar init' nor 'join' has written "
+              + directory
+              + ". Retire a server that was set up by hand from another host, or with 'ashlar server drain' and 'ashlar masters remove'");
+    }
+    if (Libc.isRoot() && Files.isDirectory(Path.of("/run/systemd/system"))) {
+      plan.add(
+          "Stop this host's mounts, mappings and gateways",
+          () -> {
+            if (Host.succeeds("systemctl", "cat", Host.CLIENTS_UNIT)
+                && !Host.succeeds("systemctl", "stop", Host.CLIENTS_UNIT)) {
+              throw new FailedException(
+                  "A program still uses the cluster: 'journalctl -u ashlar-unmount' names it");
+            }
+          });
     }
   }
 
-  private static void forget(Plan plan, Path directory) throws IOException {
-    if (!Files.exists(directory.resolve(HostDefaults.FILE))
-        && !Files.exists(directory.resolve("ca"))) {
-      throw new FailedException(
-          "This host belongs to no cluster: there is no " + directory.resolve(HostDefaults.FILE));
-    }
-    requireNoMounts();
+  private static void forget(Plan plan, Path directory) {
     plan.add(
         "Delete the configuration and the credentials in " + directory,
         () -> {
-          for (String name : List.of("credentials", "environment", "ca", HostDefaults.FILE)) {
+          for (IdentityRole role : IdentityRole.values()) {
+            LocalFiles.delete(directory.resolve("credentials").resolve(role.label()));
+          }
+          for (String name : List.of("environment", "ca", HostDefaults.FILE, Host.MARKER)) {
             LocalFiles.delete(directory.resolve(name));
           }
         });

@@ -33,11 +33,6 @@ record Quorum(Cluster cluster) {
     return address.substring(0, Math.max(0, address.lastIndexOf(':')));
   }
 
-  static boolean isOn(ClusterStatus.Master master, String host, String serverAddress) {
-    return master.name().matches(Pattern.quote(host) + "-\\p{XDigit}{4}")
-        || hostOf(master.clientAddress()).equals(hostOf(serverAddress));
-  }
-
   /** Replaces the lost masters of reinstalled hosts, and then adds spares if that makes three. */
   void complete() throws UsageException, IOException, InterruptedException {
     List<Spare> unused = new ArrayList<>();
@@ -61,9 +56,15 @@ record Quorum(Cluster cluster) {
     }
   }
 
+  /**
+   * @param serverAddress empty if only the name may match
+   */
   Optional<ClusterStatus.Master> memberOn(String host, String serverAddress) throws IOException {
     return cluster.status().masters().stream()
-        .filter(master -> isOn(master, host, serverAddress))
+        .filter(master ->
+            master.name().matches(Pattern.quote(host) + "-\\p{XDigit}{4}")
+                || (!serverAddress.isEmpty()
+                    && hostOf(master.clientAddress()).equals(hostOf(serverAddress))))
         .findAny();
   }
 
@@ -73,6 +74,9 @@ record Quorum(Cluster cluster) {
     List<Spare> spares = spares();
     if (spares.isEmpty()) {
       cluster.run("masters", "remove", master.name());
+      if (cluster.status().masters().size() < MEMBERS) {
+        cluster.warn("Until another host joins, the cluster stops if any master fails");
+      }
     } else {
       replace(master, spares.getFirst());
     }

@@ -154,7 +154,11 @@ final class ServerSetup {
     }
     String masterName = master == null ? Quorum.newName(name) : master.name();
     Path masterDirectory =
-        master == null ? storage.addMaster(masterSource).resolve(masterName) : master.dir();
+        master == null ? storage.addMaster(masterSource, masterName) : master.dir();
+    if (disks.stream().anyMatch(disk -> masterDirectory.startsWith(disk.path()))) {
+      throw new FailedException(
+          masterDirectory + " would lie inside a disk: choose another --master-disk");
+    }
     plan.add(
         "Configure a master and a chunk server at " + address + ", with TLS",
         () -> configure(masterName, masterDirectory, disks));
@@ -170,12 +174,12 @@ final class ServerSetup {
   }
 
   private void checkEarlierSetup() throws UsageException, IOException {
-    if ((master != null || server != null) && !Files.exists(Host.CA)) {
-      throw new FailedException(
-          "This host was set up by hand. To start over, move " + Host.ETC + " away");
-    }
+    Host.requireOurs(Host.ETC);
     boolean foundedHere = master == null || master.peers().getFirst().name().equals(master.name());
-    if (!invitation.fits(Host.CA) || (founder && !foundedHere)) {
+    boolean isClient =
+        !Files.exists(Host.CA)
+            && Files.exists(Host.CREDENTIALS.resolve(IdentityRole.CLIENT.label()));
+    if (isClient || !invitation.fits(Host.CA) || (founder && !foundedHere)) {
       throw new FailedException("This host already belongs to a cluster: run 'ashlar leave' first");
     }
     if (server != null && !server.name().equals(name)) {
@@ -226,6 +230,7 @@ final class ServerSetup {
 
   /** The certificates last as long as the CA, so that nobody has to renew them. */
   private void writeCredentials() throws IOException, InterruptedException {
+    Host.mark(Host.ETC);
     invitation.unpack(Host.CA);
     Host.makeDirectory(Host.CREDENTIALS, 0755);
     CertificateAuthority ca = CertificateAuthority.open(Host.CA);
@@ -305,7 +310,7 @@ final class ServerSetup {
     try (Cluster cluster = Cluster.open(in.terminal())) {
       Cluster.awaitService(
           Host.MASTER_UNIT,
-          "The master has not started",
+          "The master has not started:",
           () -> cluster.masterAt(address + ":" + Host.MASTER_PORT).isPresent());
       // If the directory is ever lost, the master must not found a second cluster.
       Host.edit(Host.MASTER_CONFIG, "join=true"::equals, "join=true");

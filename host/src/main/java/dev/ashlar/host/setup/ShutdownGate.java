@@ -1,5 +1,6 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
@@ -7,7 +8,6 @@ import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
-import dev.ashlar.protocol.message.Inventory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,7 +19,8 @@ import java.util.List;
  * this host's clients have stopped, and before its servers do.
  *
  * <p>A host first enters maintenance, which tells the others that it no longer needs the cluster.
- * It goes on at once if it is the only one that is away. Otherwise it waits until all are.
+ * It goes on at once if the cluster can do without the hosts that are away. Otherwise it waits
+ * until all are away.
  */
 final class ShutdownGate {
   /** Exists while the maintenance is this class's, and not the operator's. */
@@ -28,7 +29,7 @@ final class ShutdownGate {
   /** No longer than the masters wait for a silent server anyway. */
   private static final Duration MAINTENANCE = Duration.ofMinutes(10);
 
-  private static final Duration MASTER_DEADLINE = Duration.ofSeconds(10);
+  private static final Duration MASTER_DEADLINE = Duration.ofSeconds(20);
   private static final Duration MAX_WAIT = Duration.ofMinutes(3);
 
   private ShutdownGate() {}
@@ -43,28 +44,22 @@ final class ShutdownGate {
         Host.write(MARKER, "");
         cluster.beginMaintenance(name, MAINTENANCE);
       }
-      Deadline deadline = new Deadline(RealWorld.INSTANCE, MAX_WAIT);
-      while (!mayStop(name, cluster.servers())) {
-        if (!deadline.pause()) {
-          in.terminal()
-              .out()
-              .println(
-                  "Another host is away, and the remaining ones are not shutting down: stopping anyway.");
-          return;
+      try {
+        cluster.run("server", "ok-to-stop", name);
+      } catch (FailedException e) {
+        cluster.warn(Program.explain(e) + " Waiting for the other hosts' clients.");
+        Deadline deadline = new Deadline(RealWorld.INSTANCE, MAX_WAIT);
+        while (cluster.servers().stream()
+            .anyMatch(server -> server.maintenanceLeftMs() == 0 && server.state().equals("up"))) {
+          if (!deadline.pause()) {
+            cluster.warn("The other hosts are not shutting down, so this one stops without them");
+            return;
+          }
         }
       }
     } catch (AshlarException e) {
       in.terminal().out().println("The cluster has stopped already: " + Program.explain(e));
     }
-  }
-
-  static boolean mayStop(String own, List<Inventory.Server> servers) {
-    List<Boolean> othersAway =
-        servers.stream()
-            .filter(server -> !server.name().equals(own))
-            .map(server -> server.maintenanceLeftMs() > 0 || !server.state().equals("up"))
-            .toList();
-    return !othersAway.contains(true) || !othersAway.contains(false);
   }
 
   static void open(Invocation in) throws UsageException, IOException {

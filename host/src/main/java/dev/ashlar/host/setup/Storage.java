@@ -13,9 +13,13 @@ import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
+import java.io.EOFException;
 import java.io.IOException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -45,6 +49,14 @@ record Storage(Plan plan, String label, boolean encrypted) {
   private static final long MIN_BYTES = 512L << 20;
   private static final Duration UNMOUNT_TIMEOUT = Duration.ofSeconds(30);
   private static final int KEY_BYTES = 64;
+  private static final int PROBE_BYTES = 4 << 20;
+
+  /** The subsystem in a LUKS header until it holds a file system. Only then may it be formatted. */
+  private static final String UNFORMATTED = "ashlar-unformatted";
+
+  private static final Path GENERATOR =
+      Path.of("/lib/systemd/system-generators/systemd-cryptsetup-generator");
+
   private static final String LUKS = "crypto_LUKS";
 
   /** The boot waits this long for a device, and then goes on without it. */
@@ -89,14 +101,19 @@ record Storage(Plan plan, String label, boolean encrypted) {
   }
 
   /**
-   * Plans the place of the master's directory, and returns its parent.
+   * Plans the directory of a new master, and returns it.
    *
    * @param source null for the system's disk
    */
-  Path addMaster(@Nullable Path source) throws IOException, InterruptedException {
-    if (source != null) {
-      return add(source, Host.MASTER_UNIT, List.of());
+  Path addMaster(@Nullable Path source, String name) throws IOException, InterruptedException {
+    if (source != null && Files.isDirectory(source)) {
+      return add(source.resolve(name), Host.MASTER_UNIT, List.of());
     }
+    return (source == null ? addSystemDisk() : add(source, Host.MASTER_UNIT, List.of()))
+        .resolve(name);
+  }
+
+  private Path addSystemDisk() throws IOException, InterruptedException {
     if (!encrypted || Encryption.covers(Host.STATE)) {
       return Host.STATE;
     }
@@ -141,7 +158,8 @@ record Storage(Plan plan, String label, boolean encrypted) {
           source + " is not encrypted: name a blank device, or a directory on LUKS");
     }
 
-    if (Stream.of("/usr", "/boot", "/etc").anyMatch(source::startsWith)
+    Path real = resolve(source);
+    if (Stream.of("/usr", "/boot", "/etc").anyMatch(real::startsWith)
         || !Host.isAllowed("-x", source.resolve("..").normalize())) {
       throw new FailedException(
           "The service's user cannot use "
@@ -151,17 +169,33 @@ record Storage(Plan plan, String label, boolean encrypted) {
     plan.add(
         "Give the directory " + source + " to the user " + Host.USER,
         () -> {
-          Host.makeDirectory(source, 0750);
-          Host.giveToService(source.toRealPath());
+          Host.makeDirectory(real, 0750);
+          Host.giveToService(real);
         });
     return source;
+  }
+
+  /** Follows only root's links, so that no other user decides what changes its owner. */
+  private static Path resolve(Path directory) throws IOException {
+    Path real = Path.of("/");
+    for (Path name : directory) {
+      real = real.resolve(name);
+      if (Files.isSymbolicLink(real)) {
+        if ((int) Files.getAttribute(real, "unix:uid", LinkOption.NOFOLLOW_LINKS) != 0) {
+          throw new FailedException(
+              real + " is a symbolic link that root does not own: name its target instead");
+        }
+        real = real.toRealPath();
+      }
+    }
+    return real;
   }
 
   static boolean isBlockDevice(Path path) throws IOException {
     return Files.exists(path) && ((int) Files.getAttribute(path, "unix:mode") & 0170000) == 0060000;
   }
 
-  private static void requireUnused(Path device) throws IOException, InterruptedException {
+  private static void requireUnused(Path device) throws IOException {
     try {
       Libc.close(Libc.open(device, Libc.O_RDWR | Libc.O_EXCL | Libc.O_CLOEXEC, 0));
     } catch (Errno e) {
@@ -172,9 +206,23 @@ record Storage(Plan plan, String label, boolean encrypted) {
               + "): check it with 'lsblk'",
           e);
     }
-    if (Long.parseLong(Programs.output("blockdev", "--getsize64", device.toString())) < MIN_BYTES) {
-      throw new FailedException(
-          device + " is too small: a disk needs at least " + Sizes.human(MIN_BYTES));
+    try (FileChannel channel = FileChannel.open(device)) {
+      long size = channel.size();
+      if (size < MIN_BYTES) {
+        throw new FailedException(
+            device + " is too small: a disk needs at least " + Sizes.human(MIN_BYTES));
+      }
+      // wipefs also finds no signature if it cannot read them.
+      for (long offset : new long[] {0, size - PROBE_BYTES}) {
+        if (Channels.newInputStream(channel.position(offset)).readNBytes(PROBE_BYTES).length
+            < PROBE_BYTES) {
+          throw new EOFException();
+        }
+      }
+    } catch (FailedException e) {
+      throw e;
+    } catch (IOException e) {
+      throw new FailedException(device + " cannot be read, so it may hold data: see 'dmesg'", e);
     }
   }
 
@@ -219,15 +267,27 @@ record Storage(Plan plan, String label, boolean encrypted) {
       throws IOException, InterruptedException {
     String type = encrypted ? LUKS : "ext4";
     if (!found.stream().allMatch(s -> s.label.equals(label) && s.type.equals(type))) {
+      if (found.getFirst().label.startsWith("ashlar-")) {
+        throw new FailedException(
+            "%s is a disk of Ashlar from another setup. To keep its data, mount it and name that directory. Otherwise erase it with 'wipefs --all %1$s'"
+                .formatted(device));
+      }
       throw new FailedException(
           "%s is not blank: it holds %s. If none of its data is needed, erase it with 'wipefs --all %1$s'"
               .formatted(
                   device,
                   found.stream().map(Signature::type).collect(Collectors.joining(" and "))));
     }
-    if (encrypted && !Host.succeeds("sh", "-c", "command -v cryptsetup")) {
+    if (encrypted
+        && !(Files.exists(GENERATOR) && Host.succeeds("sh", "-c", "command -v cryptsetup"))) {
       throw new FailedException(
-          "Encryption needs the program cryptsetup: run 'apt install cryptsetup'");
+          "Encryption needs the package cryptsetup, and from Debian 13 on also systemd-cryptsetup: install them");
+    }
+    if (encrypted
+        && !Files.exists(KEY)
+        && Host.lines(CRYPTTAB).stream().anyMatch(line -> hasField(line, 2, KEY.toString()))) {
+      throw new FailedException(
+          KEY + " is missing, so this host's disks cannot be unlocked: restore it from its backup");
     }
     String uuid = found.isEmpty() ? UUID.randomUUID().toString() : found.getFirst().uuid;
     Path point = mountPoint(uuid);
@@ -272,6 +332,7 @@ record Storage(Plan plan, String label, boolean encrypted) {
         "--pbkdf=pbkdf2",
         "--pbkdf-force-iterations=1000",
         "--label=" + label,
+        "--subsystem=" + UNFORMATTED,
         "--uuid=" + uuid,
         "--key-file=" + KEY,
         device.toString());
@@ -293,8 +354,11 @@ record Storage(Plan plan, String label, boolean encrypted) {
     Host.run("systemctl", "daemon-reload");
     Host.run("systemctl", "start", unlockUnit(point));
     Path decrypted = Path.of("/dev/mapper", mapping(point));
-    if (signatures(decrypted).isEmpty()) {
-      makeFileSystem(decrypted, UUID.randomUUID().toString());
+    if (Programs.output("cryptsetup", "luksDump", device.toString()).contains(UNFORMATTED)) {
+      if (signatures(decrypted).isEmpty()) {
+        makeFileSystem(decrypted, UUID.randomUUID().toString());
+      }
+      Host.run("cryptsetup", "config", "--label=" + label, "--subsystem=", device.toString());
     }
     return decrypted.toString();
   }
