@@ -90,7 +90,13 @@ final class Host {
   /** Refuses a directory in which somebody has put a configuration by hand. */
   static void requireOurs(Path directory) throws FailedException {
     if (!isMarked(directory)
-        && Stream.of("ca", "credentials", "master.conf", "chunk-server.conf", HostDefaults.FILE)
+        && Stream.of(
+                "ca",
+                "credentials/admin",
+                "credentials/client",
+                "master.conf",
+                "chunk-server.conf",
+                HostDefaults.FILE)
             .anyMatch(name -> Files.exists(directory.resolve(name)))) {
       throw new FailedException(
           directory

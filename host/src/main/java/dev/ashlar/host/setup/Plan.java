@@ -46,8 +46,12 @@ final class Plan {
           step.work.run();
         }
       } catch (IOException e) {
+        // The leader's advice is for 'ashlar server' and 'disk', where --force means something
+        // else.
         throw new FailedException(
-            Program.explain(e).replaceFirst("\\.?\\z", ". ") + "The command can be repeated", e);
+            Program.explain(e).replace(", or use --force", "").replaceFirst("\\.?\\z", ". ")
+                + "The command can be repeated",
+            e);
       }
     }
     if (in.has("dry-run")) {
