@@ -10,6 +10,8 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MonitorReply.ServerActivity;
@@ -17,6 +19,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.net.UnknownHostException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -57,6 +60,13 @@ final class StopCheck {
         }
       }
       List<String> obstacles = new ArrayList<>();
+      // A follower applies an entry a moment after the leader.
+      Deadline catchUp = new Deadline(RealWorld.INSTANCE, Duration.ofSeconds(5));
+      while (!poll.behind(status).isEmpty()) {
+        if (!catchUp.pause()) {
+          break;
+        }
+      }
       List<String> behind = poll.behind(status);
       long masters =
           status.masters().stream()
