@@ -16,7 +16,7 @@ import java.util.Set;
  * another client moves away before its turn is kept, with everything below it.
  */
 public abstract class TreeRemoval implements Subtrees.Visitor {
-  /** Deeper down, only the directory itself is checked, which bounds the lookups. */
+  /** Only the nearest ancestors of a directory are checked, which bounds the lookups. */
   private static final int MAX_CHECKED_LEVELS = 32;
 
   private record Link(long parent, Entry entry) {}
@@ -50,7 +50,7 @@ public abstract class TreeRemoval implements Subtrees.Visitor {
       unlink(parent, path, entry.name());
       return false;
     }
-    for (Link link : open.size() < MAX_CHECKED_LEVELS ? open : List.<Link>of()) {
+    for (Link link : open.subList(Math.max(0, open.size() - MAX_CHECKED_LEVELS), open.size())) {
       if (moved.contains(link.parent) || !isInPlace(link)) {
         moved.add(link.entry.attr().inode());
       }

@@ -57,4 +57,20 @@ class RmCommandTest {
     assertEquals("", remote.text("/kept/c/f"));
     assertNull(remote.text("/t/f"));
   }
+
+  @Test
+  void keepsDirectoriesBelowAMovedAncestorInADeepTree() throws IOException {
+    long deepest = directory(Attr.ROOT, "t");
+    for (int level = 0; level < 40; level++) {
+      deepest = directory(deepest, "d");
+    }
+    long parent = deepest;
+    long moved = directory(parent, "moved");
+    directory(moved, "a");
+    directory(moved, "b");
+    remote.beforeRmdir(() -> remote.rename(parent, "moved", Attr.ROOT, "kept", false));
+    remove("/t");
+    assertEquals(List.of(), errors);
+    assertEquals("", remote.text("/kept/b/f"));
+  }
 }
