@@ -58,7 +58,7 @@ final class Cluster implements AutoCloseable {
             settings.credentials() == null ? null : Credentials.load(settings.credentials()));
   }
 
-  /** The addresses are listed twice, so that the client tries no neighboring ports. */
+  /** The first address is repeated, so that the client tries no neighboring ports. */
   private static ClientConfig config(List<String> masters) {
     return ClientConfig.of(Stream.concat(masters.stream(), masters.stream().limit(1)).toList());
   }
@@ -117,7 +117,7 @@ final class Cluster implements AutoCloseable {
             Duration.ofSeconds(3))) {
       return Optional.of(one.admin().status().answeredBy());
     } catch (AshlarException e) {
-      return Optional.empty();
+      return Optional.empty(); // a master that refuses these credentials is not ours either
     }
   }
 
@@ -141,7 +141,12 @@ final class Cluster implements AutoCloseable {
                 "--cluster=" + settings.cluster(),
                 "--credentials=" + Objects.toString(settings.credentials(), "")));
     line.addAll(List.of(arguments));
-    var _ = command.run(new Invocation(Program.parse(command, line), terminal));
+    int exitCode = command.run(new Invocation(Program.parse(command, line), terminal));
+    if (exitCode != 0) {
+      throw new FailedException(
+          "'ashlar %s %s' exited with %d: see its output above"
+              .formatted(command.name(), String.join(" ", arguments), exitCode));
+    }
   }
 
   void beginMaintenance(String server, Duration duration) throws IOException {
@@ -255,7 +260,7 @@ final class Cluster implements AutoCloseable {
     terminal
         .out()
         .printf(
-            "The cluster has %s and %s, and holds %s at %s. %s may fail, %s.%n",
+            "The cluster has %s and %s, and room for %s at %s. %s may fail, %s.%n",
             Plural.of(hosts, "host"),
             Plural.of(disksPerHost(_ -> true).stream().mapToInt(Integer::intValue).sum(), "disk"),
             Sizes.human(space.usableBytes()),

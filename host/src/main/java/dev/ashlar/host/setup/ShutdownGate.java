@@ -8,6 +8,7 @@ import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.Retry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,7 +59,12 @@ final class ShutdownGate {
         }
       }
     } catch (AshlarException e) {
-      in.terminal().out().println("The cluster has stopped already: " + Program.explain(e));
+      if (!Retry.isTemporary(e)) {
+        throw e;
+      }
+      in.terminal()
+          .out()
+          .println("Stopping, since the cluster is unavailable: " + Program.explain(e));
     }
   }
 
