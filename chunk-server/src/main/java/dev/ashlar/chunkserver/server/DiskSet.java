@@ -287,7 +287,8 @@ final class DiskSet implements AutoCloseable {
       store.close();
       return;
     }
-    if (!openings.contains(opening)) { // not under the lock, which each heartbeat takes
+    if (!openings.contains(opening)) {
+      // Closing can be slow, and every heartbeat needs this lock.
       var _ = world.start("close-" + opening.dir.path().getFileName(), store::close);
       return;
     }

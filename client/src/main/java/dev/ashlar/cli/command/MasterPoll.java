@@ -43,7 +43,7 @@ final class MasterPoll implements AutoCloseable {
           && own.leader().equals(leader)
           && applied(own) >= target;
     } catch (AshlarException e) {
-      return false;
+      return false; // a master that does not answer counts as behind
     }
   }
 

@@ -155,7 +155,7 @@ final class StopCheck {
       return !host.isEmpty()
           && NetworkInterface.getByInetAddress(InetAddress.getByName(host)) != null;
     } catch (UnknownHostException e) {
-      return false;
+      return false; // a name that does not resolve here is that of another host
     }
   }
 }

@@ -85,7 +85,7 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
           .filter(line -> line.matches("([\\w.-]+|\\[[\\w:.%]+]):[1-9]\\d{0,4}"))
           .toList();
     } catch (IOException e) {
-      return List.of();
+      return List.of(); // client.conf still names masters
     }
   }
 

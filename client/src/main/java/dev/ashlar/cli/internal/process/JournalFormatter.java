@@ -27,7 +27,7 @@ final class JournalFormatter extends Formatter {
       Map<String, Object> file = Files.readAttributes(Path.of("/proc/self/fd/2"), "unix:dev,ino");
       return (file.get("dev") + ":" + file.get("ino")).equals(System.getenv("JOURNAL_STREAM"));
     } catch (IOException e) {
-      return false;
+      return false; // without /proc there is no systemd
     }
   }
 
