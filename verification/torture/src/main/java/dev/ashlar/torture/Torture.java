@@ -1,6 +1,8 @@
 package dev.ashlar.torture;
 
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.torture.faultfs.FaultFs;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -118,10 +120,13 @@ public final class Torture {
       throws Exception {
     Random random = new Random(plan.seed());
     cluster.start();
+    int disks = TortureCluster.disks(cluster.servers());
+    // The workload's clients have short deadlines, which the servers' start must not use up.
+    try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+      new Health(files, terminal, disks).awaitFullRedundancy(() -> {});
+    }
     try (Workload workload = new Workload(cluster.address(), plan, random)) {
-      Health health =
-          new Health(workload.adminClient(), terminal, TortureCluster.disks(cluster.servers()));
-      health.awaitFullRedundancy(() -> {});
+      Health health = new Health(workload.adminClient(), terminal, disks);
       long startNs = System.nanoTime();
       workload.start();
       FaultRounds rounds = new FaultRounds(cluster, plan, workload, health, random, out);
