@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;
@@ -25,8 +26,7 @@ final class TrainingRebuild {
   private static final int FILES = 12;
 
   private static final int FILE_BYTES = 3 << 20;
-  private static final Duration POLL = Duration.ofMillis(100);
-  private static final int MAX_POLLS = 100;
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private TrainingRebuild() {}
 
@@ -40,9 +40,7 @@ final class TrainingRebuild {
         }
       }
       Files.move(disk, disk.resolveSibling("lost"));
-      for (int i = 0; i < MAX_POLLS && !rebuilt(files.admin().status()); i++) {
-        Thread.sleep(POLL);
-      }
+      var _ = Deadline.await(TIMEOUT, () -> rebuilt(files.admin().status()));
     }
   }
 

@@ -10,7 +10,6 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
@@ -41,7 +40,7 @@ final class StopCheck {
 
   private StopCheck() {}
 
-  private static int run(Invocation in) throws UsageException, IOException {
+  private static int run(Invocation in) throws UsageException, IOException, InterruptedException {
     try (Connection connection = Connection.open(in);
         MasterPoll poll = new MasterPoll(in)) {
       AshlarFileSystem fs = connection.fs();
@@ -61,12 +60,7 @@ final class StopCheck {
       }
       List<String> obstacles = new ArrayList<>();
       // A follower applies an entry a moment after the leader.
-      Deadline catchUp = new Deadline(RealWorld.INSTANCE, Duration.ofSeconds(5));
-      while (!poll.behind(status).isEmpty()) {
-        if (!catchUp.pause()) {
-          break;
-        }
-      }
+      var _ = Deadline.await(Duration.ofSeconds(5), () -> poll.behind(status).isEmpty());
       List<String> behind = poll.behind(status);
       long masters =
           status.masters().stream()

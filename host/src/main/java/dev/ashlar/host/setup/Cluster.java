@@ -18,7 +18,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
@@ -163,28 +162,25 @@ final class Cluster implements AutoCloseable {
     }
   }
 
-  interface Condition {
-    boolean holds() throws IOException;
-  }
-
   /** Returns false after the timeout. The condition may fail while the cluster is unavailable. */
-  static boolean await(Duration timeout, Condition condition) throws IOException {
-    Deadline deadline = new Deadline(RealWorld.INSTANCE, timeout);
-    do {
-      try {
-        if (condition.holds()) {
-          return true;
-        }
-      } catch (AshlarException e) {
-        if (!Retry.isTemporary(e)) {
-          throw e;
-        }
-      }
-    } while (deadline.pause());
-    return false;
+  static boolean await(Duration timeout, Calls.Call<Boolean, IOException> condition)
+      throws IOException, InterruptedException {
+    return Deadline.await(
+        timeout,
+        () -> {
+          try {
+            return condition.run();
+          } catch (AshlarException e) {
+            if (!Retry.isTemporary(e)) {
+              throw e;
+            }
+            return false;
+          }
+        });
   }
 
-  static void awaitService(String unit, String failure, Condition condition) throws IOException {
+  static void awaitService(String unit, String failure, Calls.Call<Boolean, IOException> condition)
+      throws IOException, InterruptedException {
     if (!await(START_TIMEOUT, condition)) {
       throw new FailedException(failure + " see 'journalctl -u " + unit + "' and 'ashlar doctor'");
     }
@@ -239,7 +235,7 @@ final class Cluster implements AutoCloseable {
   }
 
   /** Prints the usable space, and what may fail. */
-  void describe() throws IOException {
+  void describe() throws IOException, InterruptedException {
     ClusterStatus status = status();
     // Placement groups for a new policy take a moment. Older data may tolerate less for good.
     int parity = status.dataBytes() > 0 ? 0 : Policy.parse(status.policy()).m();

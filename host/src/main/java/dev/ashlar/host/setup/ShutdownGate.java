@@ -6,7 +6,6 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
 import java.io.IOException;
@@ -49,13 +48,13 @@ final class ShutdownGate {
         cluster.run("server", "ok-to-stop", name);
       } catch (FailedException e) {
         cluster.warn(Program.explain(e) + " Waiting for the other hosts' clients.");
-        Deadline deadline = new Deadline(RealWorld.INSTANCE, MAX_WAIT);
-        while (cluster.servers().stream()
-            .anyMatch(server -> server.maintenanceLeftMs() == 0 && server.state().equals("up"))) {
-          if (!deadline.pause()) {
-            cluster.warn("The other hosts are not shutting down, so this one stops without them");
-            return;
-          }
+        if (!Deadline.await(
+            MAX_WAIT,
+            () ->
+                cluster.servers().stream()
+                    .noneMatch(server ->
+                        server.maintenanceLeftMs() == 0 && server.state().equals("up")))) {
+          cluster.warn("The other hosts are not shutting down, so this one stops without them");
         }
       }
     } catch (AshlarException e) {
@@ -68,7 +67,7 @@ final class ShutdownGate {
     }
   }
 
-  static void open(Invocation in) throws UsageException, IOException {
+  static void open(Invocation in) throws UsageException, IOException, InterruptedException {
     if (!Files.exists(MARKER)) {
       return;
     }

@@ -4,6 +4,8 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,7 +13,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -24,7 +25,6 @@ import org.jspecify.annotations.Nullable;
 final class MasterDirectories {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(20);
-  private static final long POLL_MS = 300;
 
   private MasterDirectories() {}
 
@@ -85,33 +85,27 @@ final class MasterDirectories {
             .toList();
     String raft = ClusterSettings.HOST + ":" + settings.raftPort(index);
     String client = ClusterSettings.HOST + ":" + settings.masterPort(index);
-    long deadline = System.nanoTime() + TIMEOUT.toNanos();
+
     try (AshlarFileSystem fs =
         AshlarFileSystem.connect(
             ClientConfig.of(others).withMasterDeadline(MASTER_DEADLINE), credentials)) {
-      while (true) {
-        try {
-          fs.admin()
-              .administer(
-                  "replace-master",
-                  List.of(old, settings.masterNames().get(index - 1), raft, client));
-          return;
-        } catch (AshlarException e) {
-          if (!dead.get().isEmpty() || deadline - System.nanoTime() < 0) {
-            throw new FailedException(
-                "The other masters did not accept "
-                    + settings.masterNames().get(index - 1)
-                    + " as a replacement for "
-                    + old
-                    + ": "
-                    + e.getMessage()
-                    + " "
-                    + dead.get(),
-                e);
-          }
-        }
-        TimeUnit.MILLISECONDS.sleep(POLL_MS);
-      }
+      new Retry(RealWorld.INSTANCE, TIMEOUT, _ -> dead.get().isEmpty())
+          .run(() ->
+              fs.admin()
+                  .administer(
+                      "replace-master",
+                      List.of(old, settings.masterNames().get(index - 1), raft, client)));
+    } catch (AshlarException e) {
+      throw new FailedException(
+          "The other masters did not accept "
+              + settings.masterNames().get(index - 1)
+              + " as a replacement for "
+              + old
+              + ": "
+              + e.getMessage()
+              + " "
+              + dead.get(),
+          e);
     }
   }
 }

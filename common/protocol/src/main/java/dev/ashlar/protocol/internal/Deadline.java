@@ -1,6 +1,8 @@
 package dev.ashlar.protocol.internal;
 
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
@@ -15,6 +17,21 @@ public final class Deadline {
   public Deadline(World world, Duration timeout) {
     this.world = world;
     endNs = world.nanoTime() + timeout.toNanos();
+  }
+
+  /** Polls a condition in real time, and returns whether it came true before the timeout. */
+  public static <E extends IOException> boolean await(
+      Duration timeout, Calls.Call<Boolean, E> condition) throws E, InterruptedException {
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, timeout);
+    while (!condition.run()) {
+      if (!deadline.pause()) {
+        if (Thread.interrupted()) {
+          throw new InterruptedException();
+        }
+        return false;
+      }
+    }
+    return true;
   }
 
   public boolean expired() {

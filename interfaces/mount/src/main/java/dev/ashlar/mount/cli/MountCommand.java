@@ -19,6 +19,8 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
@@ -41,7 +43,7 @@ public final class MountCommand extends DescribedCommand {
   private static final String READY = "Mounted ";
   private static final String WAITING = "Waiting for the cluster ";
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
-  private static final Duration PROBE_PAUSE = Duration.ofSeconds(1);
+  private static final Duration FOREVER = Duration.ofDays(36_500);
   private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(1024, 32, 1024);
 
   private final GatewayMonitor.Factory http;
@@ -150,33 +152,37 @@ public final class MountCommand extends DescribedCommand {
   }
 
   private static void awaitCluster(Invocation in, ClientConfig config, String remote)
-      throws IOException, InterruptedException {
-    for (boolean first = true; ; first = false) {
-      try (AshlarFileSystem fs =
-          AshlarFileSystem.connect(
-              config.withMasterDeadline(PROBE_TIMEOUT), CredentialsOption.loadForServing(in))) {
-        var _ = fs.resolve(remote);
-        return;
-      } catch (AshlarException e) {
-        if (!Retry.isTemporary(e)) {
-          if (!first) { // the command may have returned
-            LOG.error("Cannot mount {}: {}", remote, Program.explain(e));
+      throws IOException {
+    Credentials credentials = CredentialsOption.loadForServing(in);
+    Calls.Action<AshlarException> probe =
+        () -> {
+          try (AshlarFileSystem fs =
+              AshlarFileSystem.connect(config.withMasterDeadline(PROBE_TIMEOUT), credentials)) {
+            var _ = fs.resolve(remote);
           }
-          throw e;
-        }
-        if (first) {
-          in.terminal()
-              .out()
-              .println(
-                  WAITING
-                      + "(pid "
-                      + ProcessHandle.current().pid()
-                      + "): "
-                      + Terminal.harmless(Program.explain(e)));
-          in.terminal().out().flush();
-        }
+        };
+    try {
+      probe.run();
+      return;
+    } catch (AshlarException e) {
+      if (!Retry.isTemporary(e)) {
+        throw e;
       }
-      Thread.sleep(PROBE_PAUSE);
+      in.terminal()
+          .out()
+          .println(
+              WAITING
+                  + "(pid "
+                  + ProcessHandle.current().pid()
+                  + "): "
+                  + Terminal.harmless(Program.explain(e)));
+      in.terminal().out().flush();
+    }
+    try {
+      new Retry(RealWorld.INSTANCE, FOREVER).run(probe);
+    } catch (AshlarException e) {
+      LOG.error("Cannot mount {}: {}", remote, Program.explain(e)); // the command may have returned
+      throw e;
     }
   }
 

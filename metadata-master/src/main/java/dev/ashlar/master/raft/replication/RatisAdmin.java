@@ -5,6 +5,8 @@ import dev.ashlar.master.raft.apply.LogStateMachine;
 import dev.ashlar.master.raft.transport.PeerLink;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.time.Duration;
@@ -91,9 +93,9 @@ public final class RatisAdmin {
       return "The log is empty: no snapshot is needed";
     }
     machine.snapshots().request(wanted);
-    long deadline = System.nanoTime() + SNAPSHOT_TIMEOUT.toNanos();
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, SNAPSHOT_TIMEOUT);
     while (machine.snapshots().copied() < wanted) {
-      if (System.nanoTime() - deadline > 0) {
+      if (!deadline.pause()) {
         throw new AshlarException(
             ErrorCode.TIMEOUT,
             "The snapshot of "
@@ -107,7 +109,6 @@ public final class RatisAdmin {
         throw new AshlarException(
             ErrorCode.DISK_FAILED, "No snapshot of " + division.getId() + ": " + failure);
       }
-      pause();
     }
     return "Snapshot of " + division.getId() + " at index " + machine.snapshots().copied();
   }
@@ -260,7 +261,7 @@ public final class RatisAdmin {
    * starting master opens that port shortly after its client port.
    */
   private void requireReachable(String operation, RaftPeer member) throws AshlarException {
-    long start = System.nanoTime();
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, GREETING_WAIT);
     try (PeerLink link =
         new PeerLink(member.getId().toString(), member.getAddress(), credentials)) {
       while (true) {
@@ -268,7 +269,7 @@ public final class RatisAdmin {
           link.greet();
           return;
         } catch (IOException e) {
-          if (System.nanoTime() - start > GREETING_WAIT.toNanos()) {
+          if (!deadline.pause()) {
             throw new AshlarException(
                 ErrorCode.INVALID,
                 "Cannot "
@@ -281,7 +282,6 @@ public final class RatisAdmin {
                 e);
           }
         }
-        pause();
       }
     }
   }
@@ -333,12 +333,12 @@ public final class RatisAdmin {
    *
    * @return the names of those that do not
    */
-  private List<String> behind(List<RaftPeer> members) throws AshlarException {
+  private List<String> behind(List<RaftPeer> members) {
     long start = System.nanoTime();
     long decided = division.getRaftLog().getLastCommittedIndex();
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, ANSWER_WAIT);
     List<String> behind;
     do {
-      pause();
       Set<String> responsive =
           respondedWithin(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start));
       Map<String, Long> committed = committed();
@@ -348,9 +348,7 @@ public final class RatisAdmin {
               .map(p -> p.getId().toString())
               .filter(p -> !responsive.contains(p) || committed.getOrDefault(p, -1L) < decided)
               .toList();
-    } while (!behind.isEmpty()
-        && division.getInfo().isLeader()
-        && System.nanoTime() - start < ANSWER_WAIT.toNanos());
+    } while (!behind.isEmpty() && division.getInfo().isLeader() && deadline.pause());
     return behind;
   }
 
@@ -398,15 +396,6 @@ public final class RatisAdmin {
     } catch (IOException e) {
       throw new AshlarException(
           ErrorCode.UNAVAILABLE, "Cannot " + operation + ": " + e.getMessage(), e);
-    }
-  }
-
-  private static void pause() throws AshlarException {
-    try {
-      TimeUnit.MILLISECONDS.sleep(20);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "This master is stopping", e);
     }
   }
 }

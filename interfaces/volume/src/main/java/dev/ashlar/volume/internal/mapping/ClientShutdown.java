@@ -9,6 +9,7 @@ import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.mount.AshlarMount;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.MountSet;
+import dev.ashlar.protocol.internal.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -78,7 +79,7 @@ public final class ClientShutdown {
       endUsers();
     }
     Optional<String> obstacle =
-        Mapping.await(() -> release().isEmpty(), BUSY_TIMEOUT) ? Optional.empty() : release();
+        Deadline.await(BUSY_TIMEOUT, () -> release().isEmpty()) ? Optional.empty() : release();
     if (obstacle.isPresent() && shutdown) {
       var _ = mounts.unmount();
       mounts.sync();
@@ -108,11 +109,11 @@ public final class ClientShutdown {
       user.destroy();
     }
     var _ =
-        Mapping.await(
+        Deadline.await(
+            EXIT_TIMEOUT,
             () ->
                 users.stream().allMatch(user -> user.info().command().isEmpty())
-                    && mounts.users().isEmpty(),
-            EXIT_TIMEOUT);
+                    && mounts.users().isEmpty());
     for (ProcessHandle user : mounts.users()) {
       log.warn("Killing {}, which still uses a mount or a mapped volume", describe(user));
       user.destroyForcibly();

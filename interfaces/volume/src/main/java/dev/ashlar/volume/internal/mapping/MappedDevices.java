@@ -6,6 +6,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.mount.block.LocalDevice;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.cli.VolumeAction;
 import dev.ashlar.volume.cli.VolumeCall;
 import java.io.IOException;
@@ -116,7 +117,7 @@ public final class MappedDevices {
   }
 
   private static void awaitIdle(LocalDevice device) throws IOException, InterruptedException {
-    if (!Mapping.await(() -> device.usage().isEmpty(), IDLE_WAIT)) {
+    if (!Deadline.await(IDLE_WAIT, () -> device.usage().isEmpty())) {
       throw new FailedException(
           device.path()
               + " is in use: it is "

@@ -9,6 +9,7 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.VolumeIdentity;
 import java.io.IOException;
 import java.io.Reader;
@@ -46,7 +47,6 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
   private static final Pattern SOCKET = Pattern.compile("/ashlar-\\p{XDigit}+/private/nbd ");
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(5);
-  private static final Duration POLL = Duration.ofMillis(50);
 
   static Path root(Terminal terminal) {
     return Path.of(Objects.requireNonNullElse(terminal.variable(ROOT_VARIABLE), DEFAULT_ROOT))
@@ -190,7 +190,7 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
     Optional<LocalDevice> device = device();
     if (device.isPresent()) {
       device.get().detach();
-      if (!await(() -> device().isEmpty(), DETACH_TIMEOUT) && !force) {
+      if (!Deadline.await(DETACH_TIMEOUT, () -> device().isEmpty()) && !force) {
         throw new FailedException(
             device.get().path()
                 + " is still open, perhaps in a container; it will be released when it is closed");
@@ -212,25 +212,12 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
       return;
     }
     Calls.Call<Boolean, IOException> ended = () -> file.process().isEmpty();
-    if (grace.isPositive() && process.destroy() && await(ended, grace)) {
+    if (grace.isPositive() && process.destroy() && Deadline.await(grace, ended)) {
       return;
     }
     process.destroyForcibly();
-    if (!await(ended, STOP_TIMEOUT)) {
+    if (!Deadline.await(STOP_TIMEOUT, ended)) {
       throw new FailedException("Process " + process.pid() + " was killed but does not end");
     }
-  }
-
-  /** Returns whether the condition came true in time. */
-  static boolean await(Calls.Call<Boolean, IOException> condition, Duration limit)
-      throws IOException, InterruptedException {
-    long deadline = System.nanoTime() + limit.toNanos();
-    while (!condition.run()) {
-      if (System.nanoTime() - deadline > 0) {
-        return false;
-      }
-      Thread.sleep(POLL);
-    }
-    return true;
   }
 }

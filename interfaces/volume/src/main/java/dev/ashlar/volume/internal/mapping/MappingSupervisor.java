@@ -9,6 +9,7 @@ import dev.ashlar.mount.block.NbdDriver;
 import dev.ashlar.mount.linux.MountSet;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.nbd.NbdClient;
 import dev.ashlar.volume.nbd.OpenExport;
 import java.io.IOException;
@@ -165,8 +166,8 @@ final class MappingSupervisor {
         MountSet mounts = new MountSet(device.get().withDependents(), Set.of());
         if (ClientUnits.isShuttingDown()) {
           var _ =
-              Mapping.await(
-                  () -> mounts.users().isEmpty() && mounts.unmount().isEmpty(), USERS_TIMEOUT);
+              Deadline.await(
+                  USERS_TIMEOUT, () -> mounts.users().isEmpty() && mounts.unmount().isEmpty());
         }
         mounts.sync();
       }
