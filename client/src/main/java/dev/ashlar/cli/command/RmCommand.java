@@ -25,11 +25,13 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import org.apache.commons.cli.Options;
 
 /** rm: removes files and trees. */
 public final class RmCommand extends FileCommand {
   private static final int PARALLEL = 64;
+  private static final int MAX_RESOLVED_PATH = 1024;
 
   public RmCommand() {
     super(
@@ -177,6 +179,18 @@ public final class RmCommand extends FileCommand {
     @Override
     protected Attr lookup(long parent, String name) throws AshlarException {
       return files.lookup(parent, name);
+    }
+
+    @Override
+    protected Optional<Boolean> leadsTo(String path, long inode) throws AshlarException {
+      return path.length() > MAX_RESOLVED_PATH
+          ? Optional.empty()
+          : Optional.of(
+              Calls.orElse(
+                  () -> files.resolve(path, false).attr().inode() == inode,
+                  false,
+                  ErrorCode.NOT_FOUND,
+                  ErrorCode.NOT_DIRECTORY));
     }
 
     @Override

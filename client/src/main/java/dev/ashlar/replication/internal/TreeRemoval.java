@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -16,7 +17,7 @@ import java.util.Set;
  * another client moves away before its turn is kept, with everything below it.
  */
 public abstract class TreeRemoval implements Subtrees.Visitor {
-  /** Only the nearest ancestors of a directory are checked, which bounds the lookups. */
+  /** Without a path, only the nearest ancestors are checked, which bounds the lookups. */
   private static final int MAX_CHECKED_LEVELS = 32;
 
   private record Link(long parent, Entry entry) {}
@@ -28,6 +29,11 @@ public abstract class TreeRemoval implements Subtrees.Visitor {
   private final Set<Long> moved = new HashSet<>();
 
   protected abstract Attr lookup(long parent, String name) throws AshlarException;
+
+  /** Whether a path still leads to an inode, if one request can tell. */
+  protected Optional<Boolean> leadsTo(String path, long inode) throws AshlarException {
+    return Optional.empty();
+  }
 
   /** May return before the file is gone. */
   protected abstract void unlink(long parent, String path, String name) throws IOException;
@@ -50,13 +56,17 @@ public abstract class TreeRemoval implements Subtrees.Visitor {
       unlink(parent, path, entry.name());
       return false;
     }
+    Link next = new Link(parent, entry);
+    Optional<Boolean> inPlace = leadsTo(path, entry.attr().inode());
+    if (inPlace.orElse(false)) {
+      return open.add(next);
+    }
     for (Link link : open.subList(Math.max(0, open.size() - MAX_CHECKED_LEVELS), open.size())) {
       if (moved.contains(link.parent) || !isInPlace(link)) {
         moved.add(link.entry.attr().inode());
       }
     }
-    Link link = new Link(parent, entry);
-    return !moved.contains(parent) && isInPlace(link) && open.add(link);
+    return inPlace.isEmpty() && !moved.contains(parent) && isInPlace(next) && open.add(next);
   }
 
   @Override

@@ -59,10 +59,21 @@ class RmCommandTest {
   }
 
   @Test
+  void keepsDirectoriesWhenAnAncestorOfTheOperandIsMoved() throws IOException {
+    long data = directory(directory(Attr.ROOT, "project"), "data");
+    directory(data, "a");
+    directory(data, "b");
+    remote.beforeRmdir(() -> remote.rename(Attr.ROOT, "project", Attr.ROOT, "kept", false));
+    remove("/project/data");
+    assertEquals("", remote.text("/kept/data/b/f"));
+    assertEquals(1, errors.size());
+  }
+
+  @Test
   void keepsDirectoriesBelowAMovedAncestorInADeepTree() throws IOException {
     long deepest = directory(Attr.ROOT, "t");
     for (int level = 0; level < 40; level++) {
-      deepest = directory(deepest, "d");
+      deepest = directory(deepest, "d".repeat(30)); // too long a path for one request
     }
     long parent = deepest;
     long moved = directory(parent, "moved");
