@@ -30,6 +30,8 @@ public final class JobBoard {
   private static final Duration SHARE_ROTATION = Duration.ofMinutes(5);
 
   private static final Duration MIN_HANDOVER_DELAY = Duration.ofMinutes(5);
+  private static final Duration MAX_HANDOVER_DELAY = Duration.ofHours(1);
+
   private static final int MAX_SENDERS = 64;
   private static final int MAX_JOBS_PER_SENDER = 16;
   private static final int MAX_COUNTS = 8;
@@ -41,7 +43,7 @@ public final class JobBoard {
    */
   public record Share(boolean primary, int index, int count) {}
 
-  private record Received(long atNs, List<ReportJob> jobs) {}
+  private record Received(long atNs, List<ReportJob> jobs, long backupEveryMs) {}
 
   private final String leader;
   private final World world;
@@ -76,7 +78,7 @@ public final class JobBoard {
 
   public synchronized void report(ReportJob job) {
     ReportJob bounded = bounded(job);
-    store(gateways, bounded.status().name() + " " + bounded.status().runner(), List.of(bounded));
+    store(gateways, bounded.status().name() + " " + bounded.status().runner(), List.of(bounded), 0);
   }
 
   /** From now on health warns if no maintenance process checks in. */
@@ -94,7 +96,7 @@ public final class JobBoard {
     checkedInNs = world.nanoTime();
     List<ReportJob> jobs =
         worker.jobs().stream().limit(MAX_JOBS_PER_SENDER).map(JobBoard::bounded).toList();
-    store(workers, name, jobs);
+    store(workers, name, jobs, worker.backupEveryMs());
     expire();
     List<String> live = workers.keySet().stream().sorted().toList();
     boolean termIsNew = checkedInNs - startNs < CheckIn.TIMEOUT.toNanos();
@@ -117,9 +119,18 @@ public final class JobBoard {
       primaryStateSinceNs = checkedInNs;
     } else if (checkedInNs - primaryStateSinceNs > handoverDelayNs && live.size() > 1) {
       primary = fails ? live.get((live.indexOf(primary) + 1) % live.size()) : primary;
-      handoverDelayNs = fails ? 2 * handoverDelayNs : MIN_HANDOVER_DELAY.toNanos();
+      handoverDelayNs =
+          fails
+              ? Math.min(2 * handoverDelayNs, MAX_HANDOVER_DELAY.toNanos())
+              : MIN_HANDOVER_DELAY.toNanos();
       primaryStateSinceNs = checkedInNs;
     }
+  }
+
+  /** The longest interval of any process, so that one which takes no backups hides no warning. */
+  public synchronized Duration backupInterval() {
+    return Duration.ofMillis(
+        workers.values().stream().mapToLong(Received::backupEveryMs).max().orElse(0));
   }
 
   /** The jobs of other processes first, then the duties. */
@@ -157,7 +168,7 @@ public final class JobBoard {
   private synchronized List<ReportJob> received() {
     expire();
     Stream<Received> processes =
-        workers.isEmpty() ? Stream.of(new Received(0, primaryJobs)) : workers.values().stream();
+        workers.isEmpty() ? Stream.of(new Received(0, primaryJobs, 0)) : workers.values().stream();
     return Stream.concat(processes, gateways.values().stream())
         .flatMap(received -> received.jobs.stream())
         .sorted(
@@ -166,8 +177,12 @@ public final class JobBoard {
         .toList();
   }
 
-  private void store(SequencedMap<String, Received> senders, String sender, List<ReportJob> jobs) {
-    senders.putLast(sender, new Received(world.nanoTime(), jobs));
+  private void store(
+      SequencedMap<String, Received> senders,
+      String sender,
+      List<ReportJob> jobs,
+      long backupEveryMs) {
+    senders.putLast(sender, new Received(world.nanoTime(), jobs, backupEveryMs));
     if (senders.size() > MAX_SENDERS) {
       senders.pollFirstEntry();
     }

@@ -11,7 +11,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.Assignment;
 import dev.ashlar.protocol.message.MonitorRequest;
-import java.time.Duration;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
@@ -20,9 +19,7 @@ import org.jspecify.annotations.NullMarked;
 public record JobService(Metadata metadata, Leader leader) {
   public Assignment checkIn(MonitorRequest.CheckIn worker) {
     JobBoard.Share share = leader.jobs().checkIn(worker);
-    if (share.primary()) {
-      leader.backups().expectEvery(Duration.ofMillis(worker.backupEveryMs()));
-    }
+    leader.backups().expectEvery(leader.jobs().backupInterval());
     Topology topology = metadata.topology();
     return metadata.read(txn ->
         new Assignment(

@@ -14,9 +14,11 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
 import java.lang.reflect.Proxy;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** How the leader assigns maintenance jobs to workers, and tracks their failures. */
@@ -88,6 +90,21 @@ class JobBoardTest {
     assertEquals(Map.of(5, "m3", 15, "m1", 35, "m2", 75, "m3"), handovers(80, "m1", "m2", "m3"));
     assertEquals(Map.of(), handovers(81));
     assertEquals(Map.of(5, "m1"), handovers(6, "m3"));
+  }
+
+  @Test
+  void handoverDelayIsAtMostAnHour() {
+    assertEquals(Set.of(5, 15, 35, 75, 135, 195), handovers(200, "m1", "m2", "m3").keySet());
+  }
+
+  @Test
+  void backupsAreExpectedWhileAnyWorkerWouldTakeThem() {
+    board.checkIn(new CheckIn("m1", List.of(), 3_600_000));
+    checkIn("m2");
+    assertEquals(Duration.ofHours(1), board.backupInterval());
+    seconds += 6;
+    checkIn("m2");
+    assertEquals(Duration.ZERO, board.backupInterval());
   }
 
   @Test
