@@ -337,7 +337,7 @@ public final class LmdbStore implements KeyValueStore {
       Files.copy(file, fresh.resolve(DATA_FILE));
       LocalFiles.sync(fresh.resolve(DATA_FILE));
       LocalFiles.delete(dir);
-      AtomicFile.rename(fresh, dir);
+      AtomicFile.install(fresh, dir);
       open();
     });
   }

@@ -213,7 +213,7 @@ public final class StartCheck {
     if (!Files.isRegularFile(next) || !matchesBackup(next)) {
       return false;
     }
-    AtomicFile.rename(next, file);
+    AtomicFile.install(next, file);
     return true;
   }
 
