@@ -2,6 +2,7 @@ package dev.ashlar.master.placement;
 
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
@@ -10,10 +11,10 @@ import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.HealthReason;
 import java.util.Arrays;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 
@@ -83,16 +84,24 @@ public final class Narrowing {
   }
 
   /**
-   * Whether re-encoding may use the reserve. It frees as much as it takes on the disks that hold
-   * narrow chunks, but would exhaust the reserve of any other full disk.
+   * Whether re-encoding may use the reserve. It spreads its blocks over all disks, so it would
+   * exhaust the reserve of a full disk that holds less than its share of the narrow blocks.
    */
   public static boolean mayUseReserve(Topology topology, ClusterView view) {
-    Set<Long> full = new HashSet<>(topology.disks().keySet());
-    full.removeIf(disk ->
-        !view.disk(disk).health().readable()
-            || SpaceReserve.excludedFrom(view).disk(disk).writable());
-    groups(topology).forEach(group -> Arrays.stream(group.members()).forEach(full::remove));
-    return full.isEmpty();
+    Map<Long, Long> narrowBytes = new HashMap<>();
+    for (GroupRow group : groups(topology).toList()) {
+      long bytes = topology.countsOf(group).bytes() / Policies.of(group.policy()).k();
+      Arrays.stream(group.members()).forEach(disk -> narrowBytes.merge(disk, bytes, Long::sum));
+    }
+    long total = narrowBytes.values().stream().mapToLong(Long::longValue).sum();
+    List<DiskRow> disks =
+        new Placement(topology, view).inService().stream().map(topology.disks()::get).toList();
+    double capacity = disks.stream().mapToLong(DiskRow::capacityBytes).sum();
+    return disks.stream()
+        .allMatch(disk ->
+            SpaceReserve.excludedFrom(view).disk(disk.id()).writable()
+                || narrowBytes.getOrDefault(disk.id(), 0L)
+                    >= total * (disk.capacityBytes() / capacity));
   }
 
   private static Stream<GroupRow> groups(Topology topology) {

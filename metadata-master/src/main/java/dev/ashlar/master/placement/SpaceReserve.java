@@ -2,7 +2,7 @@ package dev.ashlar.master.placement;
 
 import java.util.function.ToLongFunction;
 
-/** Disk capacity that only compaction may use, so that a full cluster can still free space. */
+/** Disk capacity that is kept for the work that frees space on a full cluster. */
 public final class SpaceReserve {
   private static final long MAX_BYTES = 1L << 30;
   private static final int PERCENT = 2;

@@ -87,6 +87,23 @@ class NarrowingTest {
     assertFalse(Narrowing.mayUseReserve(c.topology(), c.view()));
   }
 
+  @Test
+  void aFewNarrowChunksOfAnEarlierOutageDoNotOpenTheReserve() throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("mirror-2-64k-8128k", 3, 1);
+    for (String away : List.of("h1", "h3")) {
+      c.setHost(away, Health.SUSPECT);
+      new Placement(c.topology(), c.view())
+          .missingGroups(c.world.policy, true)
+          .forEach(c.world::apply);
+      c.write(away.equals("h1") ? 1 : 20);
+      c.setHost(away, Health.UP);
+    }
+    c.setHost("h1", Health.FULL);
+    assertTrue(Narrowing.mayUseReserve(c.topology(), c.view()));
+    c.setHost("h3", Health.FULL);
+    assertFalse(Narrowing.mayUseReserve(c.topology(), c.view()));
+  }
+
   /** Each outage needs complete groups on the remaining hosts, and reuses earlier ones. */
   @Test
   void narrowGroupsAreWholeInEveryOutageAndAreReused() throws AshlarException {
