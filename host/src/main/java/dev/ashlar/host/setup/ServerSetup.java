@@ -46,7 +46,7 @@ final class ServerSetup {
   private final String name;
   private final boolean founder;
   private final boolean encrypted;
-  private final @Nullable MasterConfig master;
+  private @Nullable MasterConfig master;
   private final @Nullable ChunkServerConfig server;
   private final String address;
   private final Plan plan = new Plan();
@@ -119,10 +119,11 @@ final class ServerSetup {
   }
 
   void run() throws UsageException, IOException, InterruptedException {
-    if (!in.has("disk")) {
+    if (!in.has("disk") && server == null) {
       throw new UsageException("A server needs at least one --disk");
     }
-    List<String> texts = new ArrayList<>(List.of(in.line().getOptionValues("disk")));
+    List<String> texts =
+        new ArrayList<>(in.has("disk") ? List.of(in.line().getOptionValues("disk")) : List.of());
     List<DiskDir> sources = disks(in, "--disk", texts);
     Path masterSource = null;
     if (in.has("master-disk")) {
@@ -130,14 +131,18 @@ final class ServerSetup {
       masterSource = disks(in, "--master-disk", texts).getLast().path();
     }
     checkEarlierSetup();
-    for (int port :
-        master == null
-            ? List.of(Host.MASTER_PORT, Host.RAFT_PORT, Host.SERVER_PORT)
-            : List.<Integer>of()) {
-      OwnAddress.requireFree(address, port);
+    if (master == null) {
+      OwnAddress.requireFree(address, Host.MASTER_PORT);
+      OwnAddress.requireFree(address, Host.RAFT_PORT);
+    }
+    if (server == null) {
+      OwnAddress.requireFree(address, Host.SERVER_PORT);
     }
     if (!founder) {
       checkCluster();
+    }
+    if (master != null && masterSource != null && !Storage.holds(masterSource, master.dir())) {
+      dropMaster(master.dir());
     }
 
     plan.add(
@@ -198,6 +203,26 @@ final class ServerSetup {
       throw new FailedException(
           "This host was set up without encryption: run 'ashlar leave', and erase its disks first");
     }
+  }
+
+  /** The others answer without this master, so a new one can take its place. */
+  private void dropMaster(Path directory) throws IOException, InterruptedException {
+    if (founder || Host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)) {
+      throw new FailedException(
+          "This host's master is in "
+              + directory
+              + ". To replace it, run 'systemctl stop "
+              + Host.MASTER_UNIT
+              + "', and join with an invitation from another host");
+    }
+    master = null;
+    plan.add(
+        "Give up the master in " + directory,
+        () -> {
+          Host.run("systemctl", "stop", Host.MASTER_UNIT);
+          Storage.release(directory.resolve("..").normalize(), () -> {});
+          Files.delete(Host.MASTER_CONFIG);
+        });
   }
 
   /** Checks with temporary credentials that the cluster answers, and that the name is free. */

@@ -25,6 +25,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -248,6 +249,11 @@ record Storage(Plan plan, String label, boolean encrypted) {
     return found.size() == 1 && found.getFirst().label.startsWith("ashlar-")
         ? mountPoint(found.getFirst().uuid)
         : null;
+  }
+
+  /** Whether a directory lies on a device that has been prepared, or in another directory. */
+  static boolean holds(Path source, Path directory) throws IOException, InterruptedException {
+    return directory.startsWith(Objects.requireNonNullElse(mountPointOf(source), source));
   }
 
   private static Path mountPoint(String uuid) {
