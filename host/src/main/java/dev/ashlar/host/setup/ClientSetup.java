@@ -10,7 +10,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 
 /** Makes the commands of this host, or of one user, use a cluster without flags. */
 final class ClientSetup {
@@ -66,6 +68,11 @@ final class ClientSetup {
    */
   static void configure(Path directory, List<String> masters, IdentityRole role)
       throws IOException {
+    Set<String> known = new LinkedHashSet<>(masters);
+    HostDefaults earlier = HostDefaults.read(directory);
+    if (earlier != null) {
+      known.addAll(earlier.masters()); // the invitation may be an old one
+    }
     Host.write(
         directory.resolve(HostDefaults.FILE),
         """
@@ -73,7 +80,7 @@ final class ClientSetup {
         cluster=%s
         credentials=credentials/%s
         """
-            .formatted(String.join(",", masters), role.label()));
+            .formatted(String.join(",", known), role.label()));
     if (directory.equals(Host.ETC) && !Files.exists(Host.ENVIRONMENT)) {
       Host.write(
           Host.ENVIRONMENT,
