@@ -26,7 +26,7 @@ import org.apache.commons.cli.Option;
 /** {@code ashlar cluster}: stops and starts all hosts in order, through SSH. */
 public final class ClusterCommand extends CompoundCommand {
   /** The hosts that were stopped, one to a line, because a stopped cluster cannot name them. */
-  private static final Path STOPPED = Host.ETC.resolve("stopped-hosts");
+  private static final Path STOPPED = Host.PENDING.resolve("stopped-hosts");
 
   private static final String SSH = "ssh -o BatchMode=yes -o ConnectTimeout=10";
   private static final int SSH_FAILED = 255;
@@ -199,7 +199,7 @@ public final class ClusterCommand extends CompoundCommand {
             }
             if (started.size() < hosts.size()) {
               throw new FailedException(
-                  "The cluster runs, but without the hosts that could not be reached");
+                  "The cluster runs, but without the hosts that could not be reached. Their data will be rebuilt unless they return soon");
             }
             Files.deleteIfExists(STOPPED);
             cluster.describe();

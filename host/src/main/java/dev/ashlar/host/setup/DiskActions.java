@@ -38,6 +38,9 @@ public final class DiskActions {
               in -> change(in, in.operands().getFirst(), in.operands().subList(1, 2)),
               Plan.DRY_RUN));
 
+  /** The operand and the path of the disk that is being replaced, whose names vanish on the way. */
+  private static final Path REPLACED = Host.PENDING.resolve("replaced-disk");
+
   private DiskActions() {}
 
   private static void change(Invocation in, @Nullable String replaced, List<String> added)
@@ -65,7 +68,7 @@ public final class DiskActions {
             cluster.admit(server.name(), disks, replaced == null && Host.isMarked(Host.ETC));
           });
       if (replaced != null) {
-        retire(plan, cluster, server, find(cluster, server, replaced), disks.getFirst());
+        retire(plan, cluster, server, replaced, disks.getFirst());
       }
       plan.add("Wait for the cluster to settle", cluster::describe);
       plan.execute(in);
@@ -94,6 +97,14 @@ public final class DiskActions {
   /** Finds a configured disk by its id, its path or its device. */
   private static DiskDir find(Cluster cluster, ChunkServerConfig server, String text)
       throws IOException, InterruptedException {
+    List<String> note = Files.exists(REPLACED) ? Files.readAllLines(REPLACED) : List.of();
+    if (note.size() == 2 && note.getFirst().equals(text)) {
+      Path path = Path.of(note.getLast());
+      return server.disks().stream()
+          .filter(disk -> disk.path().equals(path))
+          .findAny()
+          .orElse(new DiskDir(path, 0));
+    }
     String local = text.replaceFirst("^" + Pattern.quote(server.name() + ":"), "");
     Set<Path> paths = new HashSet<>();
     if (local.startsWith("/")) {
@@ -119,14 +130,15 @@ public final class DiskActions {
   }
 
   private static void retire(
-      Plan plan, Cluster cluster, ChunkServerConfig server, DiskDir old, DiskDir successor)
-      throws IOException {
+      Plan plan, Cluster cluster, ChunkServerConfig server, String replaced, DiskDir successor)
+      throws IOException, InterruptedException {
+    DiskDir old = find(cluster, server, replaced);
     String line = Host.asBytes(line(old));
     if (old.path().equals(successor.path())) {
       throw new FailedException(
           "A disk cannot replace itself: name a blank device or another directory");
     }
-    if (!Host.lines(Host.SERVER_CONFIG).contains(line)) {
+    if (server.disks().contains(old) && !Host.lines(Host.SERVER_CONFIG).contains(line)) {
       throw new FailedException(
           Host.SERVER_CONFIG
               + " has no line '"
@@ -136,6 +148,7 @@ public final class DiskActions {
     plan.add(
         "Move or rebuild the data of " + old.path() + ", and remove that disk",
         () -> {
+          Host.write(REPLACED, replaced + "\n" + old.path());
           for (Inventory.Disk disk : cluster.disksOf(server.name())) {
             if (disk.path().equals(old.path().toString())
                 && !disk.id().isEmpty()
@@ -149,13 +162,15 @@ public final class DiskActions {
         });
     plan.add(
         "Unmount it, and take it out of the configuration",
-        () ->
-            Storage.release(
-                old.path(),
-                () -> {
-                  Host.edit(Host.SERVER_CONFIG, line::equals);
-                  Host.run("systemctl", "reload", Host.SERVER_UNIT);
-                }));
+        () -> {
+          Storage.release(
+              old.path(),
+              () -> {
+                Host.edit(Host.SERVER_CONFIG, line::equals);
+                Host.run("systemctl", "reload", Host.SERVER_UNIT);
+              });
+          Files.delete(REPLACED);
+        });
   }
 
   /** Removes the disks that a dead host of the same name had. The leader refuses a loss of data. */

@@ -43,6 +43,9 @@ final class Host {
   /** Marks a configuration directory whose CA and credentials are ours to replace and delete. */
   static final String MARKER = "setup";
 
+  /** Holds the notes with which interrupted commands, and the next boot, finish their work. */
+  static final Path PENDING = ETC.resolve("pending");
+
   static final String USER = "ashlar";
   static final String MASTER_UNIT = "ashlar-master.service";
   static final String SERVER_UNIT = "ashlar-chunk-server.service";
@@ -180,6 +183,7 @@ final class Host {
   }
 
   static void write(Path file, String text) throws IOException {
+    makeDirectory(Objects.requireNonNull(file.getParent()), 0755);
     write(file, text.getBytes(StandardCharsets.UTF_8), 0644);
   }
 

@@ -172,15 +172,24 @@ public final class LeaveCommand extends DescribedCommand {
     }
     if (Libc.isRoot() && Files.isDirectory(Path.of("/run/systemd/system"))) {
       plan.add(
-          "Stop this host's mounts, mappings and gateways",
+          "Stop this host's mounts, mappings and gateways"
+              + (Host.lines(Storage.FSTAB).stream().anyMatch(LeaveCommand::usesCluster)
+                  ? "; please delete their lines in " + Storage.FSTAB
+                  : ""),
           () -> {
             if (Host.succeeds("systemctl", "cat", Host.CLIENTS_UNIT)
                 && !Host.succeeds("systemctl", "stop", Host.CLIENTS_UNIT)) {
               throw new FailedException(
                   "A program still uses the cluster: 'journalctl -u ashlar-unmount' names it");
             }
+            var _ = Host.succeeds("systemctl", "disable", "ashlar-volume@.service");
           });
     }
+  }
+
+  private static boolean usesCluster(String fstabLine) {
+    return Storage.hasField(fstabLine, 2, "ashlar")
+        || fstabLine.strip().startsWith("/run/ashlar-volumes/");
   }
 
   private static void forget(Plan plan, Path directory) {
@@ -190,7 +199,8 @@ public final class LeaveCommand extends DescribedCommand {
           for (IdentityRole role : IdentityRole.values()) {
             LocalFiles.delete(directory.resolve("credentials").resolve(role.label()));
           }
-          for (String name : List.of("environment", "ca", HostDefaults.FILE, Host.MARKER)) {
+          for (String name :
+              List.of("environment", "ca", "pending", HostDefaults.FILE, Host.MARKER)) {
             LocalFiles.delete(directory.resolve(name));
           }
         });

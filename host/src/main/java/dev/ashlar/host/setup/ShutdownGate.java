@@ -24,7 +24,7 @@ import java.util.List;
  */
 final class ShutdownGate {
   /** Exists while the maintenance is this class's, and not the operator's. */
-  private static final Path MARKER = Host.ETC.resolve("maintenance-for-shutdown");
+  private static final Path MARKER = Host.PENDING.resolve("maintenance-for-shutdown");
 
   /** No longer than the masters wait for a silent server anyway. */
   private static final Duration MAINTENANCE = Duration.ofMinutes(10);
