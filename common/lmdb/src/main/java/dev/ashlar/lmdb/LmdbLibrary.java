@@ -5,6 +5,9 @@ import dev.ashlar.protocol.EnvironmentException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +41,7 @@ public final class LmdbLibrary {
     if (failure != null) {
       throw unusable(failure, null);
     }
-    Path parent = Path.of(System.getProperty(EXTRACT_TO, System.getProperty("java.io.tmpdir")));
+    Path parent = Path.of(System.getProperty(EXTRACT_TO, defaultParent()));
     Path directory;
     try {
       directory = Files.createTempDirectory(parent, "ashlar-lmdb-");
@@ -56,6 +59,25 @@ public final class LmdbLibrary {
       throw unusable(failure, e);
     } finally {
       LocalFiles.delete(directory);
+    }
+  }
+
+  /** The temporary directory, unless it is mounted noexec. Then that of the service or the user. */
+  private static String defaultParent() {
+    String temporary = System.getProperty("java.io.tmpdir");
+    try {
+      Path probe =
+          Files.createTempFile(
+              "ashlar-",
+              "",
+              PosixFilePermissions.asFileAttribute(Set.of(PosixFilePermission.OWNER_EXECUTE)));
+      boolean executable = Files.isExecutable(probe);
+      Files.delete(probe);
+      return executable
+          ? temporary
+          : System.getenv().getOrDefault("STATE_DIRECTORY", System.getProperty("user.home"));
+    } catch (IOException e) {
+      return temporary; // the caller reports it
     }
   }
 
