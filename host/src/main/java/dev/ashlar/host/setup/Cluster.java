@@ -179,10 +179,16 @@ final class Cluster implements AutoCloseable {
         });
   }
 
-  static void awaitService(String unit, String failure, Calls.Call<Boolean, IOException> condition)
+  /** Gives up early if the service keeps failing. */
+  static void awaitService(String name, String failure, Calls.Call<Boolean, IOException> condition)
       throws IOException, InterruptedException {
-    if (!await(START_TIMEOUT, condition)) {
-      throw new FailedException(failure + " see 'journalctl -u " + unit + "' and 'ashlar doctor'");
+    Unit unit = new Unit(name);
+    long tolerated = unit.restarts() + 1;
+    if (!await(START_TIMEOUT, () -> condition.run() || unit.restarts() > tolerated)) {
+      throw new FailedException(failure + " see 'journalctl -u " + name + "' and 'ashlar doctor'");
+    }
+    if (unit.restarts() > tolerated) {
+      throw new FailedException(name + " keeps failing; " + unit.lastError());
     }
   }
 

@@ -176,8 +176,13 @@ final class HostChecks {
       if ((unit.equals(Host.MASTER_UNIT) ? master : server) == null) {
         continue;
       }
-      String pid = Programs.output("systemctl", "show", "--value", "--property=MainPID", unit);
-      if (!Host.succeeds("systemctl", "is-enabled", unit) || pid.equals("0")) {
+      Unit service = new Unit(unit);
+      String pid = service.property("MainPID");
+      if (service.restarts() > 0 && isNew(Long.parseLong(pid))) {
+        problem(
+            unit + " has just failed; " + service.lastError(),
+            "Remove the cause; systemd restarts it by itself");
+      } else if (!Host.succeeds("systemctl", "is-enabled", unit) || pid.equals("0")) {
         problem(
             unit + (pid.equals("0") ? " is not running" : " does not start at boot"),
             "Run 'systemctl enable --now "
@@ -195,6 +200,14 @@ final class HostChecks {
     }
   }
 
+  /** Whether a process has ended, or has started within the last minute. */
+  private static boolean isNew(long pid) {
+    return ProcessHandle.of(pid)
+        .flatMap(process -> process.info().startInstant())
+        .map(start -> start.plusSeconds(60).isAfter(Instant.now()))
+        .orElse(true);
+  }
+
   private void checkDirectories() throws UsageException, IOException, InterruptedException {
     if (master != null) {
       checkDirectory(master.dir(), "ext4|xfs");
@@ -202,6 +215,10 @@ final class HostChecks {
     for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
       if (DiskHome.exists(disk.path())) {
         checkDirectory(disk.path(), "ext4|xfs|btrfs");
+      } else if (Storage.isMounted(disk.path())) {
+        problem(
+            disk.path() + " is mounted, but holds no disk",
+            "See its state in 'ashlar disk list', and 'dmesg' for errors of the device");
       } else {
         problem(
             disk.path() + " holds no disk: its device is missing, locked or dead",

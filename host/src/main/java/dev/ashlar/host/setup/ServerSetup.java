@@ -343,7 +343,8 @@ final class ServerSetup {
       new Quorum(cluster).complete();
       DiskActions.forgetUnconfigured(cluster, Host.requireServer(in.terminal()));
       cluster.describe();
-      if (cluster.status().masters().size() == 1) {
+      if (cluster.servers().size() < PolicyChoice.REDUNDANT_HOSTS
+          && cluster.status().masters().size() == 1) {
         in.terminal()
             .out()
             .println(

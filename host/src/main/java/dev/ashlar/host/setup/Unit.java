@@ -1,0 +1,43 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.linux.Programs;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+
+/** What systemd knows about one of this host's services. */
+record Unit(String name) {
+  String property(String property) throws IOException {
+    return output("systemctl", "show", "--value", "--property=" + property, name);
+  }
+
+  /** How often systemd has restarted it after a failure. */
+  long restarts() throws IOException {
+    return Long.parseLong(property("NRestarts"));
+  }
+
+  /** Quotes its last error in the journal, or says where to look. */
+  String lastError() throws IOException {
+    return output(
+            "journalctl",
+            "--boot",
+            "--quiet",
+            "--output=cat",
+            "--priority=err",
+            "--lines=200",
+            "_SYSTEMD_UNIT=" + name)
+        .lines()
+        .filter(line -> line.matches("(ashlar|\\S+ ERROR ).*"))
+        .reduce((_, later) -> later)
+        .map(line -> "its last error was: " + line)
+        .orElse("see 'journalctl -u " + name + "'");
+  }
+
+  private static String output(String... command) throws IOException {
+    try {
+      return Programs.output(command);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("Interrupted while " + command[0] + " ran");
+    }
+  }
+}
