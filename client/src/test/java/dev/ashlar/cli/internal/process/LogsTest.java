@@ -8,7 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.Level;
 import java.util.logging.LogManager;
+import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +28,20 @@ final class LogsTest {
                 Logger.getLogger("dev.ashlar.Server").info("stopped");
               }));
     }
+  }
+
+  @Test
+  void journalLinesHaveThePriorityOfTheirMessage() {
+    LogRecord failure = new LogRecord(Level.WARNING, "disk failed");
+    failure.setLoggerName("dev.ashlar.Server");
+    failure.setThrown(new IllegalStateException("cause"));
+    JournalFormatter formatter = new JournalFormatter();
+    List<String> lines = formatter.format(failure).lines().toList();
+    assertTrue(
+        lines.size() > 1 && lines.stream().allMatch(line -> line.startsWith("<4>")),
+        lines.toString());
+    failure.setLevel(Level.INFO);
+    assertTrue(formatter.format(failure).startsWith("<6>"));
   }
 
   @Test
