@@ -1,5 +1,7 @@
 package dev.ashlar.master.healing;
 
+import dev.ashlar.protocol.Plural;
+
 /**
  * Blocks that need a rebuild and cannot get one now.
  *
@@ -36,7 +38,12 @@ public record Stall(Reason reason, long blocks, String detail) {
   }
 
   public String message() {
-    return "The rebuild of " + blocks + " blocks is stalled: " + reason.description + "; " + detail;
+    return "The rebuild of "
+        + Plural.of(blocks, "block")
+        + " is stalled: "
+        + reason.description
+        + "; "
+        + detail;
   }
 
   Stall plus(Stall other) {
