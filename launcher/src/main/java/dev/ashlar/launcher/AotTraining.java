@@ -19,12 +19,12 @@ import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.Readiness;
 import dev.ashlar.launcher.local.ServerSettings;
 import dev.ashlar.launcher.local.UpCommand;
+import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -168,7 +168,7 @@ final class AotTraining implements AutoCloseable {
     if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS) || process.exitValue() != 0) {
       throw new FailedException(kind.cache(caches) + " could not be recorded");
     }
-    Files.move(kind.cache(directory.root()), kind.cache(caches), StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.install(kind.cache(directory.root()), kind.cache(caches));
   }
 
   @Override
