@@ -60,7 +60,7 @@ final class BenchTest {
   }
 
   @Test
-  @Tag("extended")
+  @Tag("slow")
   void volumeJobsRun(@TempDir Path dir) throws Exception {
     assumeTrue(Fio.isInstalled() || "true".equals(System.getenv("CI")), "needs fio");
     measure(dir, "volume-jobs", "--seconds", "1");
@@ -95,7 +95,7 @@ final class BenchTest {
   }
 
   @Test
-  @Tag("extended")
+  @Tag("slow")
   void s3CaseReportsEveryJob(@TempDir Path dir) throws Exception {
     String text = measure(dir, "s3");
     for (String job : List.of("PUT 16 KiB", "GET 16 KiB", "MB/s", "listing", "peak-MiB")) {
@@ -104,7 +104,7 @@ final class BenchTest {
   }
 
   @Test
-  @Tag("extended")
+  @Tag("slow")
   void snapshotCaseReportsBothRatios(@TempDir Path dir) throws Exception {
     String text = measure(dir, "snapshots");
     assertEquals(5, text.lines().filter(line -> line.contains("%-of-no-snapshots")).count(), text);
