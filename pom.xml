@@ -183,7 +183,7 @@
         <compilerArgs>
           <arg>--add-modules=jdk.incubator.vector</arg>
           <arg>-parameters</arg>
-          <!-- For a javac in its own process: with static analysis, or when Maven runs on another JDK. -->
+          <!-- For a javac in its own process, when Maven runs on another JDK. -->
           <arg>-J-XX:TieredStopAtLevel=1</arg><arg>-J-XX:+UseSerialGC</arg>
         </compilerArgs>
       </configuration></plugin>
@@ -204,42 +204,7 @@
       <executions><execution><phase>process-sources</phase><goals><goal>check</goal></goals></execution></executions>
     </plugin></plugins></build>
   </profile><profile>
-    <!-- Static analysis, on in CI: Error Prone for all code, NullAway for main code. Warnings are errors. -->
-    <id>lint</id><activation><property><name>env.CI</name></property></activation>
-    <properties>
-      <errorprone.flags>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:OperatorPrecedence:OFF -Xep:FutureReturnValueIgnored:OFF -Xep:ReferenceEquality:OFF -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.flags>
-    </properties>
-    <build><pluginManagement><plugins>
-      <plugin><artifactId>maven-compiler-plugin</artifactId><configuration>
-        <fork>true</fork>
-        <compilerArgs combine.children="append">
-          <arg>-Xlint:all,-incubating,-processing,-classfile,-path</arg><arg>-Werror</arg>
-          <arg>-Xdoclint:all,-missing</arg>
-          <arg>-XDcompilePolicy=simple</arg><arg>--should-stop=ifError=FLOW</arg><arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-          <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-          <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-          <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-          <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-          <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-          <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-          <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-          <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-          <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-          <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-        </compilerArgs>
-        <annotationProcessorPaths combine.children="append">
-          <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
-          <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
-        </annotationProcessorPaths>
-      </configuration><executions>
-        <execution><id>default-compile</id><configuration><compilerArgs combine.children="append">
-          <arg>-Xplugin:ErrorProne ${errorprone.flags} -Xep:NullAway:ERROR</arg>
-        </compilerArgs></configuration></execution>
-        <execution><id>default-testCompile</id><configuration><compilerArgs combine.children="append">
-          <arg>-Xplugin:ErrorProne ${errorprone.flags} -Xep:NullAway:OFF</arg>
-        </compilerArgs></configuration></execution>
-      </executions></plugin>
-    </plugins></pluginManagement></build>
+    <id>lint</id><modules><module>verification/lint</module></modules>
   </profile><profile>
     <!-- Only the tests that the default build leaves out for their run time. CI runs both. -->
     <id>extended</id>

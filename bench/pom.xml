@@ -15,7 +15,7 @@
   </dependencies>
   <build><plugins>
     <plugin><artifactId>maven-compiler-plugin</artifactId><configuration>
-      <annotationProcessorPaths combine.children="append">
+      <annotationProcessorPaths>
         <path><groupId>org.openjdk.jmh</groupId><artifactId>jmh-generator-annprocess</artifactId><version>${jmh.version}</version></path>
       </annotationProcessorPaths></configuration></plugin>
     <plugin><artifactId>maven-jar-plugin</artifactId><configuration><archive><manifest>

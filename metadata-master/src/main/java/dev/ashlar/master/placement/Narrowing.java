@@ -95,7 +95,8 @@ public final class Narrowing {
     }
     long total = narrowBytes.values().stream().mapToLong(Long::longValue).sum();
     List<DiskRow> disks =
-        new Placement(topology, view).inService().stream().map(topology.disks()::get).toList();
+        new Placement(topology, view)
+            .inService().stream().map(id -> topology.disks().get(id)).toList();
     double capacity = disks.stream().mapToLong(DiskRow::capacityBytes).sum();
     return disks.stream()
         .allMatch(disk ->
