@@ -426,9 +426,12 @@ public final class LmdbStore implements KeyValueStore {
   }
 
   private void syncFailed(RuntimeException e) {
-    LOG.warn("Cannot write the store {}: {}", dir, e.getMessage());
     // LMDB reports a short write to a full file system as EIO.
     boolean diskFull = dir.toFile().getUsableSpace() < BUFFER_BYTES;
+    LOG.error(
+        "Cannot write the store {}: {}",
+        dir,
+        diskFull ? "its file system is full. Free some space there" : e.getMessage());
     if (!diskFull
         && !EnvironmentFaults.caused(e)
         && !(e.getCause() instanceof Env.MapFullException)) {
