@@ -110,10 +110,11 @@ public final class ClusterCommand extends CompoundCommand {
               }
             });
       }
-      plan.add("Stop the chunk servers", () -> systemctl(in, hosts, "stop", Host.SERVER_UNIT));
+      // A leader would report the data as unavailable.
+      plan.add("Stop the masters", () -> systemctl(in, hosts, "stop", Host.MASTER_UNIT));
       plan.add(
-          "Stop the masters; 'ashlar cluster start' on this host resumes",
-          () -> systemctl(in, hosts, "stop", Host.MASTER_UNIT));
+          "Stop the chunk servers; 'ashlar cluster start' on this host resumes",
+          () -> systemctl(in, hosts, "stop", Host.SERVER_UNIT));
       plan.execute(in);
     }
   }
