@@ -27,10 +27,14 @@ import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -225,6 +229,20 @@ final class Cluster implements AutoCloseable {
                     .filter(isNew.and(disk -> disk.state().matches("up|full")))
                     .count()
                 >= paths.size());
+    Map<Object, Path> byDevice = new HashMap<>();
+    for (DiskDir disk : Host.requireServer(terminal).disks()) {
+      Path other =
+          Files.isDirectory(disk.path())
+              ? byDevice.putIfAbsent(Files.getAttribute(disk.path(), "unix:dev"), disk.path())
+              : null;
+      if (other != null && paths.contains(disk.path().toString())) {
+        warn(
+            disk.path()
+                + " and "
+                + other
+                + " count as two disks, but share a file system, and so fail together");
+      }
+    }
     String present = status().policy();
     String chosen =
         PolicyChoice.after(present, disksPerHost(isNew.negate()), disksPerHost(_ -> true));

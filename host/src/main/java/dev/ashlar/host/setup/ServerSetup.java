@@ -339,6 +339,7 @@ final class ServerSetup {
           () -> cluster.masterAt(address + ":" + Host.MASTER_PORT).isPresent());
       // If the directory is ever lost, the master must not found a second cluster.
       Host.edit(Host.MASTER_CONFIG, "join=true"::equals, "join=true");
+      cluster.endMaintenance(name); // that of a reinstalled host
       cluster.admit(name, disks, true);
       new Quorum(cluster).complete();
       DiskActions.forgetUnconfigured(cluster, Host.requireServer(in.terminal()));

@@ -264,7 +264,10 @@ public final class LifecycleActions {
   private String checkDrain(String subject, Set<Long> disks) throws AshlarException {
     MovePlanner.DrainForecast forecast = MovePlanner.forecastDrain(topology, view, disks);
     if (!forecast.obstacle().isEmpty()) {
-      refuse("drain " + subject, forecast.obstacle(), "Add disks first");
+      refuse(
+          "drain " + subject,
+          forecast.obstacle(),
+          "Add disks first, or resume those that are in maintenance");
       return "\nWarning: the drain cannot finish yet: " + forecast.obstacle();
     }
     return forecast.lessEvenGroups() == 0
