@@ -11,6 +11,7 @@ import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
+import org.jspecify.annotations.Nullable;
 
 /** Configures the log destination of this process. SLF4J is bound to java.util.logging. */
 public final class Logs {
@@ -105,6 +106,12 @@ public final class Logs {
     OWN.setLevel(Level.INFO);
     RATIS.setLevel(Level.WARNING);
     APPENDER.setLevel(Level.SEVERE);
+    handler.setFilter(record -> !isRefusalWhileStopping(record.getThrown()));
     ROOT.addHandler(handler);
+  }
+
+  /** Ratis logs an error for each request of the leader that reaches a master as it stops. */
+  private static boolean isRefusalWhileStopping(@Nullable Throwable thrown) {
+    return thrown != null && thrown.getClass().getSimpleName().equals("ServerNotReadyException");
   }
 }
