@@ -9,6 +9,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.host.config.ValueSyntax;
+import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.PemFiles;
@@ -60,6 +61,10 @@ public final class DiskActions {
           new Storage(
                   plan, Storage.label(ca, server.name()), Host.requiresEncryption(in.terminal()))
               .addDisks(sources, server.disks());
+      MasterConfig master = Host.master(in.terminal());
+      if (master != null) {
+        Storage.requireApart(master.dir(), disks);
+      }
       plan.add(
           "Add " + Plural.of(disks.size(), "disk") + " to the running chunk server",
           () -> {

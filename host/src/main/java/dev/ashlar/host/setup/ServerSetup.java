@@ -150,7 +150,8 @@ final class ServerSetup {
     Storage storage =
         new Storage(
             plan, Storage.label(invitation.files().getOrDefault(PemFiles.CA, ""), name), encrypted);
-    List<DiskDir> disks = storage.addDisks(sources, server == null ? List.of() : server.disks());
+    List<DiskDir> configured = server == null ? List.of() : server.disks();
+    List<DiskDir> disks = storage.addDisks(sources, configured);
     for (DiskDir disk : disks) {
       if (founder && master == null && DiskHome.exists(disk.path())) {
         throw new FailedException(
@@ -160,10 +161,8 @@ final class ServerSetup {
     String masterName = master == null ? Quorum.newName(name) : master.name();
     Path masterDirectory =
         master == null ? storage.addMaster(masterSource, masterName) : master.dir();
-    if (disks.stream().anyMatch(disk -> masterDirectory.startsWith(disk.path()))) {
-      throw new FailedException(
-          masterDirectory + " would lie inside a disk: choose another --master-disk");
-    }
+    Storage.requireApart(
+        masterDirectory, Stream.concat(disks.stream(), configured.stream()).toList());
     plan.add(
         "Configure a master and a chunk server at " + address + ", with TLS",
         () -> configure(masterName, masterDirectory, disks));

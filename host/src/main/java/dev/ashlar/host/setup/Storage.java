@@ -58,6 +58,7 @@ record Storage(Plan plan, String label, boolean encrypted) {
   private static final Path GENERATOR =
       Path.of("/lib/systemd/system-generators/systemd-cryptsetup-generator");
 
+  private static final String UNSAFE_TYPES = "tmpfs|ramfs|nfs4?|cifs|fuse\\.ashlar";
   private static final String LUKS = "crypto_LUKS";
 
   /** The boot waits this long for a device, and then goes on without it. */
@@ -79,16 +80,11 @@ record Storage(Plan plan, String label, boolean encrypted) {
     List<DiskDir> disks = new ArrayList<>();
     for (DiskDir source : sources) {
       Path directory = add(source.path(), Host.SERVER_UNIT, configured);
-      for (DiskDir other : Stream.concat(disks.stream(), configured.stream()).toList()) {
-        if (!directory.equals(other.path())
-            && (directory.startsWith(other.path()) || other.path().startsWith(directory))) {
-          throw new FailedException(
-              directory
-                  + " and the disk "
-                  + other.path()
-                  + " lie inside each other: choose separate directories");
-        }
-      }
+      requireApart(
+          directory,
+          Stream.concat(disks.stream(), configured.stream())
+              .filter(other -> !other.path().equals(directory))
+              .toList());
       if (Files.isDirectory(directory)
           && !DiskHome.exists(directory)
           && BlankPath.inspect(directory) == null) {
@@ -99,6 +95,18 @@ record Storage(Plan plan, String label, boolean encrypted) {
       disks.add(new DiskDir(directory, source.capacityBytes()));
     }
     return disks;
+  }
+
+  static void requireApart(Path directory, List<DiskDir> disks) throws FailedException {
+    for (DiskDir disk : disks) {
+      if (directory.startsWith(disk.path()) || disk.path().startsWith(directory)) {
+        throw new FailedException(
+            directory
+                + " and the disk "
+                + disk.path()
+                + " lie inside each other: choose separate directories");
+      }
+    }
   }
 
   /**
@@ -143,7 +151,7 @@ record Storage(Plan plan, String label, boolean encrypted) {
       throws IOException, InterruptedException {
     if (isBlockDevice(source)) {
       List<Signature> found = signatures(source);
-      if (found.isEmpty()) {
+      if (found.stream().noneMatch(signature -> signature.label.equals(label))) {
         requireUnused(source);
       }
       return addDevice(source, found, unit, configured);
@@ -166,6 +174,15 @@ record Storage(Plan plan, String label, boolean encrypted) {
           "The service's user cannot use "
               + source
               + ": choose a directory such as /srv/ashlar/disk1");
+    }
+    String type =
+        Files.getFileStore(Files.exists(real) ? real : real.resolve("..").normalize()).type();
+    if (type.matches(UNSAFE_TYPES)) {
+      throw new FailedException(
+          source
+              + " is on "
+              + type
+              + ", which cannot keep a server's data: choose a directory on a local disk");
     }
     plan.add(
         "Give the directory " + source + " to the user " + Host.USER,

@@ -193,7 +193,7 @@ public final class StatusChecks {
           "SERVER_DOWN",
           "Server %s (%s) has sent no heartbeat for %s s"
               .formatted(server.name(), server.address(), server.silentMs() / 1000),
-          "Start it and check its network. If it is gone for good, run 'ashlar server remove %s'"
+          "Start it and check its network. If it is gone for good, run 'ashlar server remove %s', or for a whole host 'ashlar leave %1$s'"
               .formatted(server.name()));
     } else if (server.disks() == 0) {
       warn(
