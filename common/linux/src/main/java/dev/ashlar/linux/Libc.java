@@ -22,6 +22,7 @@ public final class Libc {
   public static final int O_EXCL = 0200;
   public static final int O_NONBLOCK = 04000;
   public static final int O_CLOEXEC = 02000000;
+  public static final int O_PATH = 010000000;
   public static final int FALLOC_KEEP_SIZE = 1;
   public static final int FALLOC_PUNCH_HOLE = 2;
   public static final int FALLOC_ZERO_RANGE = 16;

@@ -10,11 +10,12 @@ import java.util.List;
 /**
  * An entry of the kernel's mount table.
  *
+ * @param id unique among the mounts of all namespaces
  * @param device MAJOR:MINOR
  * @param type such as ext4 or fuse.ashlar
  * @param source such as /dev/sda1
  */
-public record MountEntry(String device, String point, String type, String source) {
+public record MountEntry(int id, String device, String point, String type, String source) {
   private static final Path TABLE = Path.of("/proc/self/mountinfo");
 
   /**
@@ -36,6 +37,7 @@ public record MountEntry(String device, String point, String type, String source
       if (separator >= 6 && separator + 2 < fields.size()) {
         entries.add(
             new MountEntry(
+                Integer.parseInt(fields.getFirst()),
                 fields.get(2),
                 fields.get(4).translateEscapes(),
                 fields.get(separator + 1),

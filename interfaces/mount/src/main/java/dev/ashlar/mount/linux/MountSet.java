@@ -1,5 +1,7 @@
 package dev.ashlar.mount.linux;
 
+import dev.ashlar.linux.Errno;
+import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.Programs;
 import java.io.File;
@@ -45,26 +47,61 @@ public record MountSet(List<Path> devices, Set<String> types) {
     return (path + "/").startsWith(mount.point() + "/");
   }
 
-  /** The other processes that have a file, a directory or one of the devices open. */
+  /**
+   * The other processes that have a file, a directory or one of the devices open. Paths are not
+   * compared, because they mean something else in another mount namespace.
+   */
   public List<ProcessHandle> users() throws IOException {
     List<MountEntry> members = select(MountEntry.all());
+    List<Long> numbers = devices.stream().flatMap(node -> blockDevice(node).stream()).toList();
     return ProcessHandle.allProcesses()
         .filter(process -> process.pid() != 1 && !process.equals(ProcessHandle.current()))
-        .filter(process ->
-            openPaths(process)
-                .anyMatch(path ->
-                    members.stream().anyMatch(member -> isWithin(path, member))
-                        || devices.stream().anyMatch(node -> node.toString().equals(path))))
+        .filter(process -> uses(process, members, numbers))
         .toList();
   }
 
-  /** Reads only links, so that an unresponsive file system does not block it. */
-  private static Stream<String> openPaths(ProcessHandle process) {
+  private boolean uses(ProcessHandle process, List<MountEntry> members, List<Long> numbers) {
+    // A process may hold files of this namespace as well as of its own.
+    List<Integer> ids =
+        Stream.concat(members.stream(), select(mountsOf(process)).stream())
+            .map(MountEntry::id)
+            .toList();
     Path proc = Path.of("/proc/" + process.pid());
     return Stream.concat(
             Stream.of("cwd", "root").map(proc::resolve),
             Stream.of("fd", "map_files").flatMap(name -> entries(proc.resolve(name))))
-        .map(MountSet::link);
+        .anyMatch(file ->
+            mountId(file).filter(ids::contains).isPresent()
+                || (link(file).startsWith("/dev/")
+                    && blockDevice(file).filter(numbers::contains).isPresent()));
+  }
+
+  /** Unlike stat(2), O_PATH sends no request that an unresponsive file system could block. */
+  private static Optional<Integer> mountId(Path file) {
+    try {
+      int fd = Libc.open(file, Libc.O_PATH | Libc.O_CLOEXEC, 0);
+      try {
+        return Files.readAllLines(Path.of("/proc/self/fdinfo/" + fd)).stream()
+            .filter(line -> line.startsWith("mnt_id:"))
+            .map(line -> Integer.valueOf(line.substring("mnt_id:".length()).strip()))
+            .findFirst();
+      } finally {
+        Libc.close(fd);
+      }
+    } catch (IOException | Errno e) {
+      return Optional.empty(); // closed meanwhile
+    }
+  }
+
+  /** The device number, if the file exists and is a block device. */
+  private static Optional<Long> blockDevice(Path file) {
+    try {
+      return ((int) Files.getAttribute(file, "unix:mode") & 0170000) == 0060000
+          ? Optional.of((long) Files.getAttribute(file, "unix:rdev"))
+          : Optional.empty();
+    } catch (IOException e) {
+      return Optional.empty();
+    }
   }
 
   /** Unmounts from the top down. Returns the obstacle if a mount remains in any namespace. */
