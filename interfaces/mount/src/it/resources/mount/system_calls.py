@@ -277,6 +277,62 @@ class Names(Case):
         self.assertEqual((stat.S_IFCHR, 0, "text"), (left.st_mode, left.st_rdev, (self.b / "new").read_text()))
 
 
+class NfsServer(Case):
+    """The calls of an NFS server. Mount b knows as little of mount a as a restarted mount does."""
+
+    def page(self, directory, offset):
+        """Opens the directory anew. Returns some names after the offset, and the offset of the last."""
+        fd, buffer, names, at = self.open(directory, os.O_RDONLY), ctypes.create_string_buffer(1024), [], 0
+        os.lseek(fd, offset, os.SEEK_SET)
+        size = libc.getdents64(fd, buffer, len(buffer))
+        if size < 0:
+            raise OSError(ctypes.get_errno(), "getdents64")
+        while at < size:
+            offset, length = struct.unpack_from("qH", buffer, at + 8)
+            names.append(ctypes.string_at(ctypes.addressof(buffer) + at + 19).decode())
+            at += length
+        return names, offset
+
+    def test_offsets_outlive_descriptor_and_mount(self):
+        expected = [".", ".."] + [f"{n:02}{'x' * 200}" for n in range(20)]
+        for name in expected[2:]:
+            os.mknod(self.a / name)
+        listed, offset = self.page(self.a, 0)
+        for directory in self.b, self.a, self.a, self.a, self.a:
+            names, offset = self.page(directory, offset)
+            if directory == self.b:
+                (self.a / listed[2]).unlink()
+            elif names:
+                (self.a / names[-1]).unlink()
+            listed += names
+        self.assertEqual(expected, listed)
+        self.fails(errno.EINVAL, self.page, self.b, 12345)  # an empty page would look like the end
+
+    def test_handles_outlive_the_mount(self):
+        (self.a / "directory").mkdir()
+        self.here.write_text("text")
+
+        def handle(path):
+            buffer = ctypes.create_string_buffer(struct.pack("I", 128), 136)
+            self.assertEqual(0, libc.name_to_handle_at(-100, bytes(path), buffer, ctypes.byref(ctypes.c_int()), 0))
+            return buffer
+
+        def reopened(buffer):
+            fd = libc.open_by_handle_at(self.open("b", os.O_RDONLY), buffer, os.O_RDONLY)
+            if fd < 0:
+                raise OSError(ctypes.get_errno(), "open_by_handle_at")
+            self.addCleanup(os.close, fd)
+            return fd
+
+        file, directory = handle(self.here), handle(self.a / "directory")
+        self.assertEqual(b"text", os.read(reopened(file), 9))
+        self.assertEqual(str((self.b / "directory").resolve()), os.readlink(f"/proc/self/fd/{reopened(directory)}"))
+        (self.a / "link").symlink_to("file")
+        removed = handle(self.a / "link")
+        (self.a / "link").unlink()
+        self.fails(errno.ESTALE, reopened, removed)
+
+
 class ReplacedNames(Case):
     """Mount a has just used a name when mount b gives it to another inode."""
 

@@ -80,7 +80,7 @@ public final class AshlarMount implements Closeable {
         new FuseFileSystem(
             new MountNames(posix, inodes, handles, retried, xattrs, volumes),
             new MountAttributes(fs, posix, inodes, handles, retry, volumes),
-            new MountDirectories(posix, inodes, volumes),
+            new MountDirectories(posix, inodes, volumes, new DirectoryOffsets()),
             new MountFiles(posix, inodes, handles, retried, xattrs, device, retry, volumes),
             xattrs,
             new MountLocks(posix.locks(), inodes, handles, device, timeout),

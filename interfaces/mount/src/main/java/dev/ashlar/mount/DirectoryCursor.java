@@ -1,6 +1,9 @@
 package dev.ashlar.mount;
 
+import static dev.ashlar.mount.DirectoryOffsets.DOTS;
+
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.linux.Errno;
 import dev.ashlar.mount.fuse.DirectoryOperations;
 import dev.ashlar.mount.fuse.DirectoryReply;
 import dev.ashlar.mount.fuse.NodeInfo;
@@ -9,28 +12,34 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
+import java.util.function.Predicate;
 
 /**
  * Pages through a directory by name, so concurrent changes neither skip nor repeat other entries.
  * Nothing is prefetched: old attributes would replace newer ones in the kernel.
  */
 final class DirectoryCursor implements DirectoryOperations.Cursor {
-  /** The offsets 1 and 2 are those of "." and "..". The positions of the names follow. */
-  private static final int DOTS = 2;
 
   private static final int MAX_PAGE = 1024;
 
   private final PosixFileSystem posix;
   private final Inodes inodes;
   private final MountVolumes volumes;
+  private final DirectoryOffsets offsets;
   private final long inode;
   private final ListedNames listed = new ListedNames();
   private long endOffset = -1;
 
-  DirectoryCursor(PosixFileSystem posix, Inodes inodes, MountVolumes volumes, long inode) {
+  DirectoryCursor(
+      PosixFileSystem posix,
+      Inodes inodes,
+      MountVolumes volumes,
+      DirectoryOffsets offsets,
+      long inode) {
     this.posix = posix;
     this.inodes = inodes;
     this.volumes = volumes;
+    this.offsets = offsets;
     this.inode = inode;
     inodes.last().opened(inode);
   }
@@ -42,7 +51,7 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
     }
     try {
       addDots(offset, reply);
-      addNames(Math.max(0, offset - DOTS), reply);
+      addNames(Math.max(DOTS, offset), reply);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.NOT_FOUND) {
         throw e;
@@ -54,7 +63,7 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
   private void addDots(long offset, DirectoryReply reply) throws IOException {
     int directory = NodeType.DIRECTORY.modeBits();
     if (offset == 0) {
-      listed.rewind();
+      listed.close(); // offsets need not survive rewinddir(3)
       reply.add(".", inode, directory, null);
     }
     if (offset < DOTS) {
@@ -64,23 +73,45 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
   }
 
   private void addNames(long start, DirectoryReply reply) throws IOException {
-    String after = listed.at(start);
-    if (after == null) {
-      return;
-    }
+    String after = start == DOTS ? "" : nameAt(start);
     MasterReply.Entries page =
         posix.readdir(inode, after, Math.clamp(reply.maxRemainingEntries(), 1, MAX_PAGE));
     endOffset = -1;
-    long position = start;
+    long offset = start;
     for (MasterReply.Entry entry : page.entries()) {
       if (!reply.fits(entry.name())) {
         return;
       }
       NodeInfo info = inodes.describeEntry(volumes.seen(inode, entry.name(), entry.attr()));
-      position = listed.add(position, entry.name());
-      reply.add(entry.name(), DOTS + position, info.stat().ino(), info.stat().mode(), info);
+      listed.add(entry.name());
+      offset = offsets.add(inode, entry.name());
+      reply.add(entry.name(), offset, info.stat().ino(), info.stat().mode(), info);
     }
-    endOffset = page.more() ? -1 : DOTS + position;
+    endOffset = page.more() ? -1 : offset;
+  }
+
+  /** Fails for an unknown offset, because an empty page would silently cut the listing short. */
+  private String nameAt(long offset) throws IOException {
+    Predicate<String> wanted = name -> DirectoryOffsets.of(inode, name) == offset;
+    String known = offsets.recentName(offset);
+    if (known == null) {
+      known = listed.find(wanted);
+    }
+    if (known != null) {
+      return known;
+    }
+    String after = "";
+    for (boolean more = true; more; ) {
+      MasterReply.Entries page = posix.readdir(inode, after, MAX_PAGE);
+      for (MasterReply.Entry entry : page.entries()) {
+        after = entry.name();
+        if (wanted.test(after)) {
+          return after;
+        }
+      }
+      more = page.more();
+    }
+    throw new Errno(Errno.EINVAL, "directory offset");
   }
 
   @Override

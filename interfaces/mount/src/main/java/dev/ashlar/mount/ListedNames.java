@@ -8,12 +8,13 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names that an open directory has returned, so that seekdir(3) can continue after any of them.
- * A name's position is the end of its record: a length byte, the name, and the length again. Beyond
- * 1 MiB, the records move to a temporary file. Not thread-safe.
+ * The names that an open directory has returned, so that seekdir(3) can continue after one that has
+ * been removed. A record is a length byte and the name. Beyond 1 MiB, the records move to a
+ * temporary file. Not thread-safe.
  */
 final class ListedNames implements Closeable {
   private static final int MAX_MEMORY_BYTES = 1 << 20;
@@ -24,56 +25,35 @@ final class ListedNames implements Closeable {
   private @Nullable RandomAccessFile file;
   private long fileBytes;
 
-  /**
-   * Returns the position of a name that is listed after the one at {@code previous}, or first for
-   * 0.
-   */
-  long add(long previous, String name) throws IOException {
+  private byte[] last = {};
+
+  /** Names are listed in ascending order, so a repeated pass adds nothing. */
+  void add(String name) throws IOException {
     byte[] bytes = FileNames.toBytes(name);
-    byte[] record =
-        ByteBuffer.allocate(bytes.length + 2)
-            .put((byte) bytes.length)
-            .put(bytes)
-            .put((byte) bytes.length)
-            .array();
-    if (previous + record.length <= size()
-        && Arrays.equals(read(previous, record.length), record)) {
-      return previous + record.length; // as in an earlier pass
+    if (Arrays.compareUnsigned(bytes, last) <= 0) {
+      return;
     }
-    if (tail.position() + record.length > MAX_MEMORY_BYTES) {
+    int needed = 1 + bytes.length;
+    if (tail.position() + needed > MAX_MEMORY_BYTES) {
       spill();
     }
-    if (tail.remaining() < record.length) {
-      tail = ByteBuffer.allocate(2 * (tail.position() + record.length)).put(tail.flip());
+    if (tail.remaining() < needed) {
+      tail = ByteBuffer.allocate(2 * (tail.position() + needed)).put(tail.flip());
     }
-    tail.put(record);
-    return size();
+    tail.put((byte) bytes.length).put(bytes);
+    last = bytes;
   }
 
-  /** The name at a position; empty for 0, and null for a position that was never returned. */
-  @Nullable String at(long position) throws IOException {
-    if (position == 0) {
-      return "";
+  @Nullable String find(Predicate<String> wanted) throws IOException {
+    for (long position = 0; position < fileBytes + tail.position(); ) {
+      int length = Byte.toUnsignedInt(read(position, 1)[0]);
+      String name = FileNames.fromBytes(read(position + 1, length));
+      if (wanted.test(name)) {
+        return name;
+      }
+      position += 1 + length;
     }
-    if (position < 0 || position > size()) {
-      return null;
-    }
-    int length = Byte.toUnsignedInt(read(position - 1, 1)[0]);
-    long start = position - length - 2;
-    return start < 0 || Byte.toUnsignedInt(read(start, 1)[0]) != length
-        ? null
-        : FileNames.fromBytes(read(start + 1, length));
-  }
-
-  /** Drops the names if they have spilled to a file. Positions need not survive rewinddir(3). */
-  void rewind() throws IOException {
-    if (file != null) {
-      close();
-    }
-  }
-
-  private long size() {
-    return fileBytes + tail.position();
+    return null;
   }
 
   private byte[] read(long position, int length) throws IOException {
@@ -105,11 +85,13 @@ final class ListedNames implements Closeable {
     tail.clear();
   }
 
+  /** Drops the names. More may be added afterwards. */
   @Override
   public void close() throws IOException {
     try (var _ = file) {
       file = null;
       fileBytes = 0;
+      last = new byte[0];
       tail.clear();
     }
   }

@@ -5,11 +5,12 @@ import dev.ashlar.mount.fuse.DirectoryOperations;
 import java.io.IOException;
 
 /** Opens and syncs directories. */
-record MountDirectories(PosixFileSystem posix, Inodes inodes, MountVolumes volumes)
+record MountDirectories(
+    PosixFileSystem posix, Inodes inodes, MountVolumes volumes, DirectoryOffsets offsets)
     implements DirectoryOperations {
   @Override
   public Cursor opendir(long node) {
-    return new DirectoryCursor(posix, inodes, volumes, inodes.inode(node));
+    return new DirectoryCursor(posix, inodes, volumes, offsets, inodes.inode(node));
   }
 
   @Override

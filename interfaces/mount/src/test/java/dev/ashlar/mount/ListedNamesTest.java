@@ -4,28 +4,29 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Tests the mapping from readdir positions to names. */
 final class ListedNamesTest {
   private static String name(int number) {
-    return number + "x".repeat(number % 240);
+    return 100_000 + number + "x".repeat(number % 240);
   }
 
   @Test
-  void everyPositionMapsToItsNameEvenAfterSpilling() throws IOException {
+  void keepsEachNameOnceEvenAfterSpilling() throws IOException {
+    List<String> names = IntStream.range(0, 30_000).mapToObj(ListedNamesTest::name).toList();
     try (ListedNames listed = new ListedNames()) {
-      long[] positions = new long[30_001];
-      for (int i = 1; i < positions.length; i++) {
-        positions[i] = listed.add(positions[i - 1], name(i));
+      for (int pass = 0; pass < 2; pass++) {
+        for (String name : names) {
+          listed.add(name);
+        }
       }
-      for (int i = 1; i < positions.length; i++) {
-        assertEquals(name(i), listed.at(positions[i]));
-        assertEquals(positions[i], listed.add(positions[i - 1], name(i)));
-      }
-      assertEquals("new", listed.at(listed.add(positions[5], "new")));
-      assertEquals(name(6), listed.at(positions[6]));
-      assertNull(listed.at(Long.MAX_VALUE));
+      List<String> seen = new ArrayList<>();
+      assertNull(listed.find(name -> !seen.add(name)));
+      assertEquals(names, seen);
+      assertEquals(name(6), listed.find(name(6)::equals));
     }
   }
 }
