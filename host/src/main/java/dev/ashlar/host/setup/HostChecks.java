@@ -222,7 +222,11 @@ final class HostChecks {
       } else {
         problem(
             disk.path() + " holds no disk: its device is missing, locked or dead",
-            "Run 'mount " + disk.path() + "', or 'ashlar disk replace " + disk.path() + " NEW'");
+            "Run 'systemctl start "
+                + disk.path()
+                + "', or 'ashlar disk replace "
+                + disk.path()
+                + " NEW'");
       }
       for (String line : Host.lines(Storage.FSTAB)) {
         if (Storage.hasField(line, 1, disk.path().toString())
