@@ -267,7 +267,7 @@ final class HostChecks {
   private void checkCluster() throws IOException {
     HostDefaults settings = Objects.requireNonNull(client);
     addresses.addAll(settings.masters());
-    try (Cluster cluster = new Cluster(settings, terminal, TIMEOUT.multipliedBy(2))) {
+    try (Cluster cluster = new Cluster(settings, terminal, TIMEOUT.multipliedBy(6))) {
       ClusterStatus status = cluster.status();
       addresses.clear();
       for (ClusterStatus.Master member : status.masters()) {
