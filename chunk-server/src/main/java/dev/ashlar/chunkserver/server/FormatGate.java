@@ -77,7 +77,8 @@ final class FormatGate {
     DiskHold next =
         holds.stream().filter(h -> h.path().equals(reported.path())).findFirst().orElse(null);
     if (next != null && !next.equals(hold)) {
-      LOG.warn("{} is blank and held back: {}. {}", dir.path(), next.reason(), next.remedy());
+      LOG.warn(
+          "{} has no disk, and is held back: {}. {}", dir.path(), next.reason(), next.remedy());
     }
     hold = next;
     if (next != null || reported.mountPoint().equals(approvedMount)) {

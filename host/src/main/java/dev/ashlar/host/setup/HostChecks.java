@@ -209,7 +209,11 @@ final class HostChecks {
   }
 
   private void checkDirectories() throws UsageException, IOException, InterruptedException {
-    if (master != null) {
+    if (master != null && !Files.isDirectory(master.dir())) {
+      problem(
+          master.dir() + " does not exist: its device is missing, locked or dead",
+          "Mount it, or join again with another --master-disk");
+    } else if (master != null) {
       checkDirectory(master.dir(), "ext4|xfs");
     }
     for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {

@@ -284,7 +284,7 @@ public final class DiskAdmission {
   private static String describe(DiskHold hold) {
     return "The path of disk "
         + DiskName.of(hold.disk(), hold.server(), hold.path())
-        + " is blank and held back: "
+        + " is held back: "
         + hold.reason();
   }
 }

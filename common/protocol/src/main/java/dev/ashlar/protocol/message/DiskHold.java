@@ -13,7 +13,7 @@ public record DiskHold(
 
   /** The advice for the operator. */
   public String remedy() {
-    return "Mount the disk, or run 'ashlar disk accept "
+    return "Mount the disk; it may be locked. Only if it is gone for good, run 'ashlar disk accept "
         + server
         + ":"
         + path
