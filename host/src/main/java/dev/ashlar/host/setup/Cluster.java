@@ -229,25 +229,29 @@ final class Cluster implements AutoCloseable {
                     .filter(isNew.and(disk -> disk.state().matches("up|full")))
                     .count()
                 >= paths.size());
+    warnOfSharedFileSystems(paths);
+    String present = status().policy();
+    String chosen =
+        PolicyChoice.after(present, disksPerHost(isNew.negate()), disksPerHost(_ -> true));
+    if (grows && !chosen.equals(present)) {
+      run("policy", "default", chosen, "--force");
+    }
+  }
+
+  private void warnOfSharedFileSystems(Set<String> newPaths) throws UsageException, IOException {
     Map<Object, Path> byDevice = new HashMap<>();
     for (DiskDir disk : Host.requireServer(terminal).disks()) {
       Path other =
           Files.isDirectory(disk.path())
               ? byDevice.putIfAbsent(Files.getAttribute(disk.path(), "unix:dev"), disk.path())
               : null;
-      if (other != null && paths.contains(disk.path().toString())) {
+      if (other != null && newPaths.contains(disk.path().toString())) {
         warn(
             disk.path()
                 + " and "
                 + other
                 + " count as two disks, but share a file system, and so fail together");
       }
-    }
-    String present = status().policy();
-    String chosen =
-        PolicyChoice.after(present, disksPerHost(isNew.negate()), disksPerHost(_ -> true));
-    if (grows && !chosen.equals(present)) {
-      run("policy", "default", chosen, "--force");
     }
   }
 
