@@ -153,10 +153,7 @@ final class JournalWriter {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "A replica is unavailable");
     }
     long patienceNs =
-        journal.blocks().stream()
-            .mapToLong(replica -> health.writePatienceNs(replica.server()))
-            .max()
-            .orElseThrow();
+        journal.blocks().stream().mapToLong(health::writePatienceNs).max().orElseThrow();
     Duration timeout = Duration.ofNanos(Math.min(patienceNs, MAX_APPEND_NS));
     long sentNs = services.world().nanoTime();
     int[] crcs = Checksums.slices(ByteBuffer.wrap(record));

@@ -87,10 +87,10 @@ final class RangeRead {
   /**
    * Returns the first requests to send.
    *
-   * @param avoided whether a server is suspect
-   * @param probe whether to probe a suspect server nevertheless
+   * @param avoided whether a disk or its server is suspect
+   * @param probe whether to probe a suspect disk nevertheless
    */
-  List<BlockRequest> start(long nowNs, Predicate<String> avoided, Predicate<String> probe) {
+  List<BlockRequest> start(long nowNs, Predicate<BlockPlace> avoided, Predicate<BlockPlace> probe) {
     List<BlockRequest> send = new ArrayList<>();
     for (int i = 0; i < policy.k(); i++) {
       long first = firstByte(i);
@@ -99,10 +99,10 @@ final class RangeRead {
         rowsFrom = Math.min(rowsFrom, first);
         rowsTo = Math.max(rowsTo, roundUp(end));
         BlockPlace at = place.blocks().get(i);
-        boolean suspect = at.reachable() && avoided.test(at.server());
+        boolean suspect = at.reachable() && avoided.test(at);
         if (!at.reachable()) {
           primary[i] = BlockRequest.failed(this, i, at, first, end, unreachableReason(at));
-        } else if (suspect && !probe.test(at.server())) {
+        } else if (suspect && !probe.test(at)) {
           primary[i] =
               BlockRequest.failed(
                   this,
@@ -185,7 +185,7 @@ final class RangeRead {
   }
 
   /** Advances the read after a request has changed state. Returns further requests to send. */
-  List<BlockRequest> advance(long nowNs, Predicate<String> avoided) {
+  List<BlockRequest> advance(long nowNs, Predicate<BlockPlace> avoided) {
     if (done || allReceived()) {
       done = true;
       return List.of();
@@ -301,14 +301,14 @@ final class RangeRead {
   }
 
   /** Chooses another block to request. Healthy servers come first, then data before parity. */
-  private @Nullable BlockRequest nextSource(long nowNs, Predicate<String> avoided) {
+  private @Nullable BlockRequest nextSource(long nowNs, Predicate<BlockPlace> avoided) {
     for (boolean includeSuspect : new boolean[] {false, true}) {
       for (int i = 0; i < policy.width(); i++) {
         BlockPlace at = place.blocks().get(i);
         if (isZero(i)
             || recovery[i] != null
             || !at.reachable()
-            || (!includeSuspect && avoided.test(at.server()))) {
+            || (!includeSuspect && avoided.test(at))) {
           continue;
         }
         BlockRequest own = source(i);

@@ -130,11 +130,10 @@ final class ReadDriver implements AutoCloseable {
     }
     long now = services.world().nanoTime();
     for (BlockRequest request : range.requests()) {
-      String server = request.place().server();
       if (request.state() == BlockRequest.State.WAITING
           && request.late()
-          && now - request.sentAtNs() >= services.readHealth().lateNs(server)) {
-        services.readHealth().recordSlow(server);
+          && now - request.sentAtNs() >= services.readHealth().lateNs(request.place())) {
+        services.readHealth().recordSlow(request.place());
       }
     }
   }
@@ -159,10 +158,7 @@ final class ReadDriver implements AutoCloseable {
         if (request.state() == BlockRequest.State.WAITING && !request.late()) {
           wait =
               Math.min(
-                  wait,
-                  request.sentAtNs()
-                      + services.readHealth().lateNs(request.place().server())
-                      - nowNs);
+                  wait, request.sentAtNs() + services.readHealth().lateNs(request.place()) - nowNs);
         }
       }
     }
@@ -189,7 +185,7 @@ final class ReadDriver implements AutoCloseable {
 
   private boolean isLate(BlockRequest request, long nowNs) {
     long age = nowNs - request.sentAtNs();
-    if (age < services.readHealth().lateNs(request.place().server())) {
+    if (age < services.readHealth().lateNs(request.place())) {
       return false;
     }
     return age > FORCED_HEDGE_NS || services.hedges().trySpend();
@@ -200,7 +196,7 @@ final class ReadDriver implements AutoCloseable {
     RpcReply reply = answer.reply();
     AshlarException error = answer.error();
     if (reply != null) {
-      services.readHealth().recordLatency(requests.getFirst().place().server(), answer.tookNs());
+      services.readHealth().recordLatency(requests.getFirst().place(), answer.tookNs());
     }
     boolean silent = error != null && Retry.isOutage(error);
     if (requests.size() == 1 || silent) {

@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.session;
 
+import dev.ashlar.protocol.message.BlockPlace;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -7,9 +8,10 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the recent latency and failures of chunk servers, to decide when a read is late and which
- * servers to avoid. It only affects speed: an avoided server is still used if too few others are
- * left. Thread-safe.
+ * Tracks the recent latency of disks and the failures of chunk servers, to decide when a request is
+ * late and which blocks to avoid. Latency is kept per disk, because a server's SSD and its hard
+ * disks differ by orders of magnitude. It only affects speed: an avoided block is still used if too
+ * few others are left. Thread-safe.
  */
 public final class ServerHealth {
   private static final long MS = 1_000_000;
@@ -17,18 +19,18 @@ public final class ServerHealth {
   /** The lowest threshold for a late reply. */
   private static final long FLOOR_NS = 50 * MS;
 
-  /** The threshold for a server with few samples. */
+  /** The threshold for a disk with few samples. */
   private static final long UNKNOWN_NS = 250 * MS;
 
   private static final long CEILING_NS = 2_000 * MS;
 
-  /** How long a server is avoided after it was slow once, and after it failed once. */
+  /** How long a disk is avoided after it was slow once, and a server after it failed once. */
   private static final long SLOW_AVOID_NS = 250 * MS;
 
   private static final long FAILED_AVOID_NS = 2_000 * MS;
   private static final long MAX_AVOID_NS = 30_000 * MS;
 
-  /** The interval between probes of a suspect server. */
+  /** The interval between probes of a suspect disk or server. */
   private static final long PROBE_INTERVAL_NS = 2_000 * MS;
 
   /**
@@ -45,26 +47,24 @@ public final class ServerHealth {
   private static final int SAMPLES = 64;
 
   private final Map<String, Server> servers = new ConcurrentHashMap<>();
+  private final Map<Long, Disk> disks = new ConcurrentHashMap<>();
   private final LongSupplier nanoClock;
 
   public ServerHealth(LongSupplier nanoClock) {
     this.nanoClock = nanoClock;
   }
 
-  private static final class Server {
+  private static final class Disk {
+    final Backoff slow = new Backoff();
     private final long[] samples = new long[SAMPLES];
     private int count;
     private long lateNs = UNKNOWN_NS;
     private long writePatienceNs = CEILING_NS;
-    private @Nullable Long refusedBatchNs;
-    private long avoidUntilNs;
-    private long avoidForNs;
 
-    synchronized void recordLatency(long tookNs) {
+    /** Returns whether the reply was in time. */
+    synchronized boolean recordLatency(long tookNs) {
       samples[count++ % SAMPLES] = tookNs;
-      if (tookNs <= lateNs) {
-        avoidForNs = 0;
-      }
+      boolean inTime = tookNs <= lateNs;
       if (count < 8 || count % 8 == 0) {
         long[] sorted = Arrays.copyOf(samples, Math.min(count, SAMPLES));
         Arrays.sort(sorted);
@@ -75,7 +75,21 @@ public final class ServerHealth {
                 : Math.clamp(WRITE_PATIENCE_FACTOR * p95, MIN_WRITE_PATIENCE_NS, CEILING_NS);
         lateNs = Math.clamp(p95 + p95 / 2, count < 8 ? UNKNOWN_NS : FLOOR_NS, CEILING_NS);
       }
+      return inTime;
     }
+
+    synchronized long lateNs() {
+      return lateNs;
+    }
+
+    synchronized long writePatienceNs() {
+      return writePatienceNs;
+    }
+  }
+
+  private static final class Backoff {
+    private long avoidUntilNs;
+    private long avoidForNs;
 
     synchronized void avoid(long nowNs, long firstNs) {
       if (avoidForNs != 0 && nowNs - avoidUntilNs < 0) {
@@ -101,13 +115,14 @@ public final class ServerHealth {
       return true;
     }
 
-    synchronized long lateNs() {
-      return lateNs;
+    synchronized void reset() {
+      avoidForNs = 0;
     }
+  }
 
-    synchronized long writePatienceNs() {
-      return writePatienceNs;
-    }
+  private static final class Server {
+    final Backoff failed = new Backoff();
+    private @Nullable Long refusedBatchNs;
 
     synchronized void refusedBatch(long nowNs) {
       refusedBatchNs = nowNs;
@@ -122,49 +137,58 @@ public final class ServerHealth {
     return servers.computeIfAbsent(address, a -> new Server());
   }
 
+  private Disk disk(BlockPlace place) {
+    return disks.computeIfAbsent(place.disk(), _ -> new Disk());
+  }
+
   /** Records the latency of a successful request. */
-  public void recordLatency(String address, long tookNs) {
-    server(address).recordLatency(tookNs);
+  public void recordLatency(BlockPlace place, long tookNs) {
+    Disk disk = disk(place);
+    if (disk.recordLatency(tookNs)) {
+      disk.slow.reset();
+      server(place.server()).failed.reset();
+    }
   }
 
   /** Avoids a failed server for some seconds, doubling with each consecutive failure. */
   public void recordFailure(String address) {
-    server(address).avoid(nanoClock.getAsLong(), FAILED_AVOID_NS);
+    server(address).failed.avoid(nanoClock.getAsLong(), FAILED_AVOID_NS);
   }
 
-  /** Avoids a server briefly after a hedged request beat it, doubling each consecutive time. */
-  public void recordSlow(String address) {
-    server(address).avoid(nanoClock.getAsLong(), SLOW_AVOID_NS);
+  /** Avoids a disk briefly after a hedged request beat it, doubling each consecutive time. */
+  public void recordSlow(BlockPlace place) {
+    disk(place).slow.avoid(nanoClock.getAsLong(), SLOW_AVOID_NS);
   }
 
+  /** Whether the server has failed moments ago. */
   public boolean isAvoided(String address) {
-    return server(address).avoided(nanoClock.getAsLong());
+    return server(address).failed.avoided(nanoClock.getAsLong());
   }
 
-  /** Whether the server was avoided and has not replied in time since. */
-  public boolean isSuspect(String address) {
-    return server(address).isSuspect();
+  /** Whether the disk or its server was avoided and has not replied in time since. */
+  public boolean isSuspect(BlockPlace place) {
+    return disk(place).slow.isSuspect() || server(place.server()).failed.isSuspect();
   }
 
   /**
-   * Returns true to one caller per interval, who then probes the suspect server in parallel with
+   * Returns true to one caller per interval, who then probes the suspect disk in parallel with
    * others, so that no read waits for it.
    */
-  public boolean claimProbe(String address) {
-    return server(address).claimProbe(nanoClock.getAsLong());
+  public boolean claimProbe(BlockPlace place) {
+    Backoff failed = server(place.server()).failed;
+    return (failed.isSuspect() ? failed : disk(place).slow).claimProbe(nanoClock.getAsLong());
   }
 
-  /** The time after which a read from this server is late. */
-  public long lateNs(String address) {
-    return server(address).lateNs();
+  /** The time after which a read from this disk is late. */
+  public long lateNs(BlockPlace place) {
+    return disk(place).lateNs();
   }
 
   /**
-   * The time after which a write may go on without this server. Longest while it is slow or
-   * unknown.
+   * The time after which a write may go on without this disk. Longest while it is slow or unknown.
    */
-  public long writePatienceNs(String address) {
-    return server(address).writePatienceNs();
+  public long writePatienceNs(BlockPlace place) {
+    return disk(place).writePatienceNs();
   }
 
   /** Records that a server is too old for batched reads. It logs a warning for each. */

@@ -247,7 +247,7 @@ final class ChunkSender implements AutoCloseable {
       } else if (reply != null && reply.message() instanceof ChunkReply message) {
         StripeBatch sent = send.batch();
         String mismatch = stream.onReply(send, message, answer.tookNs());
-        services.writeHealth().recordLatency(stream.place().server(), answer.tookNs());
+        services.writeHealth().recordLatency(stream.place(), answer.tookNs());
         if (mismatch != null) {
           dropServer(chunk, stream, "failed: " + mismatch, false);
         } else if (sent != null) {

@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.stripe;
 
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.CommittedChunk;
 import java.util.ArrayList;
@@ -257,7 +258,7 @@ final class ChunkWrite {
    *
    * @param patienceNs how long a server that can be spared may be silent
    */
-  @Nullable BlockStream laggingStream(long nowNs, ToLongFunction<String> patienceNs) {
+  @Nullable BlockStream laggingStream(long nowNs, ToLongFunction<BlockPlace> patienceNs) {
     boolean spare = liveBlocks() > policy.minimumBlocks();
     if (!spare && (keep > 0 || !batches.stream().allMatch(StripeBatch::inMemory))) {
       return null;
@@ -266,7 +267,7 @@ final class ChunkWrite {
     for (BlockStream stream : streams) {
       if (stream.busy()
           && nowNs - stream.sentAtNs()
-              > (spare ? patienceNs.applyAsLong(stream.place().server()) : relocationNs)
+              > (spare ? patienceNs.applyAsLong(stream.place()) : relocationNs)
           && isLate(stream, nowNs)) {
         return stream;
       }

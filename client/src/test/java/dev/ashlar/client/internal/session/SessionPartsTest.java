@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -14,6 +15,8 @@ import org.junit.jupiter.api.Test;
  * server health.
  */
 class SessionPartsTest {
+  private static final BlockPlace SSD = new BlockPlace("s", 1, false);
+  private static final BlockPlace HARD_DISK = new BlockPlace("s", 2, false);
   private static final long MS = 1_000_000;
 
   @Test
@@ -77,9 +80,9 @@ class SessionPartsTest {
     assertTrue(health.isAvoided("s"));
     clock.addAndGet(2 * MS);
     assertFalse(health.isAvoided("s"));
-    health.recordLatency("s", MS);
-    health.recordSlow("s");
-    clock.addAndGet(251 * MS);
+    health.recordLatency(SSD, MS);
+    health.recordFailure("s");
+    clock.addAndGet(2_001 * MS);
     assertFalse(health.isAvoided("s"));
   }
 
@@ -88,43 +91,66 @@ class SessionPartsTest {
   void unresponsiveServerIsProbedByOneReaderAtATime() {
     AtomicLong clock = new AtomicLong(5);
     ServerHealth health = new ServerHealth(clock::get);
-    health.recordSlow("s");
-    assertTrue(health.isSuspect("s"));
-    assertFalse(health.claimProbe("s"));
+    health.recordSlow(SSD);
+    assertTrue(health.isSuspect(SSD));
+    assertFalse(health.claimProbe(SSD));
     clock.addAndGet(251 * MS);
-    assertTrue(health.claimProbe("s"));
-    assertFalse(health.claimProbe("s"));
+    assertTrue(health.claimProbe(SSD));
+    assertFalse(health.claimProbe(SSD));
     clock.addAndGet(2_001 * MS);
-    assertTrue(health.isSuspect("s"));
-    assertTrue(health.claimProbe("s"));
-    health.recordLatency("s", MS);
-    assertFalse(health.isSuspect("s"));
+    assertTrue(health.isSuspect(SSD));
+    assertTrue(health.claimProbe(SSD));
+    health.recordLatency(SSD, MS);
+    assertFalse(health.isSuspect(SSD));
   }
 
   @Test
-  void latenessIsJudgedByEachServersOwnLatency() {
+  void aHardDiskIsNotJudgedByTheSsdOfItsServer() {
     ServerHealth health = new ServerHealth(() -> 0);
-    long unknown = health.lateNs("s");
-    for (int i = 0; i < 100; i++) {
-      health.recordLatency("s", MS);
+    for (int i = 0; i < 800; i++) {
+      health.recordLatency(i % 100 == 0 ? HARD_DISK : SSD, i % 100 == 0 ? 200 * MS : MS);
     }
-    assertTrue(health.lateNs("s") < unknown);
-    assertTrue(health.lateNs("s") >= 20 * MS);
-    for (int i = 0; i < 100; i++) {
-      health.recordLatency("s", 400 * MS);
-    }
-    assertEquals(600 * MS, health.lateNs("s"));
+    assertEquals(300 * MS, health.lateNs(HARD_DISK));
+    assertEquals(1_200 * MS, health.writePatienceNs(HARD_DISK));
+    assertEquals(50 * MS, health.lateNs(SSD));
   }
 
   @Test
-  void aWriterWaitsLessForAServerThatIsKnownToBeFast() {
+  void slownessConcernsOneDiskAndAFailureItsWholeServer() {
+    ServerHealth health = new ServerHealth(() -> 0);
+    health.recordSlow(HARD_DISK);
+    assertFalse(health.isSuspect(SSD));
+    health.recordLatency(SSD, MS);
+    assertTrue(health.isSuspect(HARD_DISK));
+    health.recordFailure("s");
+    assertTrue(health.isSuspect(SSD));
+    assertFalse(health.claimProbe(SSD));
+  }
+
+  @Test
+  void latenessIsJudgedByEachDisksOwnLatency() {
+    ServerHealth health = new ServerHealth(() -> 0);
+    long unknown = health.lateNs(SSD);
+    for (int i = 0; i < 100; i++) {
+      health.recordLatency(SSD, MS);
+    }
+    assertTrue(health.lateNs(SSD) < unknown);
+    assertTrue(health.lateNs(SSD) >= 20 * MS);
+    for (int i = 0; i < 100; i++) {
+      health.recordLatency(SSD, 400 * MS);
+    }
+    assertEquals(600 * MS, health.lateNs(SSD));
+  }
+
+  @Test
+  void aWriterWaitsLessForADiskThatIsKnownToBeFast() {
     ServerHealth health = new ServerHealth(() -> 0);
     for (int i = 0; i < 8; i++) {
-      health.recordLatency("fast", MS);
-      health.recordLatency("slow", 400 * MS);
+      health.recordLatency(SSD, MS);
+      health.recordLatency(HARD_DISK, 400 * MS);
     }
-    assertEquals(600 * MS, health.writePatienceNs("fast"));
-    assertEquals(2_000 * MS, health.writePatienceNs("slow"));
-    assertEquals(2_000 * MS, health.writePatienceNs("unknown"));
+    assertEquals(600 * MS, health.writePatienceNs(SSD));
+    assertEquals(2_000 * MS, health.writePatienceNs(HARD_DISK));
+    assertEquals(2_000 * MS, health.writePatienceNs(new BlockPlace("s", 3, false)));
   }
 }
