@@ -160,7 +160,7 @@ final class DiskLoop implements Runnable {
   }
 
   private boolean reclaimSpace(boolean idle) throws IOException {
-    boolean busy = writer.reclaim(punchRate, world.nanoTime());
+    boolean busy = writer.reclaim(punchRate, world::nanoTime);
     if (idle || ++sinceStep >= BATCHES_PER_STEP) {
       sinceStep = 0;
       busy |= compactor.step();

@@ -12,6 +12,12 @@ final class PunchRate {
   /** The largest burst, and the lowest rate per second. */
   static final int BURST_BYTES = 4 << 20;
 
+  /** No further hole is begun after this time, so that the next sync waits for one seek at most. */
+  static final long STEP_NS = 5_000_000;
+
+  /** The same on a disk that is short of space. */
+  static final long URGENT_STEP_NS = 50_000_000;
+
   private static final int BACKLOG_SECONDS = 120;
   private static final long IDLE_NS = 5_000_000_000L;
 

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,9 +22,6 @@ import org.slf4j.LoggerFactory;
 /** Deletes retired segments and punches holes for retired extents. Disk's thread only. */
 final class SpaceReclaimer {
   private static final Logger LOG = LoggerFactory.getLogger(SpaceReclaimer.class);
-
-  /** Holes per step: each takes the file system up to a millisecond, while requests wait. */
-  private static final int PUNCHES = 32;
 
   private final StoreState state;
   private final int punchBytes;
@@ -70,8 +68,10 @@ final class SpaceReclaimer {
    * Frees some space that no reader uses any more. Returns false if there was nothing to do.
    *
    * @param maxBytes punching stops after the hole that reaches this size
+   * @param hasTime asked after each hole, because requests wait meanwhile, and a hole may cost a
+   *     seek
    */
-  boolean step(long maxBytes, LongConsumer punched) throws IOException {
+  boolean step(long maxBytes, LongConsumer punched, BooleanSupplier hasTime) throws IOException {
     List<Retired> retired = state.epochs.takeReclaimable();
     List<Extent> extents = new ArrayList<>();
     for (Retired item : retired) {
@@ -90,7 +90,7 @@ final class SpaceReclaimer {
         count(e, 1);
       }
     }
-    return punch(maxBytes, punched) || !retired.isEmpty();
+    return punch(maxBytes, punched, hasTime) || !retired.isEmpty();
   }
 
   /** Takes the next hole. A large one is split at a page boundary. */
@@ -106,10 +106,11 @@ final class SpaceReclaimer {
     return new Extent(whole.address(), length);
   }
 
-  private boolean punch(long maxBytes, LongConsumer punched) throws IOException {
+  private boolean punch(long maxBytes, LongConsumer punched, BooleanSupplier hasTime)
+      throws IOException {
     boolean any = false;
     long bytes = 0;
-    for (int left = Math.min(PUNCHES, unpunched.size()); left > 0 && bytes < maxBytes; left--) {
+    for (int left = unpunched.size(); left > 0 && bytes < maxBytes; left--) {
       Extent e = nextHole();
       count(e, -1);
       BlockLog.Segment segment = state.log.segment(LogAddress.segment(e.address()));
@@ -126,6 +127,9 @@ final class SpaceReclaimer {
           unpunched.add(e);
           count(e, 1);
         }
+      }
+      if (!hasTime.getAsBoolean()) {
+        break;
       }
     }
     return any;

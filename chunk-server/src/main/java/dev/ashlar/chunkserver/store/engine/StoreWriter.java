@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.LongSupplier;
 
 /**
  * The single-threaded writer of a disk's block log and index. Seals and deletions are applied at
@@ -229,18 +230,22 @@ final class StoreWriter {
 
   /** Frees some space that no reader uses any more. Returns false if there was nothing to do. */
   boolean reclaim() throws IOException {
-    return reclaimer.step(Long.MAX_VALUE, _ -> {});
+    return reclaimer.step(Long.MAX_VALUE, _ -> {}, () -> true);
   }
 
   /**
-   * Like {@link #reclaim()}, but at a limited rate while the disk is in use and has space to spare.
+   * Like {@link #reclaim()}, but for a limited time, and at a limited rate while the disk is in use
+   * and has space to spare.
    */
-  boolean reclaim(PunchRate rate, long nowNs) throws IOException {
+  boolean reclaim(PunchRate rate, LongSupplier clockNs) throws IOException {
+    long startNs = clockNs.getAsLong();
     long backlog = reclaimer.unpunchedBytes();
-    long allowance = rate.allowance(nowNs, writes + state.epochs.pins(), backlog);
+    long allowance = rate.allowance(startNs, writes + state.epochs.pins(), backlog);
     return allowance < backlog && capacity.full(SPARE_BYTES + 4 * backlog) != null
-        ? reclaim()
-        : reclaimer.step(allowance, rate::spend);
+        ? reclaimer.step(
+            Long.MAX_VALUE, _ -> {}, () -> clockNs.getAsLong() - startNs < PunchRate.URGENT_STEP_NS)
+        : reclaimer.step(
+            allowance, rate::spend, () -> clockNs.getAsLong() - startNs < PunchRate.STEP_NS);
   }
 
   private void deleteSealed(List<BlockRow> rows) throws IOException {
