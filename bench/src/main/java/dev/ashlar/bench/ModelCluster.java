@@ -58,7 +58,8 @@ final class ModelCluster implements ClusterView {
       servers.put(name, new ServerRow(name, name, "", 0));
       for (int d = 0; d < disksEach; d++) {
         long id = disks.size() + 1L;
-        disks.put(id, new DiskRow(id, name, "/" + d, "", diskBytes, MasterRequest.DiskState.UP));
+        disks.put(
+            id, new DiskRow(id, name, "/" + d, "", diskBytes, MasterRequest.DiskState.UP, false));
       }
     }
     int width = policy.width();

@@ -393,6 +393,7 @@ public final class ChunkServer implements AutoCloseable {
   private void handleOrders(MasterReply.Orders orders) {
     long before = disks.cluster();
     disks.join(orders.cluster());
+    disks.setFeatureLevel(orders.featureLevel());
     knownMasters = orders.masters();
     boolean formatted = disks.format(reportedBlank, orders.held());
     for (ServedDisk d : disks.all()) {

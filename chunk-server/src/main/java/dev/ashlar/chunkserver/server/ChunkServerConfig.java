@@ -43,8 +43,13 @@ public record ChunkServerConfig(
    *
    * @param path created at startup if it is missing
    * @param capacityBytes the most that Ashlar may use there, 0 for the whole file system
+   * @param ssd its device class, which is fixed when the directory is formatted
    */
-  public record DiskDir(Path path, long capacityBytes) {
+  public record DiskDir(Path path, long capacityBytes, boolean ssd) {
+    public DiskDir(Path path, long capacityBytes) {
+      this(path, capacityBytes, false);
+    }
+
     public DiskDir {
       if (capacityBytes < 0) {
         throw new IllegalArgumentException(

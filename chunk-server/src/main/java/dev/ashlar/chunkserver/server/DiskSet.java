@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.DiskHold;
@@ -67,6 +68,11 @@ final class DiskSet implements AutoCloseable {
   private final List<Opening> openings = new CopyOnWriteArrayList<>();
 
   private volatile long cluster;
+
+  /** The feature level of the cluster; 0 until a leader has answered. */
+  private volatile int level;
+
+  private boolean warned; // heartbeat thread only
   private boolean closed; // guarded by this
 
   /** Opens one directory, formatting or recovering it as needed. */
@@ -430,6 +436,19 @@ final class DiskSet implements AutoCloseable {
     }
   }
 
+  /** Records the feature level of the cluster. SSDs stay out of service while it is too low. */
+  void setFeatureLevel(int next) {
+    level = next;
+    if (next < FeatureLevel.DEVICE_CLASSES
+        && !warned
+        && disks.stream().anyMatch(ServedDisk::isSsd)) {
+      warned = true;
+      LOG.warn(
+          "{}: the SSDs are not used. --ssd needs feature level 5: update every server, then run 'ashlar upgrade'",
+          server);
+    }
+  }
+
   /** The id of this server's cluster, 0 while unknown. */
   long cluster() {
     return cluster;
@@ -448,7 +467,7 @@ final class DiskSet implements AutoCloseable {
     }
     for (ServedDisk d : disks) {
       if (!d.isForeign()) {
-        reports.add(d.report());
+        reports.add(d.report(level));
       }
     }
     return reports;

@@ -34,7 +34,10 @@ record JournalRequests(TokenVerifier gate, DiskSet disks) {
     JournalStore store = disks.serving(request.disk()).journals();
     return switch (request) {
       case ReplicaRequest.AppendJournal m -> {
-        checkRecord(m.record(), payload.readableBytes());
+        checkRecord(
+            m.record(),
+            payload.readableBytes(),
+            JournalFormat.maxRecordBytes(disks.inService(m.disk()).isSsd()));
         yield store.append(journal, m.record(), token.epoch(), m.crcs(), payload.nioBuffers());
       }
       case ReplicaRequest.FenceJournal _ -> store.fence(journal);
@@ -55,15 +58,12 @@ record JournalRequests(TokenVerifier gate, DiskSet disks) {
     }
   }
 
-  private static void checkRecord(int record, int bytes) throws AshlarException {
-    if (record < 1
-        || record > JournalFormat.MAX_RECORDS
-        || bytes < 1
-        || bytes > JournalFormat.MAX_RECORD_BYTES) {
+  private static void checkRecord(int record, int bytes, int maxBytes) throws AshlarException {
+    if (record < 1 || record > JournalFormat.MAX_RECORDS || bytes < 1 || bytes > maxBytes) {
       throw new AshlarException(
           ErrorCode.INVALID,
           "A journal has records 1 to %d of 1 to %d bytes, not record %d of %d bytes"
-              .formatted(JournalFormat.MAX_RECORDS, JournalFormat.MAX_RECORD_BYTES, record, bytes));
+              .formatted(JournalFormat.MAX_RECORDS, maxBytes, record, bytes));
     }
   }
 }

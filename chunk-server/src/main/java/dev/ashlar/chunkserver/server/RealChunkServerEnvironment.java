@@ -120,7 +120,7 @@ final class RealChunkServerEnvironment implements ChunkServerEnvironment {
     if (requiresEncryption) {
       Encryption.require(dir.path());
     }
-    DiskHome home = DiskHome.of(dir.path());
+    DiskHome home = DiskHome.of(dir.path(), dir.ssd());
     known.accept(home.disk());
     long total = Files.getFileStore(dir.path()).getTotalSpace();
     DiskOptions options = DiskOptions.of(total).withCapacity(dir.capacityBytes());

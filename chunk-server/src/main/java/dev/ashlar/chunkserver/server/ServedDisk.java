@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.RecoveryNotes;
 import dev.ashlar.protocol.message.BackupManifest;
 import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
@@ -179,6 +180,18 @@ final class ServedDisk {
     }
   }
 
+  boolean isSsd() {
+    return dir.ssd();
+  }
+
+  /** Older masters would register an SSD as a hard disk, but they ignore a disk that is opening. */
+  DiskReport report(int featureLevel) {
+    DiskReport r = report();
+    return dir.ssd() && featureLevel < FeatureLevel.DEVICE_CLASSES && r.state() != DiskState.FAILED
+        ? withState(r, DiskState.OPENING, "is an SSD, and waits for feature level 5")
+        : r;
+  }
+
   DiskReport report() {
     DiskReport r = store.report();
     if (isForeign()) {
@@ -206,6 +219,7 @@ final class ServedDisk {
         error,
         history,
         r.fileSystem(),
-        scrub.report());
+        scrub.report(),
+        dir.ssd());
   }
 }

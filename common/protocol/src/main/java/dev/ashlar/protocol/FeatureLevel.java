@@ -108,6 +108,9 @@ public final class FeatureLevel {
   /** Snapshots keep the quotas and schedules of directories. */
   public static final int FROZEN_SETTINGS = 5;
 
+  /** Disks can be labelled as SSDs, which store journals and the policies that end in @ssd. */
+  public static final int DEVICE_CLASSES = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

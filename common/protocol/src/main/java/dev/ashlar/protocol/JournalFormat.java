@@ -29,6 +29,12 @@ public final class JournalFormat {
   /** Encoded bytes of one record. */
   public static final int MAX_RECORD_BYTES = 272 << 10;
 
+  /** Replaces {@link #MAX_BYTES} in a journal that was opened as one on SSDs. */
+  public static final int MAX_SSD_BYTES = 64 << 20;
+
+  /** Replaces {@link #MAX_RECORD_BYTES} in such a journal. */
+  public static final int MAX_SSD_RECORD_BYTES = 8 << 20;
+
   /** Bytes at a file offset. */
   public record Write(long offset, byte[] bytes) {}
 
@@ -36,6 +42,14 @@ public final class JournalFormat {
   public record Entry(long size, long modifiedNs, List<Write> writes) {}
 
   private JournalFormat() {}
+
+  public static int maxBytes(boolean ssd) {
+    return ssd ? MAX_SSD_BYTES : MAX_BYTES;
+  }
+
+  public static int maxRecordBytes(boolean ssd) {
+    return ssd ? MAX_SSD_RECORD_BYTES : MAX_RECORD_BYTES;
+  }
 
   public static BlockKey block(long journal, int record) {
     return new BlockKey(journal, VERSION, record);

@@ -15,7 +15,7 @@ public final class NarrowPolicy {
   /** The narrow code with {@code k} data and {@code m} parity blocks that replaces a policy. */
   public static Policy of(Policy policy, int k, int m) {
     Policy.Kind kind = k == 1 ? Policy.Kind.MIRROR : policy.kind();
-    return new Policy(kind, k, m, policy.cellBytes(), blockBytes(policy));
+    return new Policy(kind, k, m, policy.cellBytes(), blockBytes(policy)).withSsd(policy.ssd());
   }
 
   public static boolean isNarrow(Policy policy) {

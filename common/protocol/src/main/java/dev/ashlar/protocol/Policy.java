@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A redundancy scheme and layout: {@code rs-6-3}, {@code xor-2-1} or {@code mirror-3}, optionally
  * followed by the cell size as in {@code rs-6-3-64k}, and then by the maximum block size as in
- * {@code rs-6-3-64k-1024k}.
+ * {@code rs-6-3-64k-1024k}. The suffix {@code @ssd} stores the data on SSDs.
  *
  * @param k the number of data blocks of a chunk (1 for a mirror)
  * @param m the number of parity blocks or additional copies, which is how many blocks may be lost
@@ -33,9 +33,14 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
   /** Largest cell accepted: 1 MiB. */
   public static final int MAX_CELL_BYTES = 1 << 20;
 
+  private static final String SSD_SUFFIX = "@ssd";
+
+  /** Set in the field {@code blockBytes} and hidden by its accessor: the components are API. */
+  private static final int SSD_BIT = 1;
+
   private static final Pattern TEXT =
       Pattern.compile(
-          "(?:(rs|xor)-(\\d{1,3})-(\\d{1,3})|mirror-(\\d{1,3}))(?:-(\\d{1,4})k(?:-(\\d{1,4})k)?)?",
+          "(?:(rs|xor)-(\\d{1,3})-(\\d{1,3})|mirror-(\\d{1,3}))(?:-(\\d{1,4})k(?:-(\\d{1,4})k)?)?(@ssd)?",
           Pattern.CASE_INSENSITIVE);
 
   public Policy {
@@ -66,8 +71,8 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
               + " bytes");
     }
     if (blockBytes < cellBytes
-        || blockBytes > BlockLayout.BLOCK_BYTES
-        || blockBytes % cellBytes != 0) {
+        || (blockBytes & ~SSD_BIT) > BlockLayout.BLOCK_BYTES
+        || (blockBytes & ~SSD_BIT) % cellBytes != 0) {
       throw new IllegalArgumentException(
           "The block size must be a multiple of the cell's "
               + (cellBytes >> 10)
@@ -99,10 +104,10 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
       throw new IllegalArgumentException(
           "No policy is called '"
               + text
-              + "': use rs-K-M, xor-K-1 or mirror-N, for example rs-6-3");
+              + "': use rs-K-M, xor-K-1 or mirror-N, for example rs-6-3, or mirror-3@ssd on SSDs");
     }
     int cell = kib(t.group(5), DEFAULT_CELL_BYTES);
-    int block = kib(t.group(6), largestBlock(cell));
+    int block = kib(t.group(6), largestBlock(cell)) | (t.group(7) == null ? 0 : SSD_BIT);
     if (t.group(1) == null) {
       int copies = Integer.parseInt(t.group(4));
       if (copies < 1) {
@@ -138,20 +143,39 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
 
   /** Bytes of a file that one chunk covers; the last chunk of a file may hold fewer. */
   public long chunkBytes() {
-    return (long) k * blockBytes;
+    return (long) k * blockBytes();
+  }
+
+  @Override
+  public int blockBytes() {
+    return blockBytes & ~SSD_BIT;
+  }
+
+  /** Whether the data is stored on the disks that are labelled as SSDs, and not on the others. */
+  public boolean ssd() {
+    return (blockBytes & SSD_BIT) != 0;
+  }
+
+  /** The same code and layout in the given device class. */
+  public Policy withSsd(boolean ssd) {
+    return new Policy(kind, k, m, cellBytes, blockBytes() | (ssd ? SSD_BIT : 0));
   }
 
   @Override
   public String toString() {
+    return ssd() ? layout() + SSD_SUFFIX : layout();
+  }
+
+  private String layout() {
     String base =
         kind == Kind.MIRROR
             ? "mirror-" + width()
             : kind.name().toLowerCase(Locale.ROOT) + "-" + k + "-" + m;
-    boolean largest = blockBytes == largestBlock(cellBytes);
+    boolean largest = blockBytes() == largestBlock(cellBytes);
     if (cellBytes == DEFAULT_CELL_BYTES && largest) {
       return base;
     }
     String cell = base + "-" + (cellBytes >> 10) + "k";
-    return largest ? cell : cell + "-" + (blockBytes >> 10) + "k";
+    return largest ? cell : cell + "-" + (blockBytes() >> 10) + "k";
   }
 }

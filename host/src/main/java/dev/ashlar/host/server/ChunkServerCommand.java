@@ -5,6 +5,7 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.Timing;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -74,6 +76,13 @@ public final class ChunkServerCommand extends DescribedCommand {
                 "data directory, created if missing; repeat for each disk, or use a range: /disk{1...4}")
             .get());
     options.addOption(
+        Option.builder()
+            .longOpt("ssd")
+            .hasArgs()
+            .argName("DIR[=SIZE]")
+            .desc("like --disk, for an SSD: it stores journals and the policies that end in @ssd")
+            .get());
+    options.addOption(
         CommandOptions.value(
             "domain",
             "LABEL",
@@ -118,6 +127,7 @@ public final class ChunkServerCommand extends DescribedCommand {
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     ServerArguments a = ServerArguments.of(in, options());
     ChunkServerConfig config = config(a);
+    requireClasses(config.disks());
     Credentials credentials = a.credentials(IdentityRole.CHUNK_SERVER);
     boolean encrypted = a.on(ServerArguments.REQUIRE_ENCRYPTION);
     if (encrypted) {
@@ -161,7 +171,9 @@ public final class ChunkServerCommand extends DescribedCommand {
 
   private void reloadDisks(Invocation in, ChunkServer server) {
     try {
-      server.setDisks(config(ServerArguments.of(in, options())).disks());
+      List<DiskDir> disks = config(ServerArguments.of(in, options())).disks();
+      requireClasses(disks);
+      server.setDisks(disks);
     } catch (UsageException | IOException e) {
       LoggerFactory.getLogger(ChunkServerCommand.class)
           .error("Keeping the present disks: {}", Program.explain(e));
@@ -206,7 +218,7 @@ public final class ChunkServerCommand extends DescribedCommand {
           bind,
           advertise,
           List.copyOf(masters),
-          a.disks("disk"),
+          disks(a),
           a.text("domain", name),
           new Timing(
               a.duration("heartbeat", t.heartbeat()),
@@ -224,6 +236,18 @@ public final class ChunkServerCommand extends DescribedCommand {
           a.text("host", HostIdentity.detect(name)));
     } catch (IllegalArgumentException e) {
       throw a.invalid(e);
+    }
+  }
+
+  private static List<DiskDir> disks(ServerArguments a) throws UsageException {
+    List<DiskDir> disks = new ArrayList<>(a.disks("disk"));
+    a.disks("ssd").forEach(d -> disks.add(new DiskDir(d.path(), d.capacityBytes(), true)));
+    return disks;
+  }
+
+  private static void requireClasses(List<DiskDir> disks) throws IOException {
+    for (DiskDir disk : disks) {
+      DiskDirectory.requireClass(disk.path(), disk.ssd());
     }
   }
 

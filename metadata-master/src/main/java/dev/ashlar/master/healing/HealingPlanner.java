@@ -180,7 +180,8 @@ public final class HealingPlanner {
       GroupScan s = scanOf(g);
       LongPredicate beingWritten =
           disk -> nowNs - s.changedNs() < WRITER_WAIT_NS && writes.use(g.group.id(), disk);
-      if (commands.addAll(new GroupPlan(g, s, placement, settled, beingWritten).commands())) {
+      if (commands.addAll(
+          new GroupPlan(g, s, placement.of(g.policy), settled, beingWritten).commands())) {
         changing.add(g.group.id());
       } else if (settled && s.complete()) {
         stalls.examine(g, s.tally());
@@ -198,9 +199,13 @@ public final class HealingPlanner {
     if ((settled || allReported)
         && commands.size() < limits.commandsPerCall
         && movesDue(topology, view, nowNs)) {
-      moves =
-          new MovePlanner(placement, incoming(degraded), limits.commandsPerCall)
-              .plan(changing, settings.rebalance() && !rebuilding);
+      moves = MovePlanner.Moves.NONE;
+      for (boolean ssd : List.of(false, true)) {
+        moves =
+            moves.plus(
+                new MovePlanner(placement.ofClass(ssd), incoming(degraded), limits.commandsPerCall)
+                    .plan(changing, settings.rebalance() && !rebuilding));
+      }
       commands.addAll(moves.commands());
     }
     return new Plan(commands, tasks, totals(topology), stalls.found(), movement(), settled);
@@ -275,7 +280,7 @@ public final class HealingPlanner {
         || failedDisks.contains(member)) {
       return Purpose.REBUILD;
     }
-    if (placement.crowdingChange(g.group, index) < 0) {
+    if (placement.of(g.policy).crowdingChange(g.group, index) < 0) {
       return Purpose.SPREAD;
     }
     return topology.lifecycle().draining(member) ? Purpose.DRAIN : Purpose.BALANCE;

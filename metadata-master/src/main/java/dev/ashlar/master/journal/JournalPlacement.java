@@ -7,6 +7,8 @@ import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.NamespaceQueries;
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
@@ -28,6 +30,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.LongFunction;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
@@ -40,7 +43,7 @@ record JournalPlacement(
 
   /**
    * Picks m+1 disks of one placement group, so any failure that loses the journal would lose a
-   * chunk too.
+   * chunk too. Prefers SSDs, if they are spread well enough.
    */
   JournalCommand.OpenJournal place(JournalCommand.OpenJournal m) throws AshlarException {
     Attr file = metadata.read(txn -> new NamespaceQueries(txn).attr(m.inode()));
@@ -50,7 +53,7 @@ record JournalPlacement(
     }
     Policy policy = Policy.parse(file.policy());
     long id = groupFor(policy);
-    GroupRow group = Objects.requireNonNull(metadata.read(txn -> new Tables(txn).group(id)));
+    GroupRow group = group(id);
     Policy code = Policies.of(group.policy());
     Topology topology = metadata.topology();
     ClusterView ordinary = SpaceReserve.excludedFrom(view);
@@ -59,18 +62,42 @@ record JournalPlacement(
     List<Long> members =
         IntStream.range(0, code.width()).mapToObj(group::target).filter(usable).toList();
     int needed = policy.m() + 2; // after m losses, a fold still finds two disks
+    List<Long> disks = topology.disks().keySet().stream().filter(usable).toList();
+    long[] replicas =
+        ssds(topology, disks, policy.m() + 1)
+            .orElseGet(() -> spread(topology, members, policy.m() + 1, usable));
     if (members.size() < code.minimumBlocks()
-        || members.size() <= policy.m()
-        || topology.disks().keySet().stream().filter(usable).limit(needed).count() < needed) {
+        || replicas.length < Journals.replicasNeeded(policy, topology.isSsd(replicas[0]))
+        || disks.stream().filter(disk -> policy.ssd() || !topology.isSsd(disk)).count() < needed) {
       throw new AshlarException(
           ErrorCode.NO_SPACE, "Too few disks are available for a journal of policy " + policy);
     }
-    return new JournalCommand.OpenJournal(
-        m.inode(),
-        m.epoch(),
-        m.baseVersion(),
-        id,
-        spread(topology, members, policy.m() + 1, usable));
+    return new JournalCommand.OpenJournal(m.inode(), m.epoch(), m.baseVersion(), id, replicas);
+  }
+
+  /**
+   * Up to {@code copies} SSDs with space for a journal. They must span as many hosts and domains as
+   * the usable disks offer, up to three. Fewer than {@code copies} suffice on three hosts.
+   */
+  private Optional<long[]> ssds(Topology topology, List<Long> usable, int copies) {
+    List<Long> candidates =
+        topology.disks().keySet().stream()
+            .filter(disk -> view.takesJournals(disk) && !topology.lifecycle().draining(disk))
+            .toList();
+    long[] chosen = spread(topology, candidates, copies, _ -> true);
+    boolean enough =
+        chosen.length == copies || count(chosen, topology::host) >= Journals.ENOUGH_SSDS;
+    for (LongFunction<String> unit :
+        List.<LongFunction<String>>of(topology::host, topology::domain)) {
+      int wanted = Math.min(copies, Journals.ENOUGH_SSDS);
+      enough &=
+          count(chosen, unit) >= usable.stream().map(unit::apply).distinct().limit(wanted).count();
+    }
+    return enough ? Optional.of(chosen) : Optional.empty();
+  }
+
+  private static long count(long[] disks, LongFunction<String> unit) {
+    return Arrays.stream(disks).mapToObj(unit).distinct().count();
   }
 
   /** Prefers a narrow group. These exist only after a client newer than 0.3.0 has used them. */
@@ -83,14 +110,35 @@ record JournalPlacement(
   }
 
   /**
-   * A group for folded data. If too few disks are left for a complete one, creates one that
-   * includes absent disks.
+   * A group for folded data. If the SSDs cannot take it, it goes to the hard disks until it is
+   * re-encoded, because its fsyncs were acknowledged.
    */
-  long foldGroup(Policy mirror) throws AshlarException {
+  GroupRow foldGroup(JournalRow journal, Policy file) throws AshlarException {
+    int copies = journal.disks().length;
+    if (metadata.topology().isSsd(journal.disks()[0])) {
+      copies = Math.max(copies, file.m() + 1);
+    }
+    Policy mirror = Policy.parse("mirror-" + copies);
+    try {
+      return group(mirrorGroup(mirror.withSsd(file.ssd())));
+    } catch (AshlarException e) {
+      if (!file.ssd()) {
+        throw e;
+      }
+      return group(mirrorGroup(mirror));
+    }
+  }
+
+  private GroupRow group(long id) throws AshlarException {
+    return metadata.read(txn -> Objects.requireNonNull(new Tables(txn).group(id)));
+  }
+
+  /** If too few disks are left for a complete group, creates one that includes absent disks. */
+  private long mirrorGroup(Policy mirror) throws AshlarException {
     try {
       return choose(mirror, true);
     } catch (AshlarException e) {
-      Topology topology = metadata.reload();
+      Topology topology = metadata.reload().ofClass(mirror.ssd());
       Predicate<Long> writable = disk -> SpaceReserve.includedIn(view).disk(disk).writable();
       long[] disks = spread(topology, topology.disks().keySet(), mirror.width(), writable);
       if (Arrays.stream(disks).boxed().filter(writable).count() < mirror.minimumBlocks()) {

@@ -3,10 +3,11 @@ package dev.ashlar.master.journal;
 import dev.ashlar.master.journal.DiskCalls.Answer;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.JournalFormat;
-import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.DecodeException;
@@ -18,6 +19,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -30,12 +32,20 @@ final class JournalReader {
   /** Reads in flight. */
   private static final int WINDOW = 32;
 
+  /** The length of one read, in whole slices. Only records on SSDs need several. */
+  private static final int PIECE_BYTES = JournalFormat.MAX_RECORD_BYTES;
+
   /**
    * The readable records, from the first on.
    *
    * @param loss why acknowledged records may be missing; empty if none is
    */
-  record Prefix(List<JournalFormat.Entry> entries, String loss) {}
+  record Prefix(int records, String loss) {}
+
+  /** Receives the records in order, so that a large journal is never in memory as a whole. */
+  interface Sink {
+    void accept(JournalFormat.Entry entry) throws AshlarException;
+  }
 
   private final DiskCalls calls;
   private final JournalRow journal;
@@ -61,81 +71,97 @@ final class JournalReader {
     return ends.stream().anyMatch(end -> end.reply().intact());
   }
 
-  Prefix read(List<Answer<JournalEnd>> ends) throws AshlarException {
+  Prefix read(List<Answer<JournalEnd>> ends, Sink sink) throws AshlarException {
     int last = ends.stream().mapToInt(end -> end.reply().lastRecord()).max().orElse(0);
-    List<JournalFormat.Entry> entries = readUpTo(last, ends);
+    int records = readUpTo(last, ends, sink);
     // Records beyond the end of an intact replica were never acknowledged.
     boolean complete =
         ends.stream()
                 .anyMatch(end ->
                     end.reply().intact()
-                        && end.reply().lastRecord() <= entries.size()
-                        && entries.size() >= last - 1)
-            || (ends.size() == journal.disks().length && entries.size() == last);
+                        && end.reply().lastRecord() <= records
+                        && records >= last - 1)
+            || (ends.size() == journal.disks().length && records == last);
     if (complete) {
-      return new Prefix(entries, "");
+      return new Prefix(records, "");
     }
     return new Prefix(
-        entries,
-        entries.size() < last
-            ? "record " + (entries.size() + 1) + " of " + last + " is unreadable"
+        records,
+        records < last
+            ? "record " + (records + 1) + " of " + last + " is unreadable"
             : "no intact replica is available");
   }
 
-  private List<JournalFormat.Entry> readUpTo(int last, List<Answer<JournalEnd>> ends)
-      throws AshlarException {
+  private int readUpTo(int last, List<Answer<JournalEnd>> ends, Sink sink) throws AshlarException {
     List<Answer<JournalEnd>> sources = new ArrayList<>(ends);
-    List<JournalFormat.Entry> entries = new ArrayList<>();
+    int records = 0;
     long bytes = 0;
     int ranges = 0;
-    for (int failures = 0; entries.size() < last && failures < sources.size(); ) {
-      int count = Math.min(WINDOW, last - entries.size());
-      List<byte[]> records = readFrom(sources.getFirst().disk(), entries.size() + 1, count);
-      for (byte[] record : records) {
+    for (int failures = 0; records < last && failures < sources.size(); ) {
+      long disk = sources.getFirst().disk();
+      var heads =
+          IntStream.rangeClosed(records + 1, Math.min(records + WINDOW, last))
+              .mapToObj(record -> read(disk, record, 0))
+              .toList();
+      var _ = calls.gather(heads, _ -> false);
+      for (var head : heads) {
+        byte[] record = complete(disk, records + 1, head.getNow(Optional.empty()));
+        if (record == null) {
+          failures++;
+          Collections.rotate(sources, 1);
+          break;
+        }
         JournalFormat.Entry entry = decode(record);
         bytes += record.length;
         ranges += entry == null ? 0 : entry.writes().size();
-        if (entry == null || bytes > JournalFormat.MAX_BYTES || ranges > JournalFormat.MAX_RANGES) {
-          return entries; // only a faulty writer produces this
+        if (entry == null
+            || bytes > JournalFormat.maxBytes(journal.ssd())
+            || ranges > JournalFormat.MAX_RANGES) {
+          return records; // only a faulty writer produces this
         }
-        entries.add(entry);
+        sink.accept(entry);
+        records++;
         failures = 0;
       }
-      if (records.size() < count) {
-        failures++;
-        Collections.rotate(sources, 1);
-      }
     }
-    return entries;
+    return records;
   }
 
-  /** Consecutive records from one disk, up to the first that is missing or corrupt. */
-  private List<byte[]> readFrom(long disk, int first, int count) throws AshlarException {
-    var reads =
-        IntStream.range(first, first + count)
-            .mapToObj(record ->
-                calls.send(
-                    disk,
-                    new ChunkRequest.ReadBlock(
-                        JournalFormat.block(journal.id(), record),
-                        disk,
-                        token,
-                        0,
-                        JournalFormat.MAX_RECORD_BYTES),
-                    null,
-                    ChunkReply.BlockData.class))
+  private CompletableFuture<Optional<Answer<BlockData>>> read(long disk, int record, int offset) {
+    BlockKey block = JournalFormat.block(journal.id(), record);
+    return calls.send(
+        disk,
+        new ChunkRequest.ReadBlock(block, disk, token, offset, PIECE_BYTES),
+        null,
+        BlockData.class);
+  }
+
+  /**
+   * Reads the rest of a record after its first piece. Returns null if any is missing or corrupt.
+   */
+  private byte @Nullable [] complete(long disk, int record, Optional<Answer<BlockData>> head)
+      throws AshlarException {
+    long length = head.map(read -> read.reply().blockLength()).orElse(0L);
+    if (length < 1 || length > JournalFormat.MAX_SSD_RECORD_BYTES) {
+      return null;
+    }
+    var rest =
+        IntStream.range(1, Math.ceilDiv((int) length, PIECE_BYTES))
+            .mapToObj(piece -> read(disk, record, piece * PIECE_BYTES))
             .toList();
-    var _ = calls.gather(reads, _ -> false);
-    return reads.stream()
-        .map(read -> read.getNow(Optional.empty()).filter(JournalReader::matchesChecksums))
-        .takeWhile(Optional::isPresent)
-        .map(read -> read.orElseThrow().payload())
-        .toList();
+    List<Answer<BlockData>> pieces = new ArrayList<>(List.of(head.orElseThrow()));
+    pieces.addAll(rest.isEmpty() ? List.of() : calls.gather(rest, _ -> false));
+    if (pieces.stream().mapToLong(piece -> piece.payload().length).sum() != length
+        || !pieces.stream().allMatch(JournalReader::matchesChecksums)) {
+      return null;
+    }
+    ByteBuffer bytes = ByteBuffer.allocate((int) length);
+    pieces.forEach(piece -> bytes.put(piece.payload()));
+    return bytes.array();
   }
 
-  private static boolean matchesChecksums(Answer<ChunkReply.BlockData> read) {
-    return read.payload().length == read.reply().blockLength()
-        && Arrays.equals(read.reply().crcs(), Checksums.slices(ByteBuffer.wrap(read.payload())));
+  private static boolean matchesChecksums(Answer<BlockData> read) {
+    return Arrays.equals(read.reply().crcs(), Checksums.slices(ByteBuffer.wrap(read.payload())));
   }
 
   private static JournalFormat.@Nullable Entry decode(byte[] record) {

@@ -229,7 +229,7 @@ public final class JournalService {
           && isOpen(journal)
           && !read(t -> t.isBeingEdited(journal.inode()))) {
         boolean abandoned = read(t -> Journals.writer(t, journal) == 0);
-        int records = folder.fold(journal, false).entries().size();
+        int records = folder.fold(journal, false).records();
         if (abandoned) {
           LOG.info("Recovered {} fsyncs from the journal of {}", records, path(journal));
         }
@@ -347,7 +347,7 @@ public final class JournalService {
     JournalReader.Prefix kept = folder.fold(journal, true);
     String outcome =
         "Salvaged "
-            + kept.entries().size()
+            + kept.records()
             + " fsyncs from the journal of "
             + path(journal)
             + (kept.loss().isEmpty() ? "; none was lost" : "; any later ones are lost");

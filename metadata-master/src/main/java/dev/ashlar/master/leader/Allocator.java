@@ -222,7 +222,8 @@ public final class Allocator {
   private Command chooseBetter(Command command, Policy policy) throws AshlarException {
     try {
       Command better = choose(command, policy, false);
-      if (better instanceof Command.Allocate a && placement(false).allDisksWritable(a.groups())) {
+      if (better instanceof Command.Allocate a
+          && placement(false).of(policy).allDisksWritable(a.groups())) {
         return better;
       }
     } catch (AshlarException e) {
@@ -257,6 +258,7 @@ public final class Allocator {
   private long[] choose(Policy policy, Allocation a, boolean fresh) throws AshlarException {
     synchronized (placing) {
       return placement(fresh, a.useReserve())
+          .of(policy)
           .choose(policy, a.count(), a.avoidGroups(), metadata.world().random());
     }
   }
@@ -290,7 +292,7 @@ public final class Allocator {
   private boolean makeGroups(Policy policy, boolean useReserve) throws AshlarException {
     List<LogCommand.CreateGroup> groups = new ArrayList<>();
     synchronized (placing) {
-      groups.addAll(placement(true, useReserve).missingGroups(policy, true));
+      groups.addAll(placement(true, useReserve).of(policy).missingGroups(policy, true));
     }
     for (LogCommand.CreateGroup g : groups) {
       metadata.proposeAndWait(g);

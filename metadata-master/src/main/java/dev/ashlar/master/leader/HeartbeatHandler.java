@@ -80,6 +80,7 @@ public final class HeartbeatHandler {
             leader.liveness().requestDigests(h.server()),
             masters,
             metadata.world().wallMs())
+        .withFeatureLevel(topology.level())
         .withStamp(leader.rollback().stamp())
         .withProbes(leader.liveness().probes(h.server(), h.probed()))
         .withScrubRequest(leader.scrubs().requestFor(h))

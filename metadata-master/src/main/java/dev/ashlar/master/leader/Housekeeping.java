@@ -174,7 +174,8 @@ final class Housekeeping {
     topology.groups().values().stream().map(GroupRow::policy).forEach(policies::add);
     Placement placement = new Placement(topology, view);
     for (String p : policies) {
-      for (LogCommand c : placement.missingGroups(Policy.parse(p), false)) {
+      Policy policy = Policy.parse(p);
+      for (LogCommand c : placement.of(policy).missingGroups(policy, false)) {
         var _ = metadata.propose(c);
       }
     }

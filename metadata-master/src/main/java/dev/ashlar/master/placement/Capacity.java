@@ -56,7 +56,7 @@ final class Capacity {
         own, (sum(sharing, DiskView::usedBytes) + sharedFree(sharing)) / sharing.size());
   }
 
-  MasterReply.Space space() {
+  MasterReply.Space space(String policy) {
     ClusterRow cluster = topology.cluster();
     List<Long> targets =
         inService.keySet().stream().filter(d -> !topology.lifecycle().draining(d)).toList();
@@ -66,19 +66,18 @@ final class Capacity {
             byFileSystem(targets).values(),
             disks -> Math.min(sharedFree(disks), sum(disks, DiskView::freeBytes)));
     long used = sum(topology.counts().values(), GroupCounts::bytes);
-    long free = cluster.policy().isEmpty() ? 0 : usableFree(currentPolicy(), targets);
+    long free = policy.isEmpty() ? 0 : usableFree(currentCode(Policies.of(policy)), targets);
     return new MasterReply.Space(
         rawUsed + rawFree,
         rawFree,
         used + free,
         free,
         cluster.files() + cluster.directories(),
-        cluster.policy());
+        policy);
   }
 
-  /** The code that new files of the default policy get now. */
-  private Policy currentPolicy() {
-    Policy policy = Policies.of(topology.cluster().policy());
+  /** The code that new files of a policy get now. */
+  private Policy currentCode(Policy policy) {
     return inService.size() >= policy.width()
         ? policy
         : Narrowing.choose(new Placement(topology, SpaceReserve.excludedFrom(view)), policy)

@@ -15,11 +15,16 @@ public interface ClusterView {
     return 0;
   }
 
+  /** Whether the disk is an SSD with space for a journal, which other data may not use. */
+  default boolean takesJournals(long disk) {
+    return false;
+  }
+
   /**
    * The current state of one disk.
    *
    * @param address host:port of its server, empty if unknown
-   * @param freeBytes as last reported
+   * @param freeBytes as last reported, less the space that an SSD keeps for journals
    * @param usedBytes Ashlar's own data on it
    * @param fileSystem equal for disks that share free space, 0 if unknown
    * @param fileSystemFreeBytes the free space that those disks share

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * Plans one round of block moves: off draining disks, toward the most even spread over failure
@@ -37,6 +38,17 @@ public final class MovePlanner {
       int unevenWithoutSpace,
       Map<Long, String> blockedDrains) {
     public static final Moves NONE = new Moves(List.of(), 0, 0, Map.of());
+
+    /** Adds the moves of another device class. */
+    public Moves plus(Moves other) {
+      Map<Long, String> blocked = new TreeMap<>(blockedDrains);
+      blocked.putAll(other.blockedDrains);
+      return new Moves(
+          Stream.concat(commands.stream(), other.commands.stream()).toList(),
+          unevenBlocks + other.unevenBlocks,
+          unevenWithoutSpace + other.unevenWithoutSpace,
+          blocked);
+    }
   }
 
   /**
@@ -101,8 +113,17 @@ public final class MovePlanner {
 
   /** Plans a complete drain of these disks, and of those already draining, without starting it. */
   public static DrainForecast forecastDrain(Topology topology, ClusterView view, Set<Long> disks) {
-    return new MovePlanner(new Placement(topology, view), Map.of(), Integer.MAX_VALUE)
-        .forecast(disks);
+    long lessEven = 0;
+    for (boolean ssd : List.of(false, true)) {
+      Placement placement = new Placement(topology, view).ofClass(ssd);
+      DrainForecast forecast =
+          new MovePlanner(placement, Map.of(), Integer.MAX_VALUE).forecast(disks);
+      if (!forecast.obstacle.isEmpty()) {
+        return forecast;
+      }
+      lessEven += forecast.lessEvenGroups;
+    }
+    return new DrainForecast("", lessEven);
   }
 
   private DrainForecast forecast(Set<Long> disks) {

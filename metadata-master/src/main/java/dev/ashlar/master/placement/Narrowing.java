@@ -30,7 +30,8 @@ public final class Narrowing {
    * <p>Empty if the policy is writable on its usual hosts, if the cluster never had enough disks
    * for it, or if it only lacks space.
    */
-  public static Optional<Policy> choose(Placement placement, Policy policy) {
+  public static Optional<Policy> choose(Placement anyClass, Policy policy) {
+    Placement placement = anyClass.of(policy);
     Topology topology = placement.topology();
     List<Long> disks = placement.loads().eligible().stream().map(disk -> disk.id).toList();
     long silent =
@@ -88,6 +89,13 @@ public final class Narrowing {
    * exhaust the reserve of a full disk that holds less than its share of the narrow blocks.
    */
   public static boolean mayUseReserve(Topology topology, ClusterView view) {
+    Placement placement = new Placement(topology, view);
+    return mayUseReserve(placement) && mayUseReserve(placement.ofClass(true));
+  }
+
+  private static boolean mayUseReserve(Placement placement) {
+    Topology topology = placement.topology();
+    ClusterView view = placement.view();
     Map<Long, Long> narrowBytes = new HashMap<>();
     for (GroupRow group : groups(topology).toList()) {
       long bytes = topology.countsOf(group).bytes() / Policies.of(group.policy()).k();
@@ -95,8 +103,7 @@ public final class Narrowing {
     }
     long total = narrowBytes.values().stream().mapToLong(Long::longValue).sum();
     List<DiskRow> disks =
-        new Placement(topology, view)
-            .inService().stream().map(id -> topology.disks().get(id)).toList();
+        placement.inService().stream().map(id -> topology.disks().get(id)).toList();
     double capacity = disks.stream().mapToLong(DiskRow::capacityBytes).sum();
     return disks.stream()
         .allMatch(disk ->
@@ -122,7 +129,7 @@ public final class Narrowing {
 
   /** Whether a policy is narrowed although older clients can still write it. */
   public static boolean isPreferred(Placement placement, Policy policy) {
-    return placement.isSqueezed(policy) && choose(placement, policy).isPresent();
+    return placement.of(policy).isSqueezed(policy) && choose(placement, policy).isPresent();
   }
 
   public static List<HealthReason> healthReasons(Topology topology, Tables t) {

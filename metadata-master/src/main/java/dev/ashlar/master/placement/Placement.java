@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Chooses placement groups for new chunks, and disks for new groups and replacements. An instance
  * is built from one topology and one view, and is discarded when either changes (about once a
- * second). Not thread-safe.
+ * second). It covers one device class, at first the hard disks; {@link #of} gives the one for a
+ * policy. Not thread-safe.
  *
  * <p>A policy is accepted if at least as many disks are in service as it has blocks, however few
  * servers have them. Blocks then share a server, and status shows the group as crowded. Two blocks
@@ -48,6 +49,8 @@ public final class Placement {
    */
   private static final int MAX_GROUP_FACTOR = 2;
 
+  private final Topology allClasses;
+  private final boolean ssd;
   private final Topology topology;
   private final GroupSelector selector;
   private final ClusterView view;
@@ -55,6 +58,7 @@ public final class Placement {
   private final Map<String, List<Choice>> best = new HashMap<>();
   private final Map<Long, Integer> handedOut = new HashMap<>();
   private @Nullable DiskLoads loads;
+  private @Nullable Placement otherClass;
 
   /**
    * A writable group.
@@ -74,9 +78,30 @@ public final class Placement {
   }
 
   public Placement(Topology topology, ClusterView view, GroupSelector selector) {
-    this.topology = topology;
+    this(topology, false, view, selector);
+  }
+
+  private Placement(Topology topology, boolean ssd, ClusterView view, GroupSelector selector) {
+    allClasses = topology;
+    this.ssd = ssd;
+    this.topology = topology.ofClass(ssd);
     this.view = view;
     this.selector = selector;
+  }
+
+  /** The placement for the device class of a policy. */
+  public Placement of(Policy policy) {
+    return ofClass(policy.ssd());
+  }
+
+  public Placement ofClass(boolean wanted) {
+    if (wanted == ssd) {
+      return this;
+    }
+    if (otherClass == null) {
+      otherClass = new Placement(allClasses, wanted, view, selector);
+    }
+    return otherClass;
   }
 
   DiskLoads loads() {
@@ -215,7 +240,11 @@ public final class Placement {
       return new AshlarException(
           ErrorCode.RETRY, "Placement groups for policy " + policy + " are being created");
     }
-    String needs = "Policy " + policy + " needs " + policy.width() + " disks";
+    String needs = "Policy " + policy + " needs " + policy.width() + (ssd ? " SSDs" : " disks");
+    if (registered < policy.width() && (ssd || allClasses.hasSsds())) {
+      return new AshlarException(
+          ErrorCode.NO_SPACE, needs + ", but " + registered + " are registered: " + addDisks(ssd));
+    }
     if (inService >= policy.minimumBlocks() && writable < policy.minimumBlocks()
         || inService >= policy.width()) {
       return new AshlarException(
@@ -237,6 +266,13 @@ public final class Placement {
             + " are registered and "
             + inService
             + " in service: start more servers, add disks, or use a policy with fewer blocks");
+  }
+
+  /** The remedy for too few disks of a class, in a cluster that uses classes. */
+  public static String addDisks(boolean ssd) {
+    return ssd
+        ? "add some with --ssd, or use a policy without @ssd"
+        : "add some with --disk, or use a policy that ends in @ssd. A cluster that has only SSDs should give them as --disk";
   }
 
   /**

@@ -6,6 +6,8 @@ import java.util.function.ToLongFunction;
 public final class SpaceReserve {
   private static final long MAX_BYTES = 1L << 30;
   private static final int PERCENT = 2;
+  private static final long MAX_JOURNAL_BYTES = 4L << 30;
+  private static final int JOURNAL_PERCENT = 10;
   private static final long MIN_USABLE_BYTES = 1L << 20;
 
   private SpaceReserve() {}
@@ -13,6 +15,11 @@ public final class SpaceReserve {
   /** The reserve of a disk of this capacity. */
   public static long bytes(long capacityBytes) {
     return Math.min(MAX_BYTES, capacityBytes / 100 * PERCENT);
+  }
+
+  /** The space on an SSD of this capacity that only journals may use, besides the reserve. */
+  public static long journalBytes(long capacityBytes) {
+    return Math.min(MAX_JOURNAL_BYTES, capacityBytes / 100 * JOURNAL_PERCENT);
   }
 
   /** The disks as ordinary writes see them: with the reserve taken off their free space. */

@@ -4,6 +4,7 @@ import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
@@ -94,6 +95,29 @@ public record Topology(
         .removeIf(s ->
             lifecycle.serverRemoved(s.server(), s.startedMs())
                 && disks.values().stream().noneMatch(d -> d.server().equals(s.server())));
+  }
+
+  /** The disks and groups of one device class. Placement never looks beyond a class. */
+  public Topology ofClass(boolean ssd) {
+    if (disks.values().stream().allMatch(disk -> disk.ssd() == ssd)) {
+      return this;
+    }
+    SortedMap<Long, DiskRow> ownDisks = new TreeMap<>(disks);
+    ownDisks.values().removeIf(disk -> disk.ssd() != ssd);
+    SortedMap<Long, GroupRow> ownGroups = new TreeMap<>(groups);
+    ownGroups.values().removeIf(group -> Policies.of(group.policy()).ssd() != ssd);
+    SortedMap<Long, GroupCounts> ownCounts = new TreeMap<>(counts);
+    ownCounts.keySet().retainAll(ownGroups.keySet());
+    return new Topology(cluster, servers, ownDisks, ownGroups, ownCounts, keys, lifecycle, level);
+  }
+
+  public boolean isSsd(long disk) {
+    DiskRow d = disks.get(disk);
+    return d != null && d.ssd();
+  }
+
+  public boolean hasSsds() {
+    return disks.values().stream().anyMatch(DiskRow::ssd);
   }
 
   /** The host of a disk: the name of its chunk server. */
@@ -215,6 +239,12 @@ public record Topology(
    * policy.
    */
   public MasterReply.Space space(ClusterView view) {
-    return new Capacity(this, view).space();
+    return space(view, cluster.policy());
+  }
+
+  /** The same for the device class of another policy. */
+  public MasterReply.Space space(ClusterView view, String policy) {
+    return new Capacity(ofClass(!policy.isEmpty() && Policies.of(policy).ssd()), view)
+        .space(policy);
   }
 }

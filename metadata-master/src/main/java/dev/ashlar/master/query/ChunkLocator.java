@@ -184,7 +184,7 @@ public final class ChunkLocator {
       case PosixReply.SmallFilesCommitted s ->
           new PosixReply.SmallFilesCommitted(s.outcomes(), forWriting(s.next(), view, tokens));
       case JournalReply.JournalOpened j ->
-          new JournalReply.JournalOpened(forWriting(j.place(), view, tokens));
+          new JournalReply.JournalOpened(forWriting(j.place(), view, tokens), j.ssd());
       case ExtentReply.FilesCommitted c ->
           new ExtentReply.FilesCommitted(
               c.outcomes(), c.usage(), forWriting(c.next(), view, tokens), c.reasons());

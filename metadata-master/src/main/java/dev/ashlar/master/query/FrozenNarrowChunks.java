@@ -76,6 +76,7 @@ final class FrozenNarrowChunks {
                 narrow.m(),
                 narrow.cellBytes(),
                 narrow.blockBytes() + narrow.cellBytes())
+            .withSsd(narrow.ssd())
             .toString();
   }
 }

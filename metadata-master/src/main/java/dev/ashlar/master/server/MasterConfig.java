@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
+import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.File;
@@ -49,7 +50,9 @@ public record MasterConfig(
               + name
               + "'");
     }
-    Policy.parse(policy);
+    if (Policy.parse(policy).ssd()) {
+      throw new IllegalArgumentException(Policies.noSsdDefault(Policy.parse(policy)));
+    }
     peers = List.copyOf(peers);
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.master.state;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
@@ -11,6 +12,7 @@ import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.FileType;
@@ -42,12 +44,20 @@ final class ClusterCommands {
     if (m.cluster() == 0) {
       throw new Refusal(ErrorCode.INVALID, "A cluster id must not be 0");
     }
-    String policy = Inodes.policy(m.policy()).toString();
+    String policy = defaultPolicy(m.policy());
     c.counters().name(m.cluster(), policy);
     Attr root = Attrs.fresh(Attr.ROOT, FileType.DIRECTORY, 0755, 0, 0, 2, 0, "", c.nowNs());
     c.putInode(new InodeRow(root, 0, "", ""));
     c.counters().countNames(0, 1);
     addTokenKey(new LogCommand.AddTokenKey(m.keyId(), m.secret()));
+  }
+
+  private static String defaultPolicy(String text) {
+    Policy policy = Inodes.policy(text);
+    if (policy.ssd()) {
+      throw new Refusal(ErrorCode.INVALID, Policies.noSsdDefault(policy));
+    }
+    return policy.toString();
   }
 
   void registerServer(LogCommand.RegisterServer m) {
@@ -63,9 +73,10 @@ final class ClusterCommands {
     }
     DiskRow known = c.disk(m.disk());
     DiskState state = known == null ? DiskState.UP : known.state();
+    boolean ssd = known == null ? m.ssd() : known.ssd();
     c.put(
         Table.DISKS.key(m.disk()),
-        new DiskRow(m.disk(), m.server(), m.path(), m.domain(), m.capacityBytes(), state));
+        new DiskRow(m.disk(), m.server(), m.path(), m.domain(), m.capacityBytes(), state, ssd));
   }
 
   void setDiskState(LogCommand.SetDiskState m) {
@@ -76,7 +87,8 @@ final class ClusterCommands {
     }
     c.put(
         Table.DISKS.key(m.disk()),
-        new DiskRow(d.id(), d.server(), d.path(), d.domain(), d.capacityBytes(), m.state()));
+        new DiskRow(
+            d.id(), d.server(), d.path(), d.domain(), d.capacityBytes(), m.state(), d.ssd()));
   }
 
   void addTokenKey(LogCommand.AddTokenKey m) {
@@ -91,7 +103,7 @@ final class ClusterCommands {
   }
 
   void setPolicy(LogCommand.SetPolicy m) {
-    String policy = Inodes.policy(m.policy()).toString();
+    String policy = defaultPolicy(m.policy());
     c.counters().name(c.cluster().cluster(), policy);
   }
 }

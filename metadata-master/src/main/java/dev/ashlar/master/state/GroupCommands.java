@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.ReplacementState;
+import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.ErrorCode;
@@ -32,7 +33,7 @@ final class GroupCommands {
           "A placement group of " + policy + " needs " + policy.width() + " different disks");
     }
     for (long disk : m.disks()) {
-      registered(disk);
+      requireDisk(disk, policy);
     }
     int width = policy.width();
     GroupRow group =
@@ -52,7 +53,7 @@ final class GroupCommands {
 
   void start(LogCommand.StartReplacement m) {
     GroupRow g = at(m.group(), m.epoch(), m.index());
-    registered(m.disk());
+    requireDisk(m.disk(), Inodes.policy(g.policy()));
     if (g.replacements()[m.index()] != m.disk()) {
       if (g.replacements()[m.index()] != 0) {
         throw new Refusal(
@@ -173,10 +174,16 @@ final class GroupCommands {
     return counts == null ? Counts.none(g.members().length) : counts;
   }
 
-  private void registered(long disk) {
-    if (c.disk(disk) == null) {
+  private void requireDisk(long disk, Policy policy) {
+    DiskRow row = c.disk(disk);
+    if (row == null) {
       throw new Refusal(
           ErrorCode.NOT_FOUND, "No disk " + Long.toHexString(disk) + " is registered");
+    }
+    if (row.ssd() != policy.ssd()) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "Disk " + Long.toHexString(disk) + " is not in the class of " + policy);
     }
   }
 

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -13,17 +14,30 @@ import org.jspecify.annotations.Nullable;
  */
 @NullMarked
 public sealed interface JournalLogCommand extends LogCommand.Journal {
-  /** Stages a chunk in slot 0 for the journal's data, replacing that of an earlier attempt. */
+  /** Stages a chunk for the journal's data, replacing that of an earlier attempt. */
   @Tag(2100)
-  record StageFold(long journal, String policy, long group) implements JournalLogCommand {}
+  record StageFold(long journal, String policy, long group, int slot)
+      implements JournalLogCommand {}
 
   /** Ends a fenced journal and publishes its records; {@code content} is null if there are none. */
   @Tag(2101)
   record FinishFold(long journal, @Nullable FoldedContent content) implements JournalLogCommand {}
 
-  /** The effect of all records. Later edits win. */
+  /**
+   * The effect of all records. Later edits win.
+   *
+   * @param moreChunks the chunks after the first, which only a journal on SSDs needs
+   */
   record FoldedContent(
-      CommittedChunk chunk, List<ExtentCommand.Edit> edits, long size, long modifiedNs) {}
+      CommittedChunk chunk,
+      List<ExtentCommand.Edit> edits,
+      long size,
+      long modifiedNs,
+      List<CommittedChunk> moreChunks) {
+    public List<CommittedChunk> chunks() {
+      return Stream.concat(Stream.of(chunk), moreChunks.stream()).toList();
+    }
+  }
 
   /**
    * Forgets an ended journal. Block reports remove its records from disks that were unavailable.

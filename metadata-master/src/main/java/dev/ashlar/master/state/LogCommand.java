@@ -70,10 +70,16 @@ public sealed interface LogCommand {
    * capacity.
    *
    * @param domain its failure domain; if empty, the server's
+   * @param ssd its device class, which only the first registration sets
    */
   @Tag(4)
-  record RegisterDisk(long disk, String server, String path, String domain, long capacityBytes)
-      implements LogCommand {}
+  record RegisterDisk(
+      long disk, String server, String path, String domain, long capacityBytes, boolean ssd)
+      implements LogCommand {
+    public RegisterDisk(long disk, String server, String path, String domain, long capacityBytes) {
+      this(disk, server, path, domain, capacityBytes, false);
+    }
+  }
 
   /** Persists the state of a disk for future leaders. The blocks of a FAILED disk count as lost. */
   @Tag(5)

@@ -311,7 +311,7 @@ final class BoundedEntriesTest {
     long journal = x.ask(JournalReply.JournalOpened.class, open).place().chunk();
     long[] units = x.units(1);
     ChunkPlace place =
-        StateFixture.allocated(w.apply(new JournalLogCommand.StageFold(journal, MIRROR, 1)))
+        StateFixture.allocated(w.apply(new JournalLogCommand.StageFold(journal, MIRROR, 1, 0)))
             .getFirst();
     w.betweenSteps = () -> assertTrue(w.<Boolean>tables(Journals::anyOpen));
     StateFixture.done(
@@ -319,7 +319,7 @@ final class BoundedEntriesTest {
             new JournalLogCommand.FinishFold(
                 journal,
                 new JournalLogCommand.FoldedContent(
-                    x.seal(place, units), List.of(new Edit(0, UNIT, 0, 0)), UNIT, 0))));
+                    x.seal(place, units), List.of(new Edit(0, UNIT, 0, 0)), UNIT, 0, List.of()))));
     assertFalse(w.<Boolean>tables(Journals::anyOpen));
     assertArrayEquals(units, content(inode));
   }

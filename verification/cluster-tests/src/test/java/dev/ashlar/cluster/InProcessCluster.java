@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.BusyWorkload;
@@ -46,6 +47,7 @@ final class InProcessCluster implements AutoCloseable {
   private CertificateAuthority ca;
   private Credentials admin;
   private int disksPerServer = 1;
+  private int ssdsPerServer;
   private String policy = "rs-2-1";
   private Timing timing =
       with(with(Timing.DEFAULT, "leaseTimeout", Duration.ofSeconds(6)), "reportPeriod", BRIEF);
@@ -133,6 +135,11 @@ final class InProcessCluster implements AutoCloseable {
     this.policy = policy;
   }
 
+  /** Gives each server that starts later an SSD besides its disks. */
+  void addSsds() {
+    ssdsPerServer = 1;
+  }
+
   /** Starts everything that is not running, and waits until all disks are up. */
   void start() throws IOException {
     for (int i = 1; i <= peers.size(); i++) {
@@ -156,7 +163,7 @@ final class InProcessCluster implements AutoCloseable {
           () -> {
             ClusterStatus status = fs.admin().status();
             return status.disks().stream().filter(d -> d.state().equals("up")).count()
-                    == (long) servers.size() * disksPerServer
+                    == (long) servers.size() * (disksPerServer + ssdsPerServer)
                 && !status.groups().isEmpty()
                 && status.masters().stream().allMatch(ClusterStatus.Master::reachable);
           });
@@ -192,18 +199,18 @@ final class InProcessCluster implements AutoCloseable {
 
   private void startServer(int number) throws IOException {
     String name = "server-" + number;
+    Path home = dir.resolve("servers").resolve(name);
+    List<DiskDir> disks =
+        IntStream.rangeClosed(1, disksPerServer + ssdsPerServer)
+            .mapToObj(i -> new DiskDir(home.resolve("disk-" + i), 0, i > disksPerServer))
+            .toList();
+    InetSocketAddress bind =
+        new InetSocketAddress(InetAddress.getLoopbackAddress(), serverPorts.get(number - 1));
     servers.put(
         number,
         ChunkServer.start(
             with(
-                ChunkServerConfig.of(
-                    name,
-                    new InetSocketAddress(
-                        InetAddress.getLoopbackAddress(), serverPorts.get(number - 1)),
-                    addresses(),
-                    IntStream.rangeClosed(1, disksPerServer)
-                        .mapToObj(i -> dir.resolve("servers").resolve(name).resolve("disk-" + i))
-                        .toList()),
+                with(ChunkServerConfig.of(name, bind, addresses(), List.of(home)), "disks", disks),
                 "timing",
                 new ChunkServerConfig.Timing(
                     Duration.ofMillis(200),

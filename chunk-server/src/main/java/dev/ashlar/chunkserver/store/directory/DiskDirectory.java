@@ -53,6 +53,9 @@ import org.slf4j.LoggerFactory;
 public final class DiskDirectory implements DiskHome {
   static final int FORMAT = 1;
 
+  /** The same format on an SSD. Releases that would take it for a hard disk refuse this number. */
+  private static final int SSD_FORMAT = 2;
+
   /** Some file systems are created with this directory, which only root can read. */
   private static final String LOST_AND_FOUND = "lost+found";
 
@@ -71,21 +74,27 @@ public final class DiskDirectory implements DiskHome {
   private final FileChannel lock;
   private final DiskIo.Opener source;
   private final long disk;
+  private final boolean ssd;
   private volatile long cluster;
 
-  private DiskDirectory(
-      Path directory, FileChannel lock, DiskIo.Opener source, long disk, long cluster) {
+  private DiskDirectory(Path directory, FileChannel lock, DiskIo.Opener source, Identity identity) {
     this.source = source;
     this.directory = directory;
     this.lock = lock;
-    this.disk = disk;
-    this.cluster = cluster;
+    disk = identity.disk();
+    cluster = identity.cluster();
+    ssd = identity.ssd();
   }
 
-  private record Identity(long disk, long cluster) {}
+  private record Identity(long disk, long cluster, boolean ssd) {}
 
   /** Locks a directory and reads its identity. A missing or empty directory is formatted. */
   public static DiskDirectory open(Path directory, DiskIo.Opener source) throws IOException {
+    return open(directory, false, source);
+  }
+
+  static DiskDirectory open(Path directory, boolean ssd, DiskIo.Opener source) throws IOException {
+    requireClass(directory, ssd);
     FileChannel lock;
     try {
       Files.createDirectories(directory);
@@ -95,7 +104,7 @@ public final class DiskDirectory implements DiskHome {
     }
     try {
       Identity identity =
-          Files.exists(directory.resolve(IDENTITY)) ? read(directory) : format(directory);
+          Files.exists(directory.resolve(IDENTITY)) ? read(directory) : format(directory, ssd);
       if (!Files.isDirectory(directory.resolve(LOG))) {
         throw new IOException(
             directory
@@ -105,11 +114,29 @@ public final class DiskDirectory implements DiskHome {
                 + LOG
                 + "' is gone: the data is lost; move the rest away to use the directory as a new disk");
       }
-      return new DiskDirectory(directory, lock, source, identity.disk(), identity.cluster());
+      return new DiskDirectory(directory, lock, source, identity);
     } catch (IOException | RuntimeException e) {
       lock.close();
       throw e;
     }
+  }
+
+  /** Fails if the directory holds a disk of the other device class. */
+  public static void requireClass(Path directory, boolean ssd) throws EnvironmentException {
+    try {
+      if (read(directory).ssd() == ssd) {
+        return;
+      }
+    } catch (IOException e) {
+      return; // it is blank, or opening it reports the fault
+    }
+    String flag = ssd ? "--disk" : "--ssd";
+    throw new EnvironmentException(
+        directory + " was formatted with " + flag + ", and a disk keeps its class",
+        "give it as "
+            + flag
+            + ", or drain and remove the disk, empty the directory and add it again",
+        null);
   }
 
   private static EnvironmentException denied(Path file, @Nullable Throwable cause) {
@@ -158,12 +185,12 @@ public final class DiskDirectory implements DiskHome {
     return channel;
   }
 
-  private static Identity format(Path directory) throws IOException {
+  private static Identity format(Path directory, boolean ssd) throws IOException {
     requireEmpty(directory);
     Files.createDirectories(directory.resolve(LOG));
     Files.createDirectories(directory.resolve(INDEX));
     long disk = new SecureRandom().nextLong() & Long.MAX_VALUE;
-    Identity identity = new Identity(Math.max(1, disk), 0);
+    Identity identity = new Identity(Math.max(1, disk), 0, ssd);
     write(directory, identity);
     return identity;
   }
@@ -236,20 +263,24 @@ public final class DiskDirectory implements DiskHome {
     Properties values = new Properties();
     values.load(new StringReader(text));
     String format = values.getProperty("format", "");
-    if (!format.equals(Integer.toString(FORMAT))) {
+    boolean ssd = format.equals(Integer.toString(SSD_FORMAT));
+    if (!ssd && !format.equals(Integer.toString(FORMAT))) {
       throw new IOException(
           directory
               + " has disk format '"
               + format
               + "', but this program knows only "
               + FORMAT
+              + " and "
+              + SSD_FORMAT
               + ": use the version of Ashlar that wrote it, or a newer one");
     }
     try {
       if (end >= 0 && values.getProperty("crc", "").equals(crc(text.substring(0, end)))) {
         return new Identity(
             Long.parseLong(values.getProperty("disk", "")),
-            Long.parseLong(values.getProperty("cluster", "")));
+            Long.parseLong(values.getProperty("cluster", "")),
+            ssd);
       }
     } catch (NumberFormatException e) {
       throw new IOException(damaged(directory), e);
@@ -264,7 +295,13 @@ public final class DiskDirectory implements DiskHome {
 
   private static void write(Path directory, Identity identity) throws IOException {
     String text =
-        "format=" + FORMAT + "\ndisk=" + identity.disk() + "\ncluster=" + identity.cluster() + "\n";
+        "format="
+            + (identity.ssd() ? SSD_FORMAT : FORMAT)
+            + "\ndisk="
+            + identity.disk()
+            + "\ncluster="
+            + identity.cluster()
+            + "\n";
     AtomicFile.replace(
         directory.resolve(IDENTITY),
         (text + "crc=" + crc(text) + "\n").getBytes(StandardCharsets.UTF_8));
@@ -368,7 +405,7 @@ public final class DiskDirectory implements DiskHome {
               + ", not to "
               + wanted);
     }
-    write(directory, new Identity(disk, wanted));
+    write(directory, new Identity(disk, wanted, ssd));
     cluster = wanted;
   }
 

@@ -20,7 +20,12 @@ public interface DiskHome extends AutoCloseable {
    *     unknown format or unreadable
    */
   static DiskHome of(Path directory) throws IOException {
-    return DiskDirectory.open(directory, RealDiskIo::new);
+    return of(directory, false);
+  }
+
+  /** The same for a disk of the given device class. */
+  static DiskHome of(Path directory, boolean ssd) throws IOException {
+    return DiskDirectory.open(directory, ssd, RealDiskIo::new);
   }
 
   /** Whether a directory holds a disk. */

@@ -11,7 +11,7 @@ public sealed interface JournalCommand extends Command.Extension {
    * JournalReply.JournalOpened}.
    *
    * @param group 0 from the client; the leader fills in a placement group
-   * @param disks empty from the client; the leader fills in m+1 disks of that group
+   * @param disks empty from the client; the leader fills in m+1 disks of that group, or SSDs
    */
   @Tag(2100)
   record OpenJournal(long inode, long epoch, long baseVersion, long group, long[] disks)

@@ -8,9 +8,14 @@ import org.jspecify.annotations.NullMarked;
 public sealed interface JournalReply extends MasterReply.Journal {
   /**
    * @param place its chunk is the journal's id, and its blocks are the replicas
+   * @param ssd whether the limits for SSDs apply: all replicas are SSDs, and quotas have the space
    */
   @Tag(2150)
-  record JournalOpened(ChunkPlace place) implements JournalReply {}
+  record JournalOpened(ChunkPlace place, boolean ssd) implements JournalReply {
+    public JournalOpened(ChunkPlace place) {
+      this(place, false);
+    }
+  }
 
   /**
    * An open journal.

@@ -265,6 +265,7 @@ public sealed interface MasterReply extends Message {
    * @param held blank paths of the heartbeat that must not be formatted
    * @param scrubRequest grows each time an operator starts a scrub
    * @param probes other chunk servers whose advertised address is to be tested
+   * @param featureLevel that of the cluster; 0 from masters before release 0.5.0
    */
   @Tag(350)
   record Orders(
@@ -277,8 +278,24 @@ public sealed interface MasterReply extends Message {
       byte[] stamp,
       List<DiskHold> held,
       long scrubRequest,
-      List<Probe> probes)
+      List<Probe> probes,
+      int featureLevel)
       implements MasterReply {
+    /** The form that a master of feature level 4 sends. */
+    public Orders(
+        long cluster,
+        List<TokenKey> keys,
+        List<Task> tasks,
+        long[] wanted,
+        List<String> masters,
+        long clockMs,
+        byte[] stamp,
+        List<DiskHold> held,
+        long scrubRequest,
+        List<Probe> probes) {
+      this(cluster, keys, tasks, wanted, masters, clockMs, stamp, held, scrubRequest, probes, 0);
+    }
+
     /** The form that a master of feature level 1 sends. */
     public Orders(
         long cluster,
@@ -290,24 +307,69 @@ public sealed interface MasterReply extends Message {
       this(cluster, keys, tasks, wanted, masters, clockMs, new byte[0], List.of(), 0, List.of());
     }
 
+    public Orders withFeatureLevel(int level) {
+      return new Orders(
+          cluster, keys, tasks, wanted, masters, clockMs, stamp, held, scrubRequest, probes, level);
+    }
+
     public Orders withStamp(byte[] next) {
       return new Orders(
-          cluster, keys, tasks, wanted, masters, clockMs, next, held, scrubRequest, probes);
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          next,
+          held,
+          scrubRequest,
+          probes,
+          featureLevel);
     }
 
     public Orders withProbes(List<Probe> peers) {
       return new Orders(
-          cluster, keys, tasks, wanted, masters, clockMs, stamp, held, scrubRequest, peers);
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          stamp,
+          held,
+          scrubRequest,
+          peers,
+          featureLevel);
     }
 
     public Orders withHeld(List<DiskHold> holds) {
       return new Orders(
-          cluster, keys, tasks, wanted, masters, clockMs, stamp, holds, scrubRequest, probes);
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          stamp,
+          holds,
+          scrubRequest,
+          probes,
+          featureLevel);
     }
 
     public Orders withScrubRequest(long request) {
       return new Orders(
-          cluster, keys, tasks, wanted, masters, clockMs, stamp, held, request, probes);
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          stamp,
+          held,
+          request,
+          probes,
+          featureLevel);
     }
   }
 

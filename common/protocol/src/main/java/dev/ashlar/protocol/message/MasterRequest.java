@@ -383,6 +383,7 @@ public sealed interface MasterRequest extends Message {
    * @param history null unless the disk is open, and from servers of feature level 1
    * @param fileSystem null if unknown
    * @param scrub null if unknown
+   * @param ssd whether it is labelled as an SSD
    */
   record DiskReport(
       long disk,
@@ -395,7 +396,36 @@ public sealed interface MasterRequest extends Message {
       String error,
       @Nullable DiskHistory history,
       @Nullable FileSystemReport fileSystem,
-      @Nullable ScrubReport scrub) {
+      @Nullable ScrubReport scrub,
+      boolean ssd) {
+    /** Without a label. */
+    public DiskReport(
+        long disk,
+        String path,
+        DiskState state,
+        long capacityBytes,
+        long usedBytes,
+        long freeBytes,
+        long blocks,
+        String error,
+        @Nullable DiskHistory history,
+        @Nullable FileSystemReport fileSystem,
+        @Nullable ScrubReport scrub) {
+      this(
+          disk,
+          path,
+          state,
+          capacityBytes,
+          usedBytes,
+          freeBytes,
+          blocks,
+          error,
+          history,
+          fileSystem,
+          scrub,
+          false);
+    }
+
     /** Without the details of an open disk. */
     public DiskReport(
         long disk,

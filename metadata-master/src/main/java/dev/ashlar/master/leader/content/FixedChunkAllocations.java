@@ -129,6 +129,6 @@ public final class FixedChunkAllocations {
     if (policy == null || count < 1 || count > Staging.MAX_CHUNKS) {
       return new long[Math.clamp(count, 0, Staging.MAX_CHUNKS)];
     }
-    return placement.choose(policy, count, avoid, random);
+    return placement.of(policy).choose(policy, count, avoid, random);
   }
 }

@@ -5,6 +5,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -76,7 +77,8 @@ final class DiskTracker {
       DiskRow row = topology.disks().get(report.disk());
       if (report.disk() != 0 && claim(h.server(), report, row, now)) {
         Disk disk = store(h.server(), report, arrival.wasAway(), now);
-        if (!disk.isOpening()) {
+        if (!disk.isOpening()
+            && (!report.ssd() || topology.level() >= FeatureLevel.DEVICE_CLASSES)) {
           register(disk, row, arrival.first(), commands);
         }
       }
@@ -157,7 +159,12 @@ final class DiskTracker {
       String domain = row == null ? "" : row.domain();
       commands.add(
           new LogCommand.RegisterDisk(
-              report.disk(), disk.server, report.path(), domain, report.capacityBytes()));
+              report.disk(),
+              disk.server,
+              report.path(),
+              domain,
+              report.capacityBytes(),
+              report.ssd()));
     }
     if (row != null && disk.hasFailed() != (row.state() == DiskState.FAILED)) {
       commands.add(

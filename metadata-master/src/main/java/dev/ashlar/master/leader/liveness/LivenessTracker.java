@@ -4,6 +4,8 @@ import dev.ashlar.master.health.Reachability;
 import dev.ashlar.master.leader.liveness.DiskTracker.Disk;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.DiskRow;
@@ -140,14 +142,26 @@ public final class LivenessTracker implements ClusterView {
     }
     DiskReport report = known.report;
     FileSystemReport shared = report.fileSystem();
+    long journalBytes =
+        topology.isSsd(disk) ? SpaceReserve.journalBytes(report.capacityBytes()) : 0;
     return new DiskView(
         health,
         address,
         report.capacityBytes(),
-        report.freeBytes(),
+        Math.max(0, report.freeBytes() - journalBytes),
         report.usedBytes(),
         shared == null ? 0 : shared.id(),
         shared == null ? report.freeBytes() : shared.freeBytes());
+  }
+
+  @Override
+  public synchronized boolean takesJournals(long disk) {
+    Disk known = disks.get(disk);
+    return known != null
+        && topology.isSsd(disk)
+        && disk(disk).health() == Health.UP
+        && known.report.freeBytes() - SpaceReserve.bytes(known.report.capacityBytes())
+            >= Placement.MIN_FREE_BYTES;
   }
 
   private Health health(@Nullable Disk known, @Nullable DiskRow row, String server, long now) {

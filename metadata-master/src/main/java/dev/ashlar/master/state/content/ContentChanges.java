@@ -87,7 +87,7 @@ public final class ContentChanges {
         journal.stagingInode(),
         journal.epoch(),
         0,
-        new PendingEdits(List.of(m.chunk()), m.edits()),
+        new PendingEdits(m.chunks(), m.edits()),
         m.size(),
         m.modifiedNs(),
         null,

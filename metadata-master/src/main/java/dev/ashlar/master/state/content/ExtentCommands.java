@@ -25,7 +25,6 @@ import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
 import dev.ashlar.protocol.message.ExtentCommand.StageEdits;
 import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.protocol.message.MasterReply;
-import java.util.List;
 import java.util.Map;
 
 /** Validates and applies {@link ExtentCommand}s. */
@@ -93,7 +92,7 @@ public final class ExtentCommands {
   void fold(InodeRow file, Journals.JournalRow journal, JournalLogCommand.FoldedContent m) {
     ExtentEdits.requireSize(file.attr(), m.size());
     Map<Integer, ChunkRow> chunks =
-        commits.commit(journal.stagingInode(), journal.epoch(), List.of(m.chunk()));
+        commits.commit(journal.stagingInode(), journal.epoch(), m.chunks());
     ExtentEdits.requireEdits(m.edits(), chunks);
     c.accept();
     ExtentEdits.apply(c, file, m.edits(), chunks, m.size(), m.modifiedNs());
@@ -114,7 +113,7 @@ public final class ExtentCommands {
   private MasterReply setPolicy(SetFilePolicy m) {
     InodeRow file = Inodes.file(c, m.inode());
     Attr old = file.attr();
-    String policy = Inodes.policy(m.policy()).toString();
+    String policy = Inodes.requestedPolicy(c, m.policy()).toString();
     if (policy.equals(old.policy()) || NodeType.of(old).isSpecial()) {
       return new MasterReply.AttrReply(old);
     }

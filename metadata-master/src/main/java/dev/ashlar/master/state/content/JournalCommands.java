@@ -8,10 +8,12 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -47,16 +49,22 @@ public final class JournalCommands {
       throw new Refusal(
           ErrorCode.CONFLICT, "inode " + m.inode() + ": commit before opening another journal");
     }
-    if (m.disks().length != Inodes.policy(file.policy()).m() + 1) {
+    boolean onSsds = Arrays.stream(m.disks()).mapToObj(c::disk).allMatch(d -> d != null && d.ssd());
+    Policy policy = Inodes.policy(file.policy());
+    if (m.disks().length > policy.m() + 1
+        || m.disks().length < Journals.replicasNeeded(policy, onSsds)) {
       throw new Refusal(
           ErrorCode.CONFLICT,
           "inode " + m.inode() + ": its policy changed while a journal was being placed");
     }
+    boolean ssd =
+        onSsds && Quotas.haveSpace(c, Inodes.file(c, m.inode()), JournalFormat.MAX_SSD_BYTES);
     Inodes.dropContentXattrs(c, m.inode());
     long id = c.counters().nextChunk();
     c.put(
         Table.JOURNALS.key(id),
-        new JournalRow(id, m.inode(), m.epoch(), m.group(), m.disks(), c.counters().nextInode()));
+        new JournalRow(
+            id, m.inode(), m.epoch(), m.group(), m.disks(), c.counters().nextInode(), ssd));
     c.put(Table.OPEN_JOURNALS.key(m.inode()), new Journals.OpenRow(id));
     List<BlockPlace> replicas =
         Arrays.stream(m.disks()).mapToObj(disk -> new BlockPlace("", disk, false)).toList();
@@ -82,7 +90,8 @@ public final class JournalCommands {
             0,
             replicas,
             new int[0],
-            unsigned));
+            unsigned),
+        ssd);
   }
 
   public MasterReply apply(JournalLogCommand command) {
@@ -94,7 +103,7 @@ public final class JournalCommands {
                 .stage(
                     journal.stagingInode(),
                     journal.epoch(),
-                    ExtentCommand.Allocation.of(m.policy(), 0, 1, true)
+                    ExtentCommand.Allocation.of(m.policy(), m.slot(), 1, true)
                         .withGroups(new long[] {m.group()})));
       }
       case JournalLogCommand.FinishFold m -> finish(requireOpen(m.journal()), m.content());

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
@@ -24,21 +25,29 @@ import org.jspecify.annotations.Nullable;
  */
 @NullMarked
 public final class Journals {
+  /** SSDs on this many hosts suffice for any policy, because the masters survive no more. */
+  public static final int ENOUGH_SSDS = 3;
+
   /**
    * A journal.
    *
    * @param epoch the writer's lease
    * @param group the placement group that {@code disks} were chosen from
-   * @param stagingInode an otherwise unused inode number, under which the leader stages its chunk
+   * @param stagingInode an otherwise unused inode number, under which the leader stages its chunks
+   * @param ssd whether the limits for SSDs apply
    */
   public record JournalRow(
-      long id, long inode, long epoch, long group, long[] disks, long stagingInode) {}
+      long id, long inode, long epoch, long group, long[] disks, long stagingInode, boolean ssd) {}
 
   record OpenRow(long journal) {}
 
   record WriterVersion(long version) {}
 
   private Journals() {}
+
+  public static int replicasNeeded(Policy policy, boolean onSsds) {
+    return onSsds ? Math.min(policy.m() + 1, ENOUGH_SSDS) : policy.m() + 1;
+  }
 
   /** An open or ended journal. */
   public static @Nullable JournalRow find(Tables t, long id) {

@@ -73,7 +73,7 @@ public final class Attributes {
       throw noAttribute(c, x.inode(), x.name());
     }
     if (policy) {
-      String text = Inodes.policy(new String(x.value(), UTF_8).strip()).toString();
+      String text = Inodes.requestedPolicy(c, new String(x.value(), UTF_8).strip()).toString();
       policyHolder(row);
       c.putAttr(row, Inodes.policy(row.attr(), text, c.nowNs()));
     } else {

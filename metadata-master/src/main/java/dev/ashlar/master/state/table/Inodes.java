@@ -124,13 +124,24 @@ public final class Inodes {
     }
   }
 
+  /** Parses a policy that a client wants to store. */
+  public static Policy requestedPolicy(Tables t, String text) {
+    Policy policy = policy(text);
+    if (policy.ssd() && t.level() < FeatureLevel.DEVICE_CLASSES) {
+      throw new Refusal(
+          ErrorCode.UNSUPPORTED_VERSION,
+          FeatureLevel.tooLow(t.level(), FeatureLevel.DEVICE_CLASSES, "Policy " + policy));
+    }
+    return policy;
+  }
+
   /**
    * Returns the policy of a new file in a directory (0 for none): the requested one, else that of
    * the nearest ancestor that has one, else the cluster's default.
    */
   public static Policy policyFor(Tables t, long directory, String asked) {
     if (!asked.isEmpty()) {
-      return policy(asked);
+      return requestedPolicy(t, asked);
     }
     int levels = 0;
     for (long d = directory; d != 0; ) {

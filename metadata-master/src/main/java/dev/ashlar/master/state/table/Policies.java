@@ -10,6 +10,15 @@ public final class Policies {
 
   private Policies() {}
 
+  /** The error for a policy on SSDs as the cluster's default, which older clients must parse. */
+  public static String noSsdDefault(Policy policy) {
+    return "The default policy of a cluster cannot be "
+        + policy
+        + ": use "
+        + policy.withSsd(false)
+        + ", and put directories or volumes on SSDs with 'ashlar policy set'";
+  }
+
   /**
    * @throws IllegalArgumentException see {@link Policy#parse}
    */

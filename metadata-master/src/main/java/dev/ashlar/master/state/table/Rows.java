@@ -135,7 +135,13 @@ public final class Rows {
       long chunks, long bytes, long[] stored, long[] missing, long[] replaced) {}
 
   public record DiskRow(
-      long id, String server, String path, String domain, long capacityBytes, DiskState state) {}
+      long id,
+      String server,
+      String path,
+      String domain,
+      long capacityBytes,
+      DiskState state,
+      boolean ssd) {}
 
   /**
    * @param startedMs the start time of its process by its own clock; 0 if unknown

@@ -202,9 +202,9 @@ public final class Quotas {
     }
     long inode = file.attr().inode();
     long bytes = growth.getAsLong();
-    boolean journaled =
-        Journals.openOf(c, inode) != null || c.bytes(Table.WRITER_VERSIONS.key(inode)) != null;
-    if (!journaled || bytes > JournalFormat.MAX_BYTES) {
+    Journals.JournalRow journal = Journals.openOf(c, inode);
+    boolean journaled = journal != null || c.bytes(Table.WRITER_VERSIONS.key(inode)) != null;
+    if (!journaled || bytes > JournalFormat.maxBytes(journal != null && journal.ssd())) {
       pending.requireGrowth(limits, file, bytes);
     }
   }
@@ -212,6 +212,11 @@ public final class Quotas {
   /** Refuses a journal unless the quotas have space for the largest one. */
   void requireJournal(InodeRow file) {
     Limit.require(c, limitsOn(file), _ -> amount(JournalFormat.MAX_BYTES, 0));
+  }
+
+  /** Whether a file can grow by this much without reaching a quota. */
+  public static boolean haveSpace(Changes c, InodeRow file, long bytes) {
+    return new Quotas(c).limitsOn(file).stream().noneMatch(limit -> limit.isReachedBy(c, bytes));
   }
 
   private List<Limit> limitsOn(InodeRow file) {
