@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** A local multi-process cluster for benchmarks, controlled through {@code bin/ashlar}. */
-final class BenchCluster implements AutoCloseable {
+sealed class BenchCluster implements AutoCloseable permits HostCluster {
   private static final long COMMAND_SECONDS = 300;
   private static final double MIB = 1 << 20;
 
@@ -29,7 +29,7 @@ final class BenchCluster implements AutoCloseable {
   private final List<String> settings;
   private final String address;
 
-  private BenchCluster(String program, Path dir, List<String> settings, String address) {
+  BenchCluster(String program, Path dir, List<String> settings, String address) {
     this.program = program;
     this.dir = dir;
     this.settings = settings;
@@ -149,7 +149,7 @@ final class BenchCluster implements AutoCloseable {
 
   /** Evicts the files in a directory from the page cache. */
   void evict(Path directory) throws IOException {
-    sync();
+    execute(List.of("sync", "-f", directory.toString()));
     execute(
         List.of(
             "find",
@@ -189,10 +189,10 @@ final class BenchCluster implements AutoCloseable {
     return process;
   }
 
-  void destroyDisk(String server) throws IOException {
-    Path disk = dir.resolve("servers/" + server + "/disk-1");
+  void destroyDisk(String path) throws IOException {
     // Renamed first, so that a running server cannot add files during the deletion.
-    LocalFiles.delete(Files.move(disk, dir.resolve("destroyed-disk")));
+    execute(List.of("mv", path, path + ".destroyed"));
+    execute(List.of("rm", "-r", path + ".destroyed"));
   }
 
   /** The wall-clock and CPU time of a child process. */

@@ -15,6 +15,7 @@ final class Fio {
   // Columns of fio's terse output, version 3: two sections, and offsets within a section.
   private static final int READ_SECTION = 5;
   private static final int WRITE_SECTION = 46;
+  private static final int KIB = 0;
   private static final int KIB_PER_SECOND = 1;
   private static final int IOPS = 2;
   private static final int MAX_LATENCY = 9;
@@ -60,6 +61,7 @@ final class Fio {
     return Result.of(name)
         .with("IOPS", total(columns, IOPS))
         .with("MB/s", total(columns, KIB_PER_SECOND) * 1024 / 1e6)
+        .with("MiB", total(columns, KIB) / 1024)
         .with("p50-ms", number(columns[section + PERCENTILES]) / 1000)
         .with("p99-ms", number(columns[section + PERCENTILES + 1]) / 1000)
         .with("max-ms", number(columns[section + MAX_LATENCY]) / 1000);

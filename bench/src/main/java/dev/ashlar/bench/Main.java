@@ -51,6 +51,8 @@ public final class Main {
              ashlar bench volume-jobs [OPTIONS]    only their speed, on the work of a VM or database
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
+             ashlar bench hard-disks [OPTIONS]     measure a volume and a rebuild on modelled hard disks; needs root and fio
+             ashlar bench slow-network [OPTIONS]   measure a remote client and a rebuild on limited links; needs root and fio
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
              ashlar bench snapshots [OPTIONS]      measure snapshots of a million files, work below them, and send
              ashlar bench reencode [OPTIONS]       measure re-encoding after an outage, and mkdir beside it
@@ -65,21 +67,29 @@ public final class Main {
       failover (the leading master is killed), start, machine (the hardware limits for put, get
       and sync). The default is all of them.
 
+      In hard-disks and slow-network, each server is a host with two disks. A modelled disk takes 8 ms
+      per seek and moves 180 MB/s. A figure in B/B is bytes on the disks or the link per byte of data.
+
         --size MIB       size of the large file or the volume, default 1024; for volume 2048; for s3 256
         --files N        number of small files, default 2000; scale: the larger size, default 10000000;
                          snapshots, and keys of the s3 listing: default 1000000
         --threads N      threads of the parallel cases, default 8; for s3 32
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
-        --seconds N      volume, mount: duration of a timed workload, default 12 and 10; scale: idle time, default 60
+        --seconds N      duration of a timed workload, default 10; for volume 12; scale: idle time, default 60
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume 7; for mount and s3 6; for scale, snapshots, reencode and metrics 3
-        --policy P       default rs-6-3; for volume, mount and s3 rs-4-2; for scale, snapshots, reencode and metrics rs-2-1
+        --servers N      default 10; for volume 7; for mount and s3 6; for scale, snapshots, reencode, metrics,
+                         hard-disks and slow-network 3
+        --policy P       default rs-6-3; for volume, mount, s3, hard-disks and slow-network rs-4-2;
+                         for scale, snapshots, reencode and metrics rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          a new directory for the cluster, deleted afterwards; default a temporary one
         --peer URL       s3: http://HOST:PORT of a server for the key in AWS_ACCESS_KEY_ID and
                          AWS_SECRET_ACCESS_KEY; a new bucket with 6 GB stays there
+        --ssd            hard-disks: give each host an SSD of 4 GiB, on the machine's own disk
+        --link MBIT      slow-network: rate of each link in Mbit/s, default 1000
+        --queue MS       slow-network: delay at which a link drops packets, default 50
         --no-fsck        scale: do not measure fsck
         --json           one object per line
 
@@ -110,10 +120,13 @@ public final class Main {
     for (String name :
         List.of(
             "size", "files", "threads", "repeat", "masters", "servers", "policy", "port", "dir",
-            "seconds", "writes", "tree", "peer")) {
+            "seconds", "writes", "tree", "peer", "link", "queue")) {
       options.addOption(null, name, true, "");
     }
-    return options.addOption(null, "json", false, "").addOption(null, "no-fsck", false, "");
+    return options
+        .addOption(null, "json", false, "")
+        .addOption(null, "no-fsck", false, "")
+        .addOption(null, "ssd", false, "");
   }
 
   private static int number(CommandLine line, String name, int defaultValue) throws ParseException {
@@ -137,11 +150,18 @@ public final class Main {
     List<String> cases;
     boolean json;
     boolean fsck;
+    boolean ssd;
+    ShapedNetwork network;
     S3Connection.Endpoint peer;
     try {
       CommandLine line = new DefaultParser().parse(options(), arguments);
       json = line.hasOption("json");
       fsck = !line.hasOption("no-fsck");
+      ssd = line.hasOption("ssd");
+      network =
+          new ShapedNetwork(
+              number(line, "link", ShapedNetwork.DEFAULT_MEGABITS),
+              number(line, "queue", ShapedNetwork.DEFAULT_QUEUE_MS));
       if (line.getArgList().equals(List.of("planner"))) {
         return planner(line);
       }
@@ -153,7 +173,9 @@ public final class Main {
           scale || metrics || snapshots || cases.equals(List.of(ReencodeCase.NAME));
       boolean s3 = cases.equals(List.of(S3Case.NAME));
       peer = line.hasOption("peer") ? S3Case.peer(line.getOptionValue("peer")) : null;
-      boolean standalone = threeServers || s3 || cases.equals(List.of(TlsCase.NAME));
+      boolean hosts =
+          cases.equals(List.of(HardDiskCase.NAME)) || cases.equals(List.of(SlowNetworkCase.NAME));
+      boolean standalone = threeServers || hosts || s3 || cases.equals(List.of(TlsCase.NAME));
       for (String c : cases) {
         if (!standalone && !CASES.contains(c) && !FIO_CASES.contains(c)) {
           throw new ParseException(
@@ -161,13 +183,23 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of scale, snapshots, reencode, s3, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of hard-disks, slow-network, scale, snapshots, reencode, s3, metrics, tls, codec, jmh and planner alone");
         }
       }
-      boolean fio = cases.stream().anyMatch(FIO_CASES::contains);
+      boolean fio = hosts || cases.stream().anyMatch(FIO_CASES::contains);
       boolean volume = cases.contains(VOLUME) || cases.contains(VOLUME_JOBS);
       if (fio && !Fio.isInstalled()) {
         throw new ParseException("This benchmark needs fio; install the package of that name");
+      }
+      if (hosts && !PrivateNetwork.isEntered()) {
+        if (!HardDiskCase.isSupported()) {
+          throw new ParseException("This benchmark needs root, /dev/fuse and /dev/loop-control");
+        }
+        if (number(line, "masters", 3) > number(line, "servers", 3)) {
+          throw new ParseException(
+              "Each master runs on a host: use fewer --masters or more --servers");
+        }
+        return PrivateNetwork.run(arguments);
       }
       Path dir = clusterDirectory(line);
       String program = System.getProperty("ashlar.program", "bin/ashlar");
@@ -179,7 +211,9 @@ public final class Main {
               number(
                   line,
                   "servers",
-                  threeServers ? 3 : volume ? VolumeCase.DEFAULT_SERVERS : fio || s3 ? 6 : 10),
+                  threeServers || hosts
+                      ? 3
+                      : volume ? VolumeCase.DEFAULT_SERVERS : fio || s3 ? 6 : 10),
               line.getOptionValue(
                   "policy", threeServers ? "rs-2-1" : fio || s3 ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
@@ -210,7 +244,7 @@ public final class Main {
       return 2;
     }
     try {
-      return run(settings, cases, json, fsck, peer);
+      return run(settings, cases, json, fsck, ssd, network, peer);
     } catch (IOException e) {
       System.err.println("ashlar bench: " + e.getMessage());
       return 1;
@@ -251,6 +285,8 @@ public final class Main {
       List<String> cases,
       boolean json,
       boolean fsck,
+      boolean ssd,
+      ShapedNetwork network,
       S3Connection.@Nullable Endpoint peer)
       throws IOException, InterruptedException {
     Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
@@ -270,6 +306,12 @@ public final class Main {
       S3Case.run(settings, peer, out);
       return 0;
     }
+    if (cases.contains(HardDiskCase.NAME)) {
+      try (HardDiskCase disks = new HardDiskCase(settings, ssd, /* delays= */ true)) {
+        disks.run(out);
+      }
+      return 0;
+    }
     if (cases.contains(SCALE)) {
       try (BenchCluster cluster = BenchCluster.start(settings)) {
         new ScaleCase(settings, cluster, out).run(fsck);
@@ -281,6 +323,10 @@ public final class Main {
     source.toFile().deleteOnExit();
     if (!cases.equals(List.of(VOLUME_JOBS))) {
       BasicCases.makeSource(source, settings.bytes());
+    }
+    if (cases.contains(SlowNetworkCase.NAME)) {
+      SlowNetworkCase.run(settings, network, source, out);
+      return 0;
     }
     if (cases.contains(TlsCase.NAME)) {
       TlsCase.run(settings, source, out);

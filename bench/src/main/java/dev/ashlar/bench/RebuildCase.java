@@ -10,6 +10,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -42,6 +44,15 @@ final class RebuildCase {
 
   private long leaderBytes;
   private long term;
+
+  /** The longest time without a heartbeat from a chunk server, as the leader saw it. */
+  private long longestSilenceMs;
+
+  /** A few seconds of client work. */
+  interface Load {
+    /** Returns the rate of the work. */
+    double run() throws IOException, InterruptedException;
+  }
 
   /** Runs between two polls of the cluster's status. */
   private interface Activity {
@@ -116,6 +127,57 @@ final class RebuildCase {
             .with("s", seconds));
   }
 
+  /** Replaces a disk with the data that the cluster has now, and times the rebuild. */
+  Result replaceDisk(String name) throws IOException {
+    try (AshlarFileSystem files = cluster.connect()) {
+      startReplacement(files);
+      return finishReplacement(name, files);
+    }
+  }
+
+  /** Like {@link #replaceDisk(String)}, and compares a load before and during the rebuild. */
+  Result replaceDisk(String name, String unit, Load load) throws IOException, InterruptedException {
+    double undisturbed = load.run();
+    try (AshlarFileSystem files = cluster.connect()) {
+      startReplacement(files);
+      FutureTask<Result> rebuild = new FutureTask<>(() -> finishReplacement(name, files));
+      Thread.ofPlatform().daemon().name("bench-rebuild").start(rebuild);
+      List<Double> rates = new ArrayList<>();
+      while (rates.isEmpty() || !rebuild.isDone()) {
+        double rate = load.run();
+        if (rates.isEmpty() || !rebuild.isDone()) { // the last run was partly undisturbed
+          rates.add(rate);
+        }
+      }
+      double rate = rates.stream().mapToDouble(r -> r).average().orElseThrow();
+      return rebuild.get().with("client-" + unit, rate).with("ratio", rate / undisturbed);
+    } catch (ExecutionException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /** Returns when the first block is rebuilt, so that the restart of the server does not count. */
+  private void startReplacement(AshlarFileSystem files) throws IOException {
+    poll(files);
+    long rebuiltBefore = rebuiltBytes;
+    loseFullestDisk(files, true);
+    await(files, _ -> rebuiltBytes > rebuiltBefore, RebuildCase::sleep);
+  }
+
+  private Result finishReplacement(String name, AshlarFileSystem files) throws IOException {
+    long startNs = System.nanoTime();
+    long firstTerm = term;
+    long early = rebuiltBytes;
+    longestSilenceMs = 0;
+    awaitRebuild(files, 0, RebuildCase::sleep);
+    double seconds = (System.nanoTime() - startNs) / 1e9;
+    return Result.of(name)
+        .with("MB/s", (rebuiltBytes - early) / 1e6 / seconds)
+        .with("s", seconds)
+        .with("elections", (double) (term - firstTerm))
+        .with("longest-silence-s", longestSilenceMs / 1e3);
+  }
+
   private static double getRate(AshlarFileSystem files) throws IOException {
     TransferMeter flow = new TransferMeter();
     for (int i = 0; i < GETS; i++) {
@@ -143,7 +205,7 @@ final class RebuildCase {
             .filter(d -> d.state().equals("up"))
             .max(Comparator.comparingLong(Disk::blocks))
             .orElseThrow();
-    cluster.destroyDisk(lost.server());
+    cluster.destroyDisk(lost.path());
     serversWithoutDisk.add(lost.server());
     if (needsNewDisk) {
       replaceDisks();
@@ -194,6 +256,7 @@ final class RebuildCase {
     rebuiltBytes += status.rebuild().doneBytes() - (status.term() == term ? leaderBytes : 0);
     leaderBytes = status.rebuild().doneBytes();
     term = status.term();
+    status.servers().forEach(s -> longestSilenceMs = Math.max(longestSilenceMs, s.silentMs()));
     return status;
   }
 

@@ -1,0 +1,170 @@
+package dev.ashlar.bench;
+
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import dev.ashlar.bench.DiskModel.Counters;
+import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.MountEntry;
+import dev.ashlar.mount.block.LocalDevice;
+import dev.ashlar.mount.block.LoopDriver;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
+
+/**
+ * Measures a volume and a rebuild on ext4 over {@link DiskModel}s. The masters and the SSDs use the
+ * machine's own disk. This process serves the disks, so it leaves all file I/O on them to child
+ * processes: a thread that waits for its own process cannot be killed.
+ */
+@NullMarked
+final class HardDiskCase implements AutoCloseable {
+  static final String NAME = "hard-disks";
+  private static final String VOLUME = "bench";
+  private static final long DISK_BYTES = 16L << 30;
+  private static final String SSD_SIZE = "4g";
+
+  /** Short enough for several runs during a rebuild. */
+  private static final int LOAD_SECONDS = 4;
+
+  private final Settings settings;
+
+  /** By mount point. */
+  private final Map<Path, DiskModel> disks = new LinkedHashMap<>();
+
+  private final HostCluster cluster;
+  private final BenchGateway gateway;
+
+  /**
+   * Starts a cluster with an empty volume and a gateway.
+   *
+   * @param ssd whether each host also has an SSD
+   * @param delays whether the disks are slow, or only count
+   */
+  HardDiskCase(Settings settings, boolean ssd, boolean delays)
+      throws IOException, InterruptedException {
+    this.settings = settings;
+    cluster =
+        HostCluster.start(
+            settings,
+            _ -> "127.0.0.1",
+            (hosts, host) -> {
+              for (int disk = 1; disk <= HostCluster.DISKS_PER_HOST; disk++) {
+                mount(hosts, hosts.disk(host, disk), delays);
+              }
+              String option = "--ssd=" + hosts.disk(host, 1).resolveSibling("ssd") + "=" + SSD_SIZE;
+              return new HostCluster.Host(List.of(), ssd ? List.of(option) : List.of());
+            });
+    try {
+      cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
+      gateway = new BenchGateway(settings, cluster);
+    } catch (IOException | InterruptedException e) {
+      cluster.close();
+      throw e;
+    }
+  }
+
+  static boolean isSupported() {
+    return Libc.isRoot()
+        && Files.exists(Path.of("/dev/fuse"))
+        && Files.exists(Path.of("/dev/loop-control"));
+  }
+
+  private void mount(HostCluster hosts, Path point, boolean delays) throws IOException {
+    Path image = Path.of(Files.createDirectories(point).toRealPath() + ".image");
+    long bytes = Math.max(DISK_BYTES, 4 * settings.bytes());
+    hosts.execute(List.of("truncate", "--size=" + bytes, image.toString()));
+    // As 'ashlar disk add' formats a disk, and with no initialisation left for later.
+    hosts.execute(
+        List.of(
+            "mkfs.ext4",
+            "-qm0",
+            "-i262144",
+            "-Elazy_itable_init=0,lazy_journal_init=1",
+            image.toString()));
+    FileChannel file = FileChannel.open(image, READ, WRITE);
+    hosts.own(file);
+    DiskModel disk = new DiskModel(file, delays);
+    String label = "ashlar-bench-" + UUID.randomUUID();
+    LoopDriver.attach(label, disk, bytes, false, point, () -> {});
+    LocalDevice device = LocalDevice.find(label).orElseThrow();
+    String real = point.toRealPath().toString();
+    hosts.own(() -> {
+      if (MountEntry.all().stream().anyMatch(mount -> mount.point().equals(real))) {
+        hosts.execute(List.of("umount", real));
+      }
+    });
+    try {
+      // Without direct I/O, the driver sends one request at a time, and so keeps their order.
+      hosts.execute(List.of("losetup", "--direct-io=off", device.path().toString()));
+      Files.writeString(Path.of("/sys/block/loop" + device.index(), "queue/rotational"), "1");
+      hosts.execute(List.of("mount", "-o", "noinit_itable", device.path().toString(), real));
+    } finally {
+      device.detach(); // takes effect when the device is unmounted
+    }
+    disks.put(point, disk);
+  }
+
+  void run(Consumer<Result> out) throws IOException, InterruptedException {
+    gateway.fio("fill", VOLUME, VolumeJob.WRITE.options());
+    for (int i = 0; i < settings.repeat(); i++) {
+      for (VolumeJob job : VolumeJob.values()) {
+        out.accept(run(job, "--runtime=" + settings.seconds()));
+      }
+    }
+    RebuildCase rebuild = new RebuildCase(settings, cluster, out);
+    evict();
+    out.accept(rebuild.replaceDisk("rebuild, idle"));
+    out.accept(
+        rebuild.replaceDisk(
+            "rebuild under cold 4 KiB reads",
+            "IOPS",
+            () -> run(VolumeJob.RANDOM_READ, "--runtime=" + LOAD_SECONDS).figure("IOPS")));
+  }
+
+  /**
+   * Runs a job, and adds the work of all disks and of the network per operation or byte.
+   *
+   * @param limit a fio option that ends the job before the end of the volume
+   */
+  Result run(VolumeJob job, String limit) throws IOException, InterruptedException {
+    if (job.isCold()) {
+      evict();
+    }
+    Counters before = counters();
+    ResourceUsage usage = cluster.usage();
+    Result result = gateway.fio(job.title(), VOLUME, job.options() + " " + limit);
+    Counters after = counters();
+    double bytes = result.figure("MiB") * (1 << 20);
+    double seconds = bytes / 1e6 / result.figure("MB/s");
+    return result
+        .with("seeks/op", (after.seeks() - before.seeks()) / (bytes / job.blockBytes()))
+        .with("read-B/B", (after.readBytes() - before.readBytes()) / bytes)
+        .with("written-B/B", (after.writtenBytes() - before.writtenBytes()) / bytes)
+        .with("sent-B/B", cluster.usage().since(usage).wireBytes() / bytes)
+        .with("busy-%", (after.busyNs() - before.busyNs()) / 1e7 / seconds / disks.size());
+  }
+
+  private Counters counters() {
+    return disks.values().stream().map(DiskModel::counters).reduce(Counters.ZERO, Counters::plus);
+  }
+
+  private void evict() throws IOException {
+    for (Path disk : disks.keySet()) {
+      cluster.evict(disk);
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    gateway.close();
+    cluster.close();
+  }
+}

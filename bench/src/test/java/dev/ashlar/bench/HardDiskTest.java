@@ -1,0 +1,89 @@
+package dev.ashlar.bench;
+
+import static org.junit.jupiter.api.Assertions.assertAll;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.ashlar.bench.DiskModel.Counters;
+import dev.ashlar.testing.JavaProcess;
+import dev.ashlar.testing.Ports;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Counts the work of modelled hard disks. Counts depend far less on the machine than times. */
+final class HardDiskTest {
+  private static final int MIB = 1 << 20;
+  private static final long VOLUME_BYTES = 64 * MIB;
+
+  /**
+   * @param seeks the maximum per operation, on all six disks together
+   * @param bytes the maximum that they read and write per byte of the job
+   */
+  private record Bound(VolumeJob job, int operations, double seeks, double bytes) {}
+
+  /** At rs-4-2. The margins allow for hedged reads and timed commits on an overloaded machine. */
+  private static final List<Bound> BOUNDS =
+      List.of(
+          new Bound(VolumeJob.WRITE, 64, 16, 2.5),
+          new Bound(VolumeJob.READ, 64, 4, 3),
+          new Bound(VolumeJob.RANDOM_READ, 200, 2, 12),
+          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 150, 14, 40),
+          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 32, 28, 2.5));
+
+  @Test
+  @Tag("extended")
+  void volumeJobsStayWithinTheirSeeksAndBytes(@TempDir Path dir) throws Exception {
+    assumeTrue(
+        (HardDiskCase.isSupported() && Fio.isInstalled()) || "true".equals(System.getenv("CI")),
+        "needs root, FUSE, loop devices and fio");
+    String program = JavaProcess.writeScript(dir.resolve("ashlar")).toString();
+    Path cluster = dir.resolve("cluster");
+    Settings settings =
+        new Settings(
+            program, cluster, 1, 3, "rs-4-2", Ports.free(), VOLUME_BYTES, 0, 0, 0, 0, 0, 0);
+    List<Executable> checks = new ArrayList<>();
+    try (HardDiskCase disks = new HardDiskCase(settings, /* ssd= */ false, /* delays= */ false)) {
+      for (Bound bound : BOUNDS) {
+        Result result =
+            disks.run(bound.job(), "--io_size=" + bound.operations() * bound.job().blockBytes());
+        System.out.println(result.text());
+        double seeks = result.figure("seeks/op");
+        double bytes = result.figure("read-B/B") + result.figure("written-B/B");
+        checks.add(() -> assertTrue(seeks > 0 && seeks <= bound.seeks(), result.text()));
+        checks.add(() -> assertTrue(bytes > 0.5 && bytes <= bound.bytes(), result.text()));
+      }
+    }
+    assertAll(checks);
+    assertFalse(Files.exists(cluster));
+  }
+
+  @Test
+  void distantReadsAndFlushedRegionsCostASeekEach(@TempDir Path dir) throws Exception {
+    Path file = Files.createFile(dir.resolve("image"));
+    try (FileChannel image =
+        FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+      DiskModel disk = new DiskModel(image, /* delays= */ false);
+      for (int offset : new int[] {0, 10 * MIB, 180, 10 * MIB + 180}) {
+        disk.write(offset, ByteBuffer.allocate(180));
+      }
+      assertEquals(new Counters(0, 0, 720, 4_000), disk.counters());
+      disk.flush();
+      disk.flush();
+      assertEquals(new Counters(2, 0, 720, 16_004_000), disk.counters());
+      disk.read(0, ByteBuffer.allocate(180));
+      disk.read(360, ByteBuffer.allocate(180));
+      assertEquals(new Counters(3, 360, 720, 24_007_000), disk.counters());
+    }
+  }
+}
