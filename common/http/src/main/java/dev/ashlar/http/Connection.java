@@ -63,7 +63,6 @@ final class Connection extends ChannelInboundHandlerAdapter {
     } catch (IOException e) {
       LOG.debug("The connection from {} ends: {}", channel.remoteAddress(), e.getMessage());
     } finally {
-      channel.close();
       update(() -> {
         closed = true;
         inbox.forEach(ReferenceCountUtil::release);

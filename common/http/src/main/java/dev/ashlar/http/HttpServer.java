@@ -132,7 +132,8 @@ public final class HttpServer implements AutoCloseable {
                 connection.serve(handler, limits.firstRequest);
               } finally {
                 connections.remove(connection);
-                places.release();
+                places.release(); // first, so that a client that sees the end can connect again
+                channel.close();
               }
             });
     connections.put(connection, thread);
