@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.io;
 
+import java.lang.foreign.MemorySegment;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The device accepts only whole pages. A partial last page is written padded with zeros, and
  * rewritten when it has grown. Its earlier bytes are the same both times, so a torn write cannot
- * damage them. The file may therefore be up to a page too long until {@link #close} truncates it.
+ * damage them. The file may therefore end in zeros until {@link #close} truncates it.
  *
  * <p>Not thread-safe. Only one appender at a time may be open on a {@link Memory}.
  */
@@ -48,6 +49,9 @@ public final class DirectAppender {
   private int flushed;
 
   private boolean positioned;
+
+  /** The file's size at the last sync, or with the zeros that were written since. */
+  private long filled;
 
   /** A lazily allocated buffer that successive appenders reuse. */
   public static final class Memory {
@@ -91,7 +95,7 @@ public final class DirectAppender {
   }
 
   /** The file position of the next appended byte. */
-  private long end() {
+  public long end() {
     return start + buffer.position();
   }
 
@@ -179,9 +183,29 @@ public final class DirectAppender {
     flushed = end - tail;
   }
 
+  /** Whether the next sync has to make a larger size durable. */
+  public boolean grows() {
+    return positioned && end() > filled;
+  }
+
+  /** Extends the file with zeros to a multiple of the page size, for appends to overwrite. */
+  public void fillTo(long size) throws IOException {
+    flush();
+    ByteBuffer zeros = buffer.duplicate().clear().position(PAGE).slice(); // after the partial page
+    MemorySegment.ofBuffer(zeros).fill((byte) 0);
+    for (long at = Math.max(filled, pageEnd()); at < size; filled = at) {
+      at += channel.write(zeros.clear().limit((int) Math.min(zeros.capacity(), size - at)), at);
+    }
+  }
+
+  private long pageEnd() {
+    return Math.ceilDiv(end(), PAGE) * PAGE;
+  }
+
   public void sync() throws IOException {
     flush();
     channel.force(false);
+    filled = Math.max(filled, pageEnd());
   }
 
   /** Truncates both the file and the buffered bytes. */
@@ -195,6 +219,7 @@ public final class DirectAppender {
       flushed = 0;
     }
     channel.truncate(size);
+    filled = 0;
   }
 
   /**

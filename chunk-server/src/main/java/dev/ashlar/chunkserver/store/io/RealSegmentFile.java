@@ -32,6 +32,7 @@ public final class RealSegmentFile implements SegmentFile {
   /** Space is preallocated in steps of this many bytes, as long as they fit. */
   public static final long RESERVE = 4 << 20;
 
+  private final ZeroAhead zeros = new ZeroAhead();
   private @Nullable FileChannel writer;
   private @Nullable DirectAppender appender;
   private boolean decided;
@@ -73,6 +74,7 @@ public final class RealSegmentFile implements SegmentFile {
     if (!owner.holesFreeSpace()) {
       return size;
     }
+    size = appender == null ? size : Math.min(size, appender.end());
     long behind = Math.max(0, reserved - (size + 4095) / 4096 * 4096);
     return Math.max(0, LinuxFiles.allocated(path, size + behind) - behind);
   }
@@ -190,7 +192,7 @@ public final class RealSegmentFile implements SegmentFile {
   public void sync() throws IOException {
     DirectAppender direct = appender;
     if (direct != null) {
-      direct.sync();
+      zeros.sync(direct, owner.holesFreeSpace() ? reserved : 0); // btrfs never overwrites
     } else {
       writer().force(false);
     }

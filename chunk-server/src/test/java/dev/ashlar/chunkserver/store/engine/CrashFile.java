@@ -74,6 +74,9 @@ final class CrashFile implements SegmentFile {
   public void sync() throws IOException {
     DirectAppender direct = appender;
     if (direct != null) {
+      if (direct.grows() && direct.end() < 16 * DirectAppender.PAGE) {
+        direct.fillTo((direct.end() / DirectAppender.PAGE + 4) * DirectAppender.PAGE);
+      }
       direct.sync();
     } else {
       io.sync(content);

@@ -1,5 +1,8 @@
 package dev.ashlar.chunkserver.store.io;
 
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import java.util.HashSet;
+import java.util.Set;
 import static dev.ashlar.chunkserver.store.engine.Bytes.direct;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -113,8 +116,37 @@ class RealSegmentFileTest {
     file.close();
   }
 
+  /** A sync that does not change the file's size or extents needs no commit of its metadata. */
   @Test
-  void preallocatedSpaceIsReleased() throws IOException {
+  void frequentSmallSyncsRarelyGrowTheFile() throws IOException {
+    try (SegmentFile file = io.create(NAME)) {
+      Set<Long> sizes = new HashSet<>();
+      for (int i = 0; i < 200; i++) {
+        file.write(i * 8192L, direct(new byte[8192]));
+        file.sync();
+        sizes.add(file.size());
+      }
+      assumeTrue(io.direct() && io.holesFreeSpace(), "needs overwrites in place");
+      assertTrue(sizes.size() <= 20, "It had " + sizes.size() + " sizes");
+      assertEquals(200 * 8192, file.allocated(), 16 << 10, "The zeros do not count as used");
+    }
+    assertEquals(200 * 8192, Files.size(dir.resolve(NAME)));
+  }
+
+  @Test
+  void largeSyncsWriteNoZeros() throws IOException {
+    try (SegmentFile file = io.create(NAME)) {
+      ByteBuffer bytes = direct(new byte[3 << 20]);
+      for (long end = 0; end < 16 << 20; ) {
+        file.write(end, bytes.clear());
+        file.sync();
+        end += bytes.capacity();
+        assertEquals(end, file.size());
+      }
+    }
+  }
+
+  @Test void preallocatedSpaceIsReleased() throws IOException {
     SegmentFile file = io.create(NAME);
     file.write(0, direct(new byte[8192]));
     file.sync();
