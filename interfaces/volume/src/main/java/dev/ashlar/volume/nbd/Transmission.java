@@ -39,6 +39,7 @@ final class Transmission {
   private final BlockDevice device;
   private final Replies replies;
   private final BufferPool buffers;
+  private final Dispatcher dispatcher = new Dispatcher(System::nanoTime);
   private final @Nullable OperationObserver observer;
 
   /** Limits the payload bytes in flight. A minimum charge also limits the number of requests. */
@@ -78,20 +79,7 @@ final class Transmission {
     CompletableFuture<Boolean> ended = new CompletableFuture<>();
     var _ = CompletableFuture.anyOf(session.use().revoked(), ended).thenRun(this::closeIfRevoked);
     try {
-      while (wire.awaitInput()) {
-        Request request = Request.decode(wire.receive(Request.BYTES));
-        if (request.type() == Nbd.CMD_DISC) {
-          disconnecting = true;
-          return;
-        }
-        Request.Failure failure = request.validate(session);
-        if (failure == null) {
-          start(request);
-        } else {
-          wire.skip(request.type() == Nbd.CMD_WRITE ? request.length() : 0);
-          wire.send(replies.error(request, failure));
-        }
-      }
+      dispatcher.run(this::receive);
     } finally {
       if (!wire.isDraining()) {
         clientGone = true;
@@ -101,13 +89,36 @@ final class Transmission {
     }
   }
 
+  /** The next request that can run by itself, or null at the end of the input. */
+  private @Nullable Runnable receive() throws IOException {
+    while (wire.awaitInput()) {
+      Request request = Request.decode(wire.receive(Request.BYTES));
+      if (request.type() == Nbd.CMD_DISC) {
+        disconnecting = true;
+        break;
+      }
+      Request.Failure failure = request.validate(session);
+      if (failure != null) {
+        wire.skip(request.type() == Nbd.CMD_WRITE ? request.length() : 0);
+        wire.send(replies.error(request, failure));
+        continue;
+      }
+      Runnable execution = prepare(request);
+      if (execution != null) {
+        return execution;
+      }
+    }
+    return null;
+  }
+
   private void closeIfRevoked() {
     if (session.use().revoked().isDone()) {
       wire.close();
     }
   }
 
-  private void start(Request request) throws IOException {
+  /** Receives the payload. Returns null if the request had to be streamed, and so is done. */
+  private @Nullable Runnable prepare(Request request) throws IOException {
     int length = (int) request.payloadBytes();
     int charge = Math.max(buffers.footprint(length), Nbd.MAX_PAYLOAD_BYTES / MAX_REQUESTS);
     budget.acquireUninterruptibly(charge);
@@ -127,15 +138,15 @@ final class Transmission {
     try {
       if (shared == null && length > ownBytes) {
         stream(request, payload.getFirst());
-        return;
+        return null;
       }
       if (request.type() == Nbd.CMD_WRITE) {
         for (ByteBuffer buffer : payload) {
           wire.receive(buffer.duplicate());
         }
       }
-      Thread.ofVirtual().name("nbd-request").start(() -> execute(request, payload, release));
       started = true;
+      return () -> execute(request, payload, release);
     } finally {
       if (!started) {
         release.run();
@@ -145,19 +156,24 @@ final class Transmission {
 
   private void execute(Request request, List<ByteBuffer> payload, Runnable release) {
     try {
-      answer(
-          request,
-          () ->
-              switch (request.type()) {
-                case Nbd.CMD_READ -> read(request, payload);
-                case Nbd.CMD_BLOCK_STATUS -> blockStatus(request);
-                default -> modify(request, _ -> apply(request, payload));
-              });
+      answer(request, () -> perform(request, payload));
     } catch (IOException e) {
       clientGone = true;
       wire.close();
     } finally {
       release.run();
+    }
+  }
+
+  private ByteBuffer[] perform(Request request, List<ByteBuffer> payload) throws IOException {
+    try {
+      return switch (request.type()) {
+        case Nbd.CMD_READ -> read(request, payload);
+        case Nbd.CMD_BLOCK_STATUS -> blockStatus(request);
+        default -> modify(request, _ -> apply(request, payload));
+      };
+    } finally {
+      dispatcher.answering();
     }
   }
 
