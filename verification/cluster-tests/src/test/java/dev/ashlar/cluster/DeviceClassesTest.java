@@ -30,6 +30,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -101,6 +102,27 @@ class DeviceClassesTest {
     assertEquals(2, opened.join().place().blocks().size());
     for (BlockPlace replica : opened.join().place().blocks()) {
       assertTrue(isSsd(replica));
+    }
+  }
+
+  @Test
+  void fsyncOfAMebibyteCanUseAJournalOnSsds() throws IOException {
+    byte[] content = new byte[40 << 20];
+    new Random(2).nextBytes(content);
+    AtomicBoolean journaled = new AtomicBoolean();
+    try (InterceptedClient client = new InterceptedClient(ClientConfig.of(cluster.address()));
+        FileHandle file = client.files().create(Attr.ROOT, "large fsyncs", 0644, true, "")) {
+      client.intercept((request, forward) -> {
+        journaled.compareAndSet(false, request instanceof ReplicaRequest.AppendJournal);
+        return forward.get();
+      });
+      int length = 0;
+      for (; !journaled.get(); length += 1 << 20) {
+        assertTrue(length < content.length, "No fsync used the journal");
+        client.files().append(file, ByteBuffer.wrap(content, length, 1 << 20));
+        client.files().force(file);
+      }
+      assertArrayEquals(Arrays.copyOf(content, length), read(file.inode()));
     }
   }
 

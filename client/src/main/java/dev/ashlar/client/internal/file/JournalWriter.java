@@ -17,9 +17,9 @@ import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaRequest;
+import dev.ashlar.protocol.rpc.PayloadPool;
 import dev.ashlar.protocol.rpc.RpcReply;
-import io.netty.buffer.Unpooled;
-import java.nio.ByteBuffer;
+import io.netty.buffer.ByteBuf;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -54,7 +54,9 @@ final class JournalWriter {
 
   private final ClientServices services;
   private final Lease lease;
+  private final LargeFsyncs large;
   private @Nullable ChunkPlace active;
+  private boolean onSsds;
   private long openedNs;
   private int records;
   private int bytes;
@@ -65,7 +67,8 @@ final class JournalWriter {
 
   private int skipped;
 
-  JournalWriter(ClientServices services, Lease lease) {
+  JournalWriter(ClientServices services, Lease lease, LargeFsyncs large) {
+    this.large = large;
     this.services = services;
     this.lease = lease;
   }
@@ -92,14 +95,15 @@ final class JournalWriter {
     ranges = 0;
     try {
       if (services.level().atLeast(FeatureLevel.JOURNAL)) {
-        active =
+        JournalReply.JournalOpened opened =
             services
                 .masters()
                 .submit(
                     new JournalCommand.OpenJournal(
                         lease.inode(), lease.epoch(), baseVersion, 0, new long[0]),
-                    JournalReply.JournalOpened.class)
-                .place();
+                    JournalReply.JournalOpened.class);
+        active = opened.place();
+        onSsds = opened.ssd();
         openedNs = services.world().nanoTime();
         return true;
       }
@@ -124,11 +128,18 @@ final class JournalWriter {
       byte[] record = RecordCodec.encode(entry);
       bytes += record.length;
       ranges += entry.writes().size();
-      if (records < JournalFormat.MAX_RECORDS
-          && bytes <= JournalFormat.MAX_BYTES
+      boolean isLarge = record.length > JournalFormat.MAX_RECORD_BYTES;
+      if (isLarge && !onSsds) {
+        large.avoidJournal();
+      } else if (records < JournalFormat.MAX_RECORDS
+          && bytes <= JournalFormat.maxBytes(onSsds)
           && ranges <= JournalFormat.MAX_RANGES
           && remainingMs() > 0) {
+        long startNs = services.world().nanoTime();
         replicate(journal, record);
+        if (isLarge) {
+          large.appended(services.world().nanoTime() - startNs);
+        }
         if (records == 0) {
           // A replica cannot tell the first record of a new journal from that of a deleted one.
           services.masters().confirm(new JournalRequest.ConfirmJournal(journal.chunk()));
@@ -156,7 +167,8 @@ final class JournalWriter {
         journal.blocks().stream().mapToLong(health::writePatienceNs).max().orElseThrow();
     Duration timeout = Duration.ofNanos(Math.min(patienceNs, MAX_APPEND_NS));
     long sentNs = services.world().nanoTime();
-    int[] crcs = Checksums.slices(ByteBuffer.wrap(record));
+    ByteBuf shared = PayloadPool.buffer(record.length).writeBytes(record);
+    int[] crcs = Checksums.slices(shared.nioBuffer());
     CompletableFuture<?>[] stored = new CompletableFuture<?>[journal.blocks().size()];
     for (int i = 0; i < stored.length; i++) {
       BlockPlace replica = journal.blocks().get(i);
@@ -167,10 +179,11 @@ final class JournalWriter {
                   replica.server(),
                   new ReplicaRequest.AppendJournal(
                       replica.disk(), journal.token(), records + 1, crcs),
-                  Unpooled.wrappedBuffer(record),
+                  shared.retainedDuplicate(),
                   timeout)
               .thenAccept(RpcReply::close);
     }
+    shared.release();
     try {
       var _ =
           Detached.await(
@@ -202,6 +215,7 @@ final class JournalWriter {
   void stop() {
     if (active != null) {
       active = null;
+      large.journalEnded();
       adaptBackoff();
     }
   }

@@ -55,6 +55,7 @@ public final class MutableFile implements WritableFile {
   private final JournalWriter journal;
   private final JournalPolicy journalPolicy;
   private final UnsyncedWrites unsynced = new UnsyncedWrites();
+  private final LargeFsyncs largeFsyncs = new LargeFsyncs();
   private final Mutex commitLock;
   private final Mutex writeLock;
   private final Runnable flusher = this::flushBuffer;
@@ -117,7 +118,7 @@ public final class MutableFile implements WritableFile {
     this.publisher = new Publisher(services, name, lease, attr, allocator, pending);
     allocator.demand(this::uncommitted);
     this.reader = new OverlayReader(services, name, pending, publisher.committed());
-    this.journal = new JournalWriter(services, lease);
+    this.journal = new JournalWriter(services, lease, largeFsyncs);
     this.commitLock = new Mutex(services.world());
     this.writeLock = new Mutex(services.world());
     this.edits = new FileEdits(services, name, lease, pending, publisher, reader, unsynced);
@@ -315,10 +316,16 @@ public final class MutableFile implements WritableFile {
 
   private void commit() throws AshlarException {
     PendingChanges.Snapshot snapshot;
+    boolean oneLargeFsync;
     try (var _ = writeLock.lock()) {
+      oneLargeFsync = unsynced.isLarge() && pending.bytes() <= 2 * LargeFsyncs.MAX_BYTES;
       snapshot = snapshot();
     }
+    long startNs = services.world().nanoTime();
     publish(snapshot, modifiedClock.getAsLong(), null, false);
+    if (oneLargeFsync) {
+      largeFsyncs.committed(services.world().nanoTime() - startNs);
+    }
     applyThrottle();
   }
 
@@ -339,8 +346,8 @@ public final class MutableFile implements WritableFile {
     try (var _ = writeLock.lock()) {
       // A record must continue the previous record or the committed version, without a gap.
       boolean continues = journal.isActive() || publisher.isPublished(unsynced.since());
-      entry =
-          continues && !usingReserve ? unsynced.toEntry(pending, modifiedClock.getAsLong()) : null;
+      boolean suitable = !usingReserve && (!unsynced.isLarge() || largeFsyncs.prefersJournal());
+      entry = continues && suitable ? unsynced.toEntry(pending, modifiedClock.getAsLong()) : null;
       if (entry == null) {
         return false;
       }

@@ -12,8 +12,6 @@ import org.jspecify.annotations.Nullable;
  * which a small fsync builds its journal record. Guarded by the file's write lock.
  */
 final class UnsyncedWrites {
-  /** Larger fsyncs are cheaper to stripe at once. */
-  private static final int MAX_BYTES = 256 << 10;
 
   private static final int MAX_RANGES = 256;
 
@@ -24,7 +22,7 @@ final class UnsyncedWrites {
 
   void add(long offset, int length) {
     bytes += length;
-    needsCommit |= bytes > MAX_BYTES || ranges.size() == MAX_RANGES;
+    needsCommit |= bytes > LargeFsyncs.MAX_BYTES || ranges.size() == MAX_RANGES;
     if (!needsCommit) {
       long start =
           !ranges.isEmpty() && ranges.getLast().end() == offset
@@ -37,6 +35,11 @@ final class UnsyncedWrites {
   /** Notes a change that a journal cannot express. */
   void requireCommit() {
     needsCommit = true;
+  }
+
+  /** Whether only a journal on SSDs could take the writes. */
+  boolean isLarge() {
+    return !needsCommit && bytes > LargeFsyncs.MIN_BYTES;
   }
 
   /** The sequence number of the last change that is not tracked here. */

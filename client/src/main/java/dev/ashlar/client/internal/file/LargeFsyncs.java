@@ -1,0 +1,52 @@
+package dev.ashlar.client.internal.file;
+
+/**
+ * Decides whether the large fsyncs of a file go to a journal on SSDs. That sends their data three
+ * more times, so it pays only if the network is fast and the file's disks are slow. The times of
+ * both ways show that. Guarded by the file's commit lock.
+ */
+final class LargeFsyncs {
+  /** Larger fsyncs count as large. */
+  static final int MIN_BYTES = 256 << 10;
+
+  /** Larger fsyncs are always cheaper to stripe at once. */
+  static final int MAX_BYTES = 2 << 20;
+
+  private static final int FIRST_COMMITS = 4;
+  private static final int COMMITS_BETWEEN_TRIALS = 256;
+
+  /** The fsyncs to commit before the next one goes to a journal. */
+  private int commitsLeft = FIRST_COMMITS;
+
+  // Moving averages.
+  private long commitNs;
+  private long appendNs;
+
+  boolean prefersJournal() {
+    return commitsLeft == 0;
+  }
+
+  /** Notes the commit of a large fsync that included little else. */
+  void committed(long tookNs) {
+    commitNs += (tookNs - commitNs) / 2;
+    commitsLeft = Math.max(0, commitsLeft - 1);
+  }
+
+  /** A record must be clearly quicker than a commit, because its data is still to be striped. */
+  void appended(long tookNs) {
+    appendNs += (tookNs - appendNs) / 8;
+    if (appendNs > commitNs * 2 / 3) {
+      avoidJournal();
+    }
+  }
+
+  /** Has the next fsync committed, so that the time of a commit stays known. */
+  void journalEnded() {
+    commitsLeft = Math.max(1, commitsLeft);
+  }
+
+  void avoidJournal() {
+    commitsLeft = COMMITS_BETWEEN_TRIALS;
+    appendNs = 0;
+  }
+}
