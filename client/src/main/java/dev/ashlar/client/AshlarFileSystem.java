@@ -67,6 +67,7 @@ import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.stream.Stream;
@@ -607,6 +608,21 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** The totals of a file's extent map, and the host that is writing it. */
   public ExtentReply.FileUsage usage(long inode) throws AshlarException {
     return masters.usage(inode);
+  }
+
+  /**
+   * The version of a file that has no writer. No writer can open the file until {@link
+   * ExtentRequest.LeaseVersion#TERM} after the start of this call. Empty if the file has a writer,
+   * or the cluster cannot promise that.
+   */
+  public OptionalLong leaseVersion(long inode) throws AshlarException {
+    long version =
+        services.level().recentlyAtLeast(FeatureLevel.VERSION_LEASES)
+            ? masters
+                .query(new ExtentRequest.LeaseVersion(inode), ExtentReply.VersionLeased.class)
+                .version()
+            : -1;
+    return version < 0 ? OptionalLong.empty() : OptionalLong.of(version);
   }
 
   /** The host of the client that has a file open for writing, if any. */

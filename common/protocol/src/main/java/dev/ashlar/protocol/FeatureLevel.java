@@ -111,6 +111,9 @@ public final class FeatureLevel {
   /** Disks can be labelled as SSDs, which store journals and the policies that end in @ssd. */
   public static final int DEVICE_CLASSES = 5;
 
+  /** A reader can lease the version of a file that has no writer. */
+  public static final int VERSION_LEASES = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

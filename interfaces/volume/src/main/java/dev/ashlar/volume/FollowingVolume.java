@@ -5,11 +5,13 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.log.LogSource;
 import java.nio.ByteBuffer;
+import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReadWriteLock;
@@ -22,11 +24,15 @@ import org.jspecify.annotations.Nullable;
  * Reads a volume that another process may be writing, without taking its lease. It reads a pinned
  * version of the log, whose data the writer's cleaner cannot free. A result is returned only after
  * a check of the log's version that began after the query, so it includes every write durable by
- * then. While the log is unchanged, the query runs first, to share a concurrent check. Thread-safe.
+ * then. While the log is unchanged, the query runs first, to share a concurrent check. While it has
+ * no writer, a lease on its version replaces the check for a moment. Thread-safe.
  */
 final class FollowingVolume {
   /** A pin keeps garbage from being freed, so an idle reader releases it. */
   private static final long IDLE_NS = 5_000_000_000L;
+
+  /** How long a reader does without a lease after one was refused. */
+  private static final long LEASE_RETRY_NS = 1_000_000_000;
 
   private final Catalog catalog;
   private final AshlarFileSystem fs;
@@ -47,6 +53,12 @@ final class FollowingVolume {
 
   /** Whether the last refresh found the log unchanged. */
   private volatile boolean logUnchanged;
+
+  /** Until then, the pinned version is the latest. */
+  private volatile long leaseEndNs;
+
+  /** Guarded by {@code refreshLock}. */
+  private long nextLeaseNs;
 
   private volatile long lastUsedNs;
   private volatile @Nullable View view;
@@ -97,17 +109,21 @@ final class FollowingVolume {
     this.catalog = catalog;
     fs = catalog.fs;
     world = catalog.world;
+    leaseEndNs = world.nanoTime();
+    nextLeaseNs = leaseEndNs;
     config = VolumeConfig.standard(world, 0, memoryBytes, () -> {});
   }
 
   /** Fails with NOT_FOUND if the log was removed, and with RETRY if the pin has lapsed. */
   <T> T query(Query<T> query) throws AshlarException {
-    lastUsedNs = world.nanoTime();
+    long startNs = world.nanoTime();
+    lastUsedNs = startNs;
+    boolean leased = leaseEndNs - startNs > 0;
     long refreshesBeforeQuery = refreshesStarted.get();
     try {
       Answer<T> early = logUnchanged ? tryUnconfirmed(query) : null;
       if (early != null
-          && lastRefresh > refreshesBeforeQuery
+          && (leased || lastRefresh > refreshesBeforeQuery)
           && generation.get() == early.generation) {
         return early.outcome.run();
       }
@@ -159,9 +175,7 @@ final class FollowingVolume {
       View current = view;
       if (current == null || lastRefresh <= refreshesBeforeQuery) {
         long refresh = refreshesStarted.incrementAndGet();
-        logUnchanged =
-            current != null
-                && fs.getattr(inode).version() == current.log.pinned.reader().attr().version();
+        logUnchanged = current != null && isLatest(current.log.pinned.reader().attr().version());
         if (current == null || !logUnchanged) {
           current = advance();
         }
@@ -172,6 +186,20 @@ final class FollowingVolume {
     } finally {
       refreshLock.unlock();
     }
+  }
+
+  private boolean isLatest(long version) throws AshlarException {
+    long askedNs = world.nanoTime();
+    if (askedNs - nextLeaseNs >= 0) {
+      OptionalLong leased = fs.leaseVersion(inode);
+      if (leased.isEmpty()) {
+        nextLeaseNs = askedNs + LEASE_RETRY_NS;
+      } else if (leased.getAsLong() == version) {
+        leaseEndNs = askedNs + ExtentRequest.LeaseVersion.TERM.toNanos();
+        return true;
+      }
+    }
+    return fs.getattr(inode).version() == version;
   }
 
   private View advance() throws AshlarException {

@@ -356,6 +356,7 @@ final class MasterRequestHandler implements RpcHandler {
             .before(s.client(), filled)
             .thenCompose(_ -> metadata.propose(entry))
             .thenCompose(reply -> leader.journalGate().after(filled, reply))
+            .thenCompose(leader.content().versionLeases()::after)
             .whenComplete((reply, failure) -> {
               authorizer.logDenials(r, reply);
               if (filled instanceof ObjectCommand.RemoveAccessKey) {

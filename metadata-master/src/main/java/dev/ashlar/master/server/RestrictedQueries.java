@@ -42,6 +42,10 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
       case ExtentRequest.OpenExtents m -> content.open(m);
       case ExtentRequest.GetExtents m -> content.extents(m);
       case ExtentRequest.GetUsage m -> content.usage(m.inode());
+      case ExtentRequest.LeaseVersion m -> {
+        var _ = content.usage(m.inode()); // checks the permission
+        yield leader.content().versionLeases().grant(m.inode());
+      }
       case ExtentRequest.GetLiveRanges m -> content.liveRanges(m);
       default -> metadata.read(txn -> new QueryGuard(txn, caller).answer(query));
     };

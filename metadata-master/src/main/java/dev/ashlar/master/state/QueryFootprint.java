@@ -66,6 +66,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           MasterRequest.ListPacks _,
           MasterRequest.GetPack _,
           ExtentRequest.GetUsage _,
+          ExtentRequest.LeaseVersion _,
           ExtentRequest.ScanContent _,
           ExtentRequest.ListFileCandidates _,
           ExtentRequest.ListChunkCandidates _,

@@ -10,8 +10,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeConnection;
@@ -25,6 +29,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
@@ -145,6 +150,43 @@ class VolumeHandoverTest {
       }
       assertTrue(info("followed").storedBytes() < written - (32 << 20), "the log was punched");
       assertTrue(String.valueOf(info("followed").servedBy()).startsWith("a on "));
+    }
+  }
+
+  @Test
+  void aWriterOpensAFileOnlyAfterTheLeaseOnItsVersionHasEnded() throws IOException {
+    fs.release(fs.create(Attr.ROOT, "leased", 0644, true, ""));
+    Attr file = fs.lookup(Attr.ROOT, "leased");
+    long askedNs = System.nanoTime();
+    assertEquals(OptionalLong.of(file.version()), fs.leaseVersion(file.inode()));
+    FileHandle writer = fs.open(file.inode(), OpenMode.WRITE);
+    assertTrue(System.nanoTime() - askedNs >= ExtentRequest.LeaseVersion.TERM.toNanos());
+    assertEquals(OptionalLong.empty(), fs.leaseVersion(file.inode()));
+    fs.abort(writer);
+  }
+
+  @Test
+  void aReaderSeesTheFirstWriteOfEachNewWriter() throws IOException {
+    rig.volume("create quiet 1m");
+    AtomicInteger acknowledged = new AtomicInteger();
+    int last = 5;
+    try (VolumeConnection reader = connect("b", "quiet");
+        ExecutorService threads = Executors.newCachedThreadPool()) {
+      Future<?> writers =
+          threads.submit(() -> {
+            for (int value = 1; value <= last; value++) {
+              try (VolumeConnection writer = connect("a", "quiet")) {
+                write(writer, 0, new byte[] {(byte) value});
+                acknowledged.set(value);
+              }
+            }
+            return true;
+          });
+      while (!writers.isDone()) {
+        int known = acknowledged.get();
+        assertTrue(read(reader, 0, 1)[0] >= known, "a read missed write " + known);
+      }
+      assertEquals(last, read(reader, 0, 1)[0]);
     }
   }
 

@@ -30,7 +30,8 @@ final class ZeroAhead {
     syncedEnd = file.end();
     boolean grows = file.grows();
     if (grows
-        && averageBytes < Math.min(MAX_SMALL_BYTES, MIN_SMALL_BYTES + growingSyncNs / NS_PER_BYTE)) {
+        && averageBytes
+            < Math.min(MAX_SMALL_BYTES, MIN_SMALL_BYTES + growingSyncNs / NS_PER_BYTE)) {
       file.fillTo(reserved);
     }
     file.flush();

@@ -1,13 +1,11 @@
 package dev.ashlar.chunkserver.store.io;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-import java.util.HashSet;
-import java.util.Set;
 import static dev.ashlar.chunkserver.store.engine.Bytes.direct;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.chunkserver.store.log.SegmentName;
 import java.io.IOException;
@@ -19,8 +17,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -146,7 +146,8 @@ class RealSegmentFileTest {
     }
   }
 
-  @Test void preallocatedSpaceIsReleased() throws IOException {
+  @Test
+  void preallocatedSpaceIsReleased() throws IOException {
     SegmentFile file = io.create(NAME);
     file.write(0, direct(new byte[8192]));
     file.sync();

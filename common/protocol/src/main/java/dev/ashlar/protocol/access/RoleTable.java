@@ -77,6 +77,7 @@ public final class RoleTable {
         ExtentRequest.GetExtents.class,
         ExtentRequest.Renew.class,
         ExtentRequest.GetUsage.class,
+        ExtentRequest.LeaseVersion.class,
         ExtentRequest.GetLiveRanges.class,
         PosixRequest.AwaitRecalls.class,
         PosixRequest.AwaitLease.class,

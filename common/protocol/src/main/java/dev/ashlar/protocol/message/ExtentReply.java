@@ -114,6 +114,12 @@ public sealed interface ExtentReply extends MasterReply.Content {
   record FileUsage(Attr attr, Usage usage, @Nullable String writer) implements ExtentReply {}
 
   /**
+   * @param version the file's version for the term; -1 if there is no lease
+   */
+  @Tag(4301)
+  record VersionLeased(long version) implements ExtentReply {}
+
+  /**
    * @param next the {@code after} of the next page, 0 at the end
    */
   @Tag(1055)

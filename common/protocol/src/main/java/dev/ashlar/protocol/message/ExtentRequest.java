@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import java.time.Duration;
 import java.util.List;
 
 /** Queries about extent maps. They are answered at every feature level. */
@@ -34,6 +35,16 @@ public sealed interface ExtentRequest extends MasterRequest.Content {
   /** Answered by {@link ExtentReply.FileUsage}. */
   @Tag(1013)
   record GetUsage(long inode) implements ExtentRequest {}
+
+  /**
+   * Asks for the promise that no writer opens a file within {@link #TERM} of this request. It needs
+   * {@link dev.ashlar.protocol.FeatureLevel#VERSION_LEASES}, and is answered by {@link
+   * ExtentReply.VersionLeased}.
+   */
+  @Tag(4300)
+  record LeaseVersion(long inode) implements ExtentRequest {
+    public static final Duration TERM = Duration.ofMillis(50);
+  }
 
   /**
    * Files that are fragmented or have data under another policy than their own, in inode order.

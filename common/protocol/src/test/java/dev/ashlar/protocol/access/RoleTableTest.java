@@ -36,7 +36,7 @@ class RoleTableTest {
           CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
-          GetPendingUsage ListFrozenSettings
+          GetPendingUsage ListFrozenSettings LeaseVersion
           """;
   private static final String WRITE =
       """

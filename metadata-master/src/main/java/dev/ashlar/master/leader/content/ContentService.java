@@ -54,6 +54,7 @@ public final class ContentService {
   private static final long[] NONE = {};
 
   private final Metadata metadata;
+  private final VersionLeases versionLeases;
   private final LeaseMonitor leases;
   private final ReadPins pins;
   private final FeatureUpgrade upgrade;
@@ -61,6 +62,7 @@ public final class ContentService {
 
   public ContentService(Metadata metadata, LeaseMonitor leases) {
     this.metadata = metadata;
+    versionLeases = new VersionLeases(metadata);
     this.leases = leases;
     pins = leases.pins();
     upgrade = new FeatureUpgrade(metadata, metadata.world()::nanoTime);
@@ -100,6 +102,7 @@ public final class ContentService {
         case GetExtents m -> extents(m, view, tokens);
         case Renew m -> renew(m);
         case GetUsage m -> reader.ask(q -> q.usage(m.inode()));
+        case ExtentRequest.LeaseVersion m -> versionLeases.grant(m.inode());
         case ListFileCandidates m -> reader.ask(q -> q.fileCandidates(m));
         case ListChunkCandidates m -> reader.ask(q -> q.chunkCandidates(m));
         case ExtentRequest.ListFrozenNarrowChunks m -> reader.ask(q -> q.frozenNarrowChunks(m));
@@ -115,6 +118,10 @@ public final class ContentService {
     } catch (Refusal refusal) {
       throw refusal.exception();
     }
+  }
+
+  public VersionLeases versionLeases() {
+    return versionLeases;
   }
 
   private interface Reader {
