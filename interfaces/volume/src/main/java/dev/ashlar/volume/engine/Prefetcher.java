@@ -17,8 +17,10 @@ import org.jspecify.annotations.Nullable;
  * window cannot become stale; like any read, it may show a punched segment as zeros. Thread-safe.
  */
 final class Prefetcher {
-  private static final int MAX_WINDOWS = 5;
-  private static final int WINDOWS_AHEAD = 2;
+  private static final int MAX_WINDOWS = 9;
+
+  /** A window's chunk has its data on only k disks, so it takes several to keep all disks busy. */
+  private static final int WINDOWS_AHEAD = 6;
 
   /** Holds a chunk of a sequential writer: 4 MiB and its footers. */
   private static final int MAX_WINDOW_BYTES = (4 << 20) + (256 << 10);
@@ -26,7 +28,7 @@ final class Prefetcher {
   private static final int MIN_WINDOW_BYTES = 256 << 10;
 
   /** The windows take at most this fraction of the volume's memory. */
-  private static final int MEMORY_DIVISOR = 7;
+  private static final int MEMORY_DIVISOR = 4;
 
   /** A read this close to the furthest one belongs to the same run. */
   private static final long NEAR_BYTES = 16 << 20;
@@ -151,17 +153,18 @@ final class Prefetcher {
     }
   }
 
-  /** The range that the next window may cover; null if enough lies ahead of the run. */
+  /** The range that the next window may cover; null if enough lies ahead for a run this long. */
   private synchronized RangeSet.@Nullable Range nextGap() {
     long start = frontier;
+    int ahead = -1; // the reader is in the first
     for (Window window = windowAt(start); window != null; window = windowAt(start)) {
       start = window.end();
+      ahead++;
     }
     Long next = windows.higherKey(start);
     long end = Math.min(start + windowBytes, next == null ? log.size() : next);
-    return isPaused() || end <= start || start - frontier >= (long) WINDOWS_AHEAD * windowBytes
-        ? null
-        : new RangeSet.Range(start, end);
+    boolean enough = ahead >= WINDOWS_AHEAD || start - frontier >= 2 * credit;
+    return isPaused() || end <= start || enough ? null : new RangeSet.Range(start, end);
   }
 
   private synchronized @Nullable Window addWindow(long start, int length) {

@@ -90,6 +90,20 @@ final class ReadAheadTest {
   }
 
   @Test
+  void readAheadGrowsWithTheRun() throws AshlarException {
+    volume =
+        Volume.openReadOnly(
+            log,
+            new VolumeConfig(
+                2048, 256, 512, 1024, () -> 160 * MIB, 1L << 40, () -> 0, Runnable::run, () -> {}));
+    for (int offset = 0; offset < 14 * MIB; offset += READ_BYTES) {
+      check(offset);
+      assertTrue(offset > 2 * MIB || log.alignments <= 2, log.alignments + " windows");
+    }
+    assertTrue(log.alignments >= 9, log.alignments + " windows"); // three of them were read
+  }
+
+  @Test
   void smallRandomReadsStartNoReadAhead() throws AshlarException {
     for (int i = 0; i < 5_000; i++) {
       volume.read(
