@@ -98,7 +98,7 @@ public final class ChunkServerCommand extends DescribedCommand {
         CommandOptions.value(
             "scrub-period",
             "TIME",
-            "verify every block and its parity within this period (default 14d)"));
+            "verify every block, and new parity, within this period (default 14d)"));
     options.addOption(
         CommandOptions.value(
             "scrub-rate",

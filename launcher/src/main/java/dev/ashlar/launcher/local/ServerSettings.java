@@ -82,7 +82,7 @@ public record ServerSettings(SortedMap<String, String> values) {
             CommandOptions.value(
                 "scrub-period",
                 "TIME",
-                "verify every block and its parity within this period (default 14d)"))
+                "verify every block, and new parity, within this period (default 14d)"))
         .addOption(
             CommandOptions.value(
                 "scrub-rate",

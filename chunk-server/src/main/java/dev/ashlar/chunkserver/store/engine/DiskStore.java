@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.engine;
 
+import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
@@ -301,8 +302,11 @@ public final class DiskStore implements BlockStore {
     return reading(() -> reader.list(after, limit));
   }
 
-  @Override
-  public List<GroupDigest> digests() throws AshlarException {
+  @Override public int sealSegment(BlockKey block) throws AshlarException { return reading(() -> reader.sealSegment(block)); }
+
+@Override public int currentSegment() throws AshlarException { return reading(() -> LogAddress.segment(Math.max(0, state.index.position(state.index.committed())))); }
+
+@Override public List<GroupDigest> digests() throws AshlarException {
     return reading(reader::digests);
   }
 

@@ -226,7 +226,9 @@ final class StoreReader {
     return new BlockInfo(row.length(), row.root(), row.crcs(), true, row.epoch());
   }
 
-  Blocks list(@Nullable BlockKey after, int limit) throws IOException {
+  int sealSegment(BlockKey key) throws IOException { BlockRow row = row(key); return row == null ? 0 : row.sealTo(); }
+
+Blocks list(@Nullable BlockKey after, int limit) throws IOException {
     int maxBlocks = Math.clamp(limit, 1, MAX_LIST);
     NavigableMap<BlockKey, BlockEntry> found = new TreeMap<>();
     staged(after, found, maxBlocks + 1);
