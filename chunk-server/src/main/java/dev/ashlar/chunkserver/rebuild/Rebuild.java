@@ -24,24 +24,26 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Rebuilds one block onto a local disk. Each range is read from all sources in parallel while the
- * previous range is written.
+ * Rebuilds one block onto a local disk. A batch of adjacent ranges is requested from all sources at
+ * once, so that a hard disk seeks once for the batch.
  *
  * <p>Wrong bytes cannot become a block: source bytes are verified against slice checksums, which
  * are verified against the committed root, and the result is sealed only if its own root matches
  * too. If too few sources are intact, the block is decoded slice by slice from the intact slices of
  * all sources, including its own old copy.
  *
- * <p>Not thread-safe. Memory is bounded by one range per source in use plus two ranges of output,
+ * <p>Not thread-safe. Memory is bounded by one batch per source in use plus two ranges of output,
  * or the whole block (8 MiB) when a damaged copy is replaced.
  */
 public final class Rebuild {
+
   private final RebuildPlan plan;
   private final BlockStore disk;
   private final Peers peers;
   private final BoundedWait wait;
   private final ErasureCode code;
   private final int rangeBytes;
+  private final BatchSize batchSize;
   private final RateLimiter rateLimiter;
   private final SourceSet sources;
 
@@ -64,6 +66,7 @@ public final class Rebuild {
       Peers peers,
       ErasureCode code,
       int rangeBytes,
+      BatchSize batchSize,
       Consumer<BadBlock> bad,
       RateLimiter pause,
       World world) {
@@ -73,6 +76,7 @@ public final class Rebuild {
     this.peers = peers;
     this.code = code;
     this.rangeBytes = rangeBytes;
+    this.batchSize = batchSize;
     this.rateLimiter = pause;
     sources = new SourceSet(plan, peers, wait, bad);
   }
@@ -120,14 +124,13 @@ public final class Rebuild {
     dropStaged();
     try (BlockOutput out = new BlockOutput(plan, disk, wait)) {
       Source original = sources.original();
-      for (long offset = 0; offset < plan.length(); offset += rangeBytes) {
-        int length = (int) Math.min(rangeBytes, plan.length() - offset);
-        rateLimiter.take(2L * length);
-        try (RangeRead range = new RangeRead(plan, peers, wait, offset, length)) {
-          ByteBuffer bytes = range.take(original);
-          out.add(PayloadPool.buffer(length).writeBytes(bytes));
-        }
-      }
+      forEachRange(
+          1,
+          range -> range.start(original),
+          range -> {
+            ByteBuffer bytes = range.take(original);
+            out.add(PayloadPool.buffer(range.length).writeBytes(bytes));
+          });
       return true;
     } catch (AshlarException e) {
       dropStaged(e);
@@ -225,14 +228,43 @@ public final class Rebuild {
   }
 
   private void decodeAll(Sink out) throws AshlarException {
-    for (long offset = 0; offset < plan.length(); offset += rangeBytes) {
-      int length = (int) Math.min(rangeBytes, plan.length() - offset);
-      rateLimiter.take((long) length * (plan.needed() + 1));
-      try (RangeRead range = new RangeRead(plan, peers, wait, offset, length)) {
-        for (int slot = 0; slot < plan.needed() && damaged == null; slot++) {
-          range.start(sources.get(slot));
+    forEachRange(
+        plan.needed(),
+        range -> {
+          for (int slot = 0; slot < plan.needed() && damaged == null; slot++) {
+            range.start(sources.get(slot));
+          }
+        },
+        range -> out.add(decodeRange(range)));
+  }
+
+  private interface RangeAction {
+    void run(RangeRead range) throws AshlarException;
+  }
+
+  /** Starts all ranges of a batch, and then finishes them in order. */
+  private void forEachRange(int sourceCount, RangeAction start, RangeAction finish)
+      throws AshlarException {
+
+    List<RangeRead> batch = new ArrayList<>();
+    for (long from = 0, to; from < plan.length(); from = to) {
+      to = Math.min(plan.length(), from + (long) rangeBytes * batchSize.ranges(sourceCount));
+      rateLimiter.take((to - from) * (sourceCount + 1));
+      long startNs = wait.world().nanoTime();
+      try {
+        for (long offset = from; offset < to; offset += rangeBytes) {
+          batch.add(
+              new RangeRead(plan, peers, wait, offset, (int) Math.min(rangeBytes, to - offset)));
+          start.run(batch.getLast());
         }
-        out.add(decodeRange(range));
+        for (RangeRead range : batch) {
+          finish.run(range);
+          range.close();
+        }
+      } finally {
+        batch.forEach(RangeRead::close);
+        batch.clear();
+        batchSize.record(wait.world().nanoTime() - startNs);
       }
     }
   }

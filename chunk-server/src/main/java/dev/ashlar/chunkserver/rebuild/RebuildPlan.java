@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 
 /**
@@ -88,6 +89,20 @@ public record RebuildPlan(
 
   private static AshlarException invalid(Task.Rebuild task, String problem) {
     return new AshlarException(ErrorCode.INVALID, "The rebuild of " + task.block() + " " + problem);
+  }
+
+  /**
+   * Returns this plan with the sources on the server at this address first, then those on its host.
+   */
+  public RebuildPlan nearestFirst(String address) {
+    String host = address.substring(0, address.lastIndexOf(':') + 1);
+    Comparator<Integer> distance =
+        Comparator.comparing(
+            i -> place(i).server(),
+            Comparator.comparingInt(
+                server -> server.equals(address) ? 0 : server.startsWith(host) ? 1 : 2));
+    return new RebuildPlan(
+        task, policy, lengths, candidates.stream().sorted(distance).toList(), needed);
   }
 
   /**

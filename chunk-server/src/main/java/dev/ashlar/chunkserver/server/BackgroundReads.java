@@ -9,7 +9,9 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 final class BackgroundReads {
-  private static final int THREADS_PER_DISK = 2;
+  /** One, so that the adjacent reads of a rebuild reach the disk in order. */
+  private static final int THREADS_PER_DISK = 1;
+
   private static final int QUEUE_PER_DISK = 4_096;
 
   private final BackgroundWindow window;

@@ -48,7 +48,7 @@ final class ChunkHandler implements RpcHandler {
     this.gate = gate;
     this.disks = disks;
     this.load = load;
-    runner = new RequestRunner(server, disks, window, world);
+    runner = new RequestRunner(server, disks, load, window, world);
     writes = new BlockWrites(gate, disks, load);
     reads = new BlockReads(gate, disks, load, suspects, servers, world, runner);
   }
@@ -67,7 +67,13 @@ final class ChunkHandler implements RpcHandler {
       stored = CompletableFuture.failedFuture(e);
     }
     if (stored != null) {
-      runner.finish(request, stored.whenComplete((_, _) -> payload.release()));
+      Runnable endWait = load.beginWait();
+      runner.finish(
+          request,
+          stored.whenComplete((_, _) -> {
+            payload.release();
+            endWait.run();
+          }));
       return;
     }
     payload.release();

@@ -180,6 +180,8 @@ public final class ChunkServer implements AutoCloseable {
               peers,
               config.rebuild(),
               throttle,
+              window,
+              this::advertised,
               outbox,
               this::reportSuspectSource,
               parityRepair,

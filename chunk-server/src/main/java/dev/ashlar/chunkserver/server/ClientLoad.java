@@ -12,12 +12,16 @@ final class ClientLoad {
   /** This many bytes within one interval are heavy load: 8 MiB or 256 requests a second. */
   private static final int HEAVY_BYTES = 8 << 20;
 
+  /** So is this much waiting for disks. A hard disk is saturated far below those rates. */
+  private static final long HEAVY_WAIT_NS = 200_000_000;
+
   private static final long INTERVAL_NS = 1_000_000_000;
 
   private final LongSupplier clockNs;
   private long lastNs;
   private long intervalStartNs;
   private long intervalBytes;
+  private long intervalWaitNs;
   private long heavyUntilNs;
 
   ClientLoad(LongSupplier clockNs) {
@@ -33,14 +37,26 @@ final class ClientLoad {
   }
 
   /** Records a client request that reads or writes this many bytes. */
-  synchronized void recordRequest(int bytes) {
+  void recordRequest(int bytes) {
+    record(Math.max(bytes, MIN_REQUEST_BYTES), 0);
+  }
+
+  /** Returns the action that ends a client's wait for a disk, which begins now. */
+  Runnable beginWait() {
+    long startNs = clockNs.getAsLong();
+    return () -> record(0, clockNs.getAsLong() - startNs);
+  }
+
+  private synchronized void record(int bytes, long waitNs) {
     lastNs = clockNs.getAsLong();
     if (lastNs - intervalStartNs >= INTERVAL_NS) {
       intervalStartNs = lastNs;
       intervalBytes = 0;
+      intervalWaitNs = 0;
     }
-    intervalBytes += Math.max(bytes, MIN_REQUEST_BYTES);
-    if (intervalBytes >= HEAVY_BYTES) {
+    intervalBytes += bytes;
+    intervalWaitNs += waitNs;
+    if (intervalBytes >= HEAVY_BYTES || intervalWaitNs >= HEAVY_WAIT_NS) {
       heavyUntilNs = lastNs + INTERVAL_NS;
     }
   }

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.rebuild.BatchSize;
 import dev.ashlar.chunkserver.rebuild.Peers;
 import dev.ashlar.chunkserver.rebuild.Rebuild;
 import dev.ashlar.chunkserver.rebuild.RebuildPlan;
@@ -15,6 +16,7 @@ import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +33,10 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
   private final DiskSet disks;
   private final Peers peers;
   private final RebuildLimits limits;
+  private final BatchSize batchSize;
   private final Throttle throttle;
+  private final BackgroundWindow window;
+  private final Supplier<String> ownAddress;
   private final HeartbeatOutbox outbox;
   private final Consumer<BadBlock> hints;
 
@@ -49,6 +54,8 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
       Peers peers,
       RebuildLimits limits,
       Throttle throttle,
+      BackgroundWindow window,
+      Supplier<String> ownAddress,
       HeartbeatOutbox outbox,
       Consumer<BadBlock> hints,
       ParityRepair parity,
@@ -58,7 +65,10 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
     this.disks = disks;
     this.peers = peers;
     this.limits = limits;
+    batchSize = new BatchSize(limits.slots(), limits.slowSource());
     this.throttle = throttle;
+    this.window = window;
+    this.ownAddress = ownAddress;
     this.outbox = outbox;
     this.hints = hints;
 
@@ -67,7 +77,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   @Override
   public long rebuild(Task.Rebuild task) throws AshlarException {
-    RebuildPlan plan = RebuildPlan.of(task);
+    RebuildPlan plan = RebuildPlan.of(task).nearestFirst(ownAddress.get());
     try {
       return run(plan);
     } catch (AshlarException e) {
@@ -108,6 +118,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
             peers,
             ErasureCodes.of(plan.policy()),
             limits.rangeBytes(),
+            batchSize,
             hints,
             this::pause,
             world)
@@ -127,7 +138,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   private void pause(long bytes) throws AshlarException {
     try {
-      var _ = stop.await(throttle.take(bytes));
+      var _ = stop.await(Math.max(throttle.take(bytes), window.delayNs(0)));
       if (stopping) {
         stop.raise(); // wake the next waiting rebuild
         throw stopping();

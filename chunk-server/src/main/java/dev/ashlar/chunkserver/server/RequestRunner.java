@@ -28,14 +28,17 @@ final class RequestRunner {
 
   private final String server;
   private final DiskSet disks;
+  private final ClientLoad load;
   private final PerDiskExecutor lookups;
   private final BackgroundReads backgroundReads;
   private final RateLimitedLog refusalLog;
   private final AuditLog audit;
 
-  RequestRunner(String server, DiskSet disks, BackgroundWindow window, World world) {
+  RequestRunner(
+      String server, DiskSet disks, ClientLoad load, BackgroundWindow window, World world) {
     this.server = server;
     this.disks = disks;
+    this.load = load;
     audit = new AuditLog(world::nanoTime);
     refusalLog = new RateLimitedLog(LOG, 1, world::nanoTime);
     lookups = new PerDiskExecutor(world, server + "-lookup", LOOKUP_THREADS, LOOKUP_QUEUE);
@@ -58,9 +61,12 @@ final class RequestRunner {
 
   void run(RpcRequest request, long disk, Lookup job) {
     BiConsumer<Long, Runnable> threads =
-        request.message() instanceof ChunkRequest.ReadBlock read && BlockReads.isBackground(read)
-            ? backgroundReads::execute
-            : lookups::execute;
+        switch (request.message()) {
+          case ChunkRequest.ReadBlock read when BlockReads.isBackground(read) ->
+              backgroundReads::execute;
+          case ChunkRequest.ReadBlock _, ChunkRequest.ReadBlocks _ -> this::executeClientRead;
+          default -> lookups::execute;
+        };
     try {
       threads.accept(
           disk,
@@ -78,6 +84,16 @@ final class RequestRunner {
     } catch (RejectedExecutionException | OutOfMemoryError e) { // OOM: no native thread
       request.fail(ErrorCode.RETRY, "Chunk server " + server + " has too many requests waiting");
     }
+  }
+
+  private void executeClientRead(long disk, Runnable read) {
+    Runnable endWait = load.beginWait();
+    lookups.execute(
+        disk,
+        () -> {
+          read.run();
+          endWait.run();
+        });
   }
 
   void finish(RpcRequest request, CompletableFuture<? extends ChunkReply> answer) {

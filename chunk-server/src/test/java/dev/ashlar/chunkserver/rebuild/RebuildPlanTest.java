@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class RebuildPlanTest {
@@ -53,6 +54,30 @@ class RebuildPlanTest {
     assertCode(ErrorCode.INVALID, task("rs-6-3", 9, 9, 1));
     assertCode(ErrorCode.INVALID, task("rs-6-3", 9, 0, -1));
     assertCode(ErrorCode.INVALID, task("rs-6-3", 9, 0, (48L << 20) + 1));
+  }
+
+  @Test
+  void prefersSourcesOnItsOwnServerAndThenOnItsHost() throws AshlarException {
+    List<BlockPlace> places =
+        Stream.of("a:1", "b:1", "b:1", "ab:1", "a:2", "a:1")
+            .map(s -> new BlockPlace(s, 5, false))
+            .toList();
+    for (long chunk = 1; chunk <= 20; chunk++) {
+      RebuildPlan plan =
+          RebuildPlan.of(
+                  new Task.Rebuild(
+                      1,
+                      new BlockKey(chunk, 1, 0),
+                      1,
+                      10,
+                      "rs-4-2",
+                      32 << 20,
+                      places,
+                      new int[6],
+                      TOKEN))
+              .nearestFirst("a:1");
+      assertEquals(List.of(5, 4), plan.candidates().subList(0, 2));
+    }
   }
 
   @Test

@@ -50,6 +50,19 @@ class BackgroundWindowTest {
     assertEquals(openPerSecond, open);
   }
 
+  @ParameterizedTest
+  @CsvSource({"1, false", "8, true"})
+  void aFewRequestsAreHeavyLoadIfTheyWaitForTheDisk(int waitMs, boolean heavy) {
+    for (int request = 0; request < 50; request++) {
+      load.recordRequest(4096);
+      Runnable endWait = load.beginWait();
+      nowMs += waitMs;
+      endWait.run();
+      nowMs += 10 - waitMs;
+    }
+    assertEquals(heavy, window.delayNs(0) > 0);
+  }
+
   @Test
   void opensAgainWhenTheLoadEnds() {
     load.recordRequest(8 * MIB);
