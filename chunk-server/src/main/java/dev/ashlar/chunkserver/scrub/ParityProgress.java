@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * @param after the last block that the pass has dealt with, null before the first
  * @param mismatched this disk's blocks of chunks whose parity does not match
  * @param comparedBelow the blocks that were sealed in earlier log segments need no comparison
- * @param nextComparedBelow the value of {@code comparedBelow} after this pass, as far as it has come; {@link #NOT_BEGUN} before its first step
+ * @param nextComparedBelow the value of {@code comparedBelow} after this pass, as far as it has
+ *     come; {@link #NOT_BEGUN} before its first step
  */
 public record ParityProgress(
     long request,
@@ -31,21 +32,46 @@ public record ParityProgress(
     @Nullable BlockKey after,
     long doneBytes,
     long skippedChunks,
-    List<BlockKey> mismatched, int comparedBelow, int nextComparedBelow) {
+    List<BlockKey> mismatched,
+    int comparedBelow,
+    int nextComparedBelow) {
   static final String FILE = "parity.scrub";
-static final int NOT_BEGUN = Integer.MAX_VALUE;
+  static final int NOT_BEGUN = Integer.MAX_VALUE;
 
   static ParityProgress fresh(long nowMs) {
-    return new ParityProgress(0, Activity.BACKGROUND, nowMs, 0, null, 0, 0, List.of(), 0, NOT_BEGUN);
+    return new ParityProgress(
+        0, Activity.BACKGROUND, nowMs, 0, null, 0, 0, List.of(), 0, NOT_BEGUN);
   }
 
   /** A requested pass compares everything. */
-ParityProgress restarted(long number, Activity speed, long nowMs) {
-    return new ParityProgress(number, speed, nowMs, completedMs, null, 0, 0, mismatched, speed == Activity.FULL_SPEED ? 0 : comparedBelow, NOT_BEGUN); }
+  ParityProgress restarted(long number, Activity speed, long nowMs) {
+    return new ParityProgress(
+        number,
+        speed,
+        nowMs,
+        completedMs,
+        null,
+        0,
+        0,
+        mismatched,
+        speed == Activity.FULL_SPEED ? 0 : comparedBelow,
+        NOT_BEGUN);
+  }
 
-/** Leaves the blocks that were sealed in this segment or later to the next pass too. */
-ParityProgress repeatingFrom(int segment) {
-return new ParityProgress(request, activity, startMs, completedMs, after, doneBytes, skippedChunks, mismatched, comparedBelow, Math.min(nextComparedBelow, segment)); }
+  /** Leaves the blocks that were sealed in this segment or later to the next pass too. */
+  ParityProgress repeatingFrom(int segment) {
+    return new ParityProgress(
+        request,
+        activity,
+        startMs,
+        completedMs,
+        after,
+        doneBytes,
+        skippedChunks,
+        mismatched,
+        comparedBelow,
+        Math.min(nextComparedBelow, segment));
+  }
 
   ParityProgress advanced(BlockEntry block, boolean skipped) {
     return new ParityProgress(
@@ -55,12 +81,24 @@ return new ParityProgress(request, activity, startMs, completedMs, after, doneBy
         completedMs,
         block.block(),
         doneBytes + block.length(),
-        skippedChunks + (skipped ? 1 : 0), mismatched, comparedBelow, nextComparedBelow);
+        skippedChunks + (skipped ? 1 : 0),
+        mismatched,
+        comparedBelow,
+        nextComparedBelow);
   }
 
   ParityProgress completed(long nowMs) {
     return new ParityProgress(
-        request, Activity.IDLE, startMs, nowMs, null, doneBytes, skippedChunks, mismatched, nextComparedBelow, nextComparedBelow);
+        request,
+        Activity.IDLE,
+        startMs,
+        nowMs,
+        null,
+        doneBytes,
+        skippedChunks,
+        mismatched,
+        nextComparedBelow,
+        nextComparedBelow);
   }
 
   ParityProgress withMismatched(List<BlockKey> blocks) {
@@ -72,7 +110,9 @@ return new ParityProgress(request, activity, startMs, completedMs, after, doneBy
         after,
         doneBytes,
         skippedChunks,
-        List.copyOf(blocks), comparedBelow, nextComparedBelow);
+        List.copyOf(blocks),
+        comparedBelow,
+        nextComparedBelow);
   }
 
   /** A missing or damaged file, or a clock that was set back, starts a new pass. */

@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  * writer computed wrongly. Separate from {@link DiskScrub}, which must go on without the network.
  * One thread, which also decides when to step.
  *
- * <p>Chunks are immutable, so one comparison suffices. The log's order tells which blocks are new: a
- * pass starts at the oldest segment with a block that the previous pass may have missed. A block
+ * <p>Chunks are immutable, so one comparison suffices. The log's order tells which blocks are new:
+ * a pass starts at the oldest segment with a block that the previous pass may have missed. A block
  * that was rebuilt or moved has a new seal, and is compared again.
  */
 public final class ParityScrub {
@@ -123,8 +123,10 @@ public final class ParityScrub {
     if (state.activity() == Activity.IDLE) {
       restart(state.request(), Activity.BACKGROUND);
     }
-    if (state.nextComparedBelow() == ParityProgress.NOT_BEGUN) { state = state.repeatingFrom(store.currentSegment()); }
-BlockEntry block = walk.next(state.after());
+    if (state.nextComparedBelow() == ParityProgress.NOT_BEGUN) {
+      state = state.repeatingFrom(store.currentSegment());
+    }
+    BlockEntry block = walk.next(state.after());
     if (block == null) {
       state = state.completed(clockMs.getAsLong());
       save();
@@ -151,16 +153,20 @@ BlockEntry block = walk.next(state.after());
     BlockKey key = block.block();
     Policy known = policies.get(block.group());
     if (known != null && !isResponsible(known, key)) {
-      return Outcome.DONE; }
-int segment = store.sealSegment(key);
-if (segment == 0 || segment < state.comparedBelow()) { return Outcome.DONE; }
-notBeforeMs = clockMs.getAsLong() + MIN_CHUNK_MS;
+      return Outcome.DONE;
+    }
+    int segment = store.sealSegment(key);
+    if (segment == 0 || segment < state.comparedBelow()) {
+      return Outcome.DONE;
+    }
+    notBeforeMs = clockMs.getAsLong() + MIN_CHUNK_MS;
     ScrubReply.Located located = repair.locate(block.group(), key.chunk());
     ChunkPlace chunk = located.place();
     if (chunk == null || chunk.version() != key.version()) {
-      if (chunk == null || chunk.version() < key.version()) { state = state.repeatingFrom(segment); // it may still be committed
-}
-return Outcome.DONE;
+      if (chunk == null || chunk.version() < key.version()) {
+        state = state.repeatingFrom(segment); // it may still be committed
+      }
+      return Outcome.DONE;
     }
     Policy policy = policies.computeIfAbsent(block.group(), _ -> Policy.parse(located.policy()));
     if (!isResponsible(policy, key)) {
@@ -169,14 +175,14 @@ return Outcome.DONE;
     notBeforeMs += 1000 * chunk.storedLength() / bytesPerSecond;
     try {
       boolean matches = repair.run(policy, chunk);
-state = matches ? state : state.repeatingFrom(segment);
-note(key, matches);
+      state = matches ? state : state.repeatingFrom(segment);
+      note(key, matches);
       return Outcome.DONE;
     } catch (AshlarException e) {
       LOG.debug("Cannot compare the parity of {}: {}", key, e.getMessage());
       if (retried || e.code() == ErrorCode.DATA_AWAY) {
         state = state.repeatingFrom(segment);
-return Outcome.SKIPPED;
+        return Outcome.SKIPPED;
       }
       notBeforeMs = clockMs.getAsLong() + RETRY_MS; // it may have been moved or deleted meanwhile
       return Outcome.RETRY;

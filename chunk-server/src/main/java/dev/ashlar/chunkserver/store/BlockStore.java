@@ -111,11 +111,11 @@ public interface BlockStore extends AutoCloseable {
   /** Sealed and staged blocks in key order after {@code after} (null: from the first). */
   Blocks list(@Nullable BlockKey after, int limit) throws AshlarException;
 
-/** The log segment of a block's newest seal, 0 if the block is not sealed here. */
-int sealSegment(BlockKey block) throws AshlarException;
+  /** The log segment of a block's newest seal, 0 if the block is not sealed here. */
+  int sealSegment(BlockKey block) throws AshlarException;
 
-/** Every block that is sealed or moved from now on has at least this {@link #sealSegment}. */
-int currentSegment() throws AshlarException;
+  /** Every block that is sealed or moved from now on has at least this {@link #sealSegment}. */
+  int currentSegment() throws AshlarException;
 
   /**
    * The block count and digest of every group with blocks on this disk. Staged blocks count too, so

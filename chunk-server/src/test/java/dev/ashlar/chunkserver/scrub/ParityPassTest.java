@@ -1,23 +1,23 @@
 package dev.ashlar.chunkserver.scrub;
 
-import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
-import dev.ashlar.protocol.BlockToken;
-import dev.ashlar.protocol.message.ChunkPlace;
-import dev.ashlar.protocol.message.BlockPlace;
-import dev.ashlar.protocol.message.ScrubReply;
-import dev.ashlar.protocol.message.ScrubRequest;
-import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.erasure.ErasureCode;
-import dev.ashlar.protocol.message.ScrubReport.Activity;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.chunkserver.store.BlockWrite;
-import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.chunkserver.store.engine.DiskStore;
-import dev.ashlar.protocol.Checksums;
-import dev.ashlar.chunkserver.rebuild.Peers;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.chunkserver.rebuild.Peers;
+import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.DiskOptions;
+import dev.ashlar.chunkserver.store.engine.DiskStore;
+import dev.ashlar.erasure.ErasureCode;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
+import dev.ashlar.protocol.message.ScrubReply;
+import dev.ashlar.protocol.message.ScrubReport.Activity;
+import dev.ashlar.protocol.message.ScrubRequest;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -45,7 +45,7 @@ class ParityPassTest implements Peers {
 
   private static final BlockToken TOKEN = new BlockToken(1, 1, 1, 0, 1, 0, 1, new byte[32]);
 
-@TempDir private Path dir;
+  @TempDir private Path dir;
   private DiskStore store;
   private final Set<Long> uncommitted = new HashSet<>();
   private final Set<Long> unavailable = new HashSet<>();
@@ -58,7 +58,9 @@ class ParityPassTest implements Peers {
   }
 
   @AfterEach
-  void close() { store.close(); }
+  void close() {
+    store.close();
+  }
 
   @Test
   void comparesAChunkOnceUnlessAScrubIsRequested() throws Exception {
@@ -71,7 +73,9 @@ class ParityPassTest implements Peers {
   @Test
   void comparesABlockThatArrivesBehindARunningPass() throws Exception {
     ParityScrub scrub = scrub();
-    while (!compared.contains(2L)) { scrub.step(); }
+    while (!compared.contains(2L)) {
+      scrub.step();
+    }
     scrub.save();
     store.delete(List.of(new BlockKey(1, 1, 0), new BlockKey(1, 1, 1))).get(30, TimeUnit.SECONDS);
     put(1);
@@ -99,7 +103,8 @@ class ParityPassTest implements Peers {
   }
 
   private static ParityProgress progress(int comparedBelow, int next) {
-    return new ParityProgress(1, Activity.BACKGROUND, 2, 3, new BlockKey(4, 1, 0), 5, 6, List.of(), comparedBelow, next);
+    return new ParityProgress(
+        1, Activity.BACKGROUND, 2, 3, new BlockKey(4, 1, 0), 5, 6, List.of(), comparedBelow, next);
   }
 
   private ParityProgress load(String hex) throws IOException {
@@ -126,20 +131,39 @@ class ParityPassTest implements Peers {
     compared.clear();
     ParityScrub scrub = scrub();
     scrub.request(request);
-    do { scrub.step(); } while (scrub.report().parity().activity() != Activity.IDLE);
+    do {
+      scrub.step();
+    } while (scrub.report().parity().activity() != Activity.IDLE);
     return compared;
   }
 
   private ParityScrub scrub() {
-    ParityVerifier verifier = new ParityVerifier(this, _ -> ErasureCode.mirror(2), RealWorld.INSTANCE);
-    ParityRepair repair = new ParityRepair(verifier, r -> locate(((ScrubRequest.Locate) r).chunk()), () -> "s:1");
+    ParityVerifier verifier =
+        new ParityVerifier(this, _ -> ErasureCode.mirror(2), RealWorld.INSTANCE);
+    ParityRepair repair =
+        new ParityRepair(verifier, r -> locate(((ScrubRequest.Locate) r).chunk()), () -> "s:1");
     return new ParityScrub(dir, store, Duration.ofDays(14), 1L << 40, () -> 1_000, repair);
   }
 
   private ScrubReply.Located locate(long chunk) {
-    if (uncommitted.contains(chunk)) { return new ScrubReply.Located("", null); }
+    if (uncommitted.contains(chunk)) {
+      return new ScrubReply.Located("", null);
+    }
     BlockPlace at = new BlockPlace(unavailable.contains(chunk) ? "" : "s:1", 1, false);
-    return new ScrubReply.Located("mirror-2", new ChunkPlace(0, chunk, 1, 0, BYTES.length, BYTES.length, 1, 1, List.of(at, at), new int[] {ROOT, ROOT}, TOKEN));
+    return new ScrubReply.Located(
+        "mirror-2",
+        new ChunkPlace(
+            0,
+            chunk,
+            1,
+            0,
+            BYTES.length,
+            BYTES.length,
+            1,
+            1,
+            List.of(at, at),
+            new int[] {ROOT, ROOT},
+            TOKEN));
   }
 
   @Override
@@ -149,7 +173,8 @@ class ParityPassTest implements Peers {
   }
 
   @Override
-  public CompletableFuture<ByteBuf> read(BlockPlace place, BlockKey block, BlockToken token, long offset, int length) {
+  public CompletableFuture<ByteBuf> read(
+      BlockPlace place, BlockKey block, BlockToken token, long offset, int length) {
     return CompletableFuture.completedFuture(Unpooled.wrappedBuffer(BYTES, 0, length));
   }
 }

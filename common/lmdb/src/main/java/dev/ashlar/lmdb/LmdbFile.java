@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -26,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * both used and free. The caller validates the values.
  *
  * <p>It sees the version that was the newest when it was opened, whose pages must not be reused
- * meanwhile. Memory is bounded by one page per level, one value and one bit per page of the file.
- * Not thread-safe.
+ * meanwhile. Except in a sweep, memory is bounded by one page per level, one value and one bit per
+ * page of the file. Not thread-safe.
  */
 public final class LmdbFile implements Closeable {
   // The header of a page. The offsets of its nodes follow it, and the nodes fill the page from the
@@ -69,6 +70,9 @@ public final class LmdbFile implements Closeable {
   private static final int MAIN_TREE = FREE_TREE + TREE_BYTES;
   private static final int LAST_PAGE = MAIN_TREE + TREE_BYTES;
   private static final int TXN_ID = LAST_PAGE + 8;
+
+  /** The size of each read of a {@link #sweep}. */
+  private static final int WINDOW_BYTES = 1 << 20;
 
   private static final int MAX_DEPTH = 32;
   private static final int MIN_PAGE = 512;
@@ -117,13 +121,22 @@ public final class LmdbFile implements Closeable {
   public record Page(
       Tree tree, long number, int height, byte @Nullable [] from, byte @Nullable [] to) {}
 
+  /** A value on pages of its own. */
+  @SuppressWarnings("ArrayRecordComponent")
+  private record LargeValue(byte[] key, long page, long length) {}
+
   private final Path path;
 
   /** Not a FileChannel, because interrupting one reader would close it for all. */
   private final RandomAccessFile file;
 
-  /** Empty if the file is not mapped; pages are then read one by one. */
+  /**
+   * The mapped file or the window of a sweep, from {@link #mappedAt}. Other pages are read one by
+   * one.
+   */
   private MemorySegment mapped = MemorySegment.NULL;
+
+  private long mappedAt;
 
   /** The pages that are free or already visited. Checksums cannot detect a bad pointer to one. */
   private final BitSet taken = new BitSet();
@@ -253,6 +266,90 @@ public final class LmdbFile implements Closeable {
     if (root != null) {
       walk(root, visitor);
     }
+    requireAllEntries(tree);
+  }
+
+  /**
+   * As {@link #walk}, but reads batches of pages in the order of the file and in large pieces. A
+   * hard disk then streams, although the file does not fit in the page cache.
+   *
+   * @param batch the most leaves, and the most large values, whose places are held in memory
+   * @param beforeRead may pause, or end the sweep with an exception
+   */
+  public void sweep(Tree tree, Visitor visitor, int batch, Runnable beforeRead) throws IOException {
+    entries = 0;
+    Sweep sweep = new Sweep(tree, visitor, batch, beforeRead);
+    Page root = root(tree);
+    if (root != null) {
+      sweep.add(root);
+    }
+    sweep.readLeaves();
+    sweep.readValues();
+    requireAllEntries(tree);
+  }
+
+  private final class Sweep {
+    private final Tree tree;
+    private final Visitor visitor;
+    private final int batch;
+    private final Runnable beforeRead;
+    private final List<Page> leaves = new ArrayList<>();
+    private final List<LargeValue> values = new ArrayList<>();
+    private final byte[] window = new byte[WINDOW_BYTES];
+
+    Sweep(Tree tree, Visitor visitor, int batch, Runnable beforeRead) {
+      this.tree = tree;
+      this.visitor = visitor;
+      this.batch = batch;
+      this.beforeRead = beforeRead;
+    }
+
+    void add(Page page) throws IOException {
+      if (page.height > 0) {
+        beforeRead.run();
+        for (Page child : read(page, true, visitor, null)) {
+          add(child);
+        }
+        return;
+      }
+      leaves.add(page);
+      if (leaves.size() >= batch) {
+        readLeaves();
+      }
+    }
+
+    void readLeaves() throws IOException {
+      leaves.sort(Comparator.comparingLong(Page::number));
+      for (Page leaf : leaves) {
+        load(leaf.number);
+        var _ = read(leaf, true, visitor, values);
+        if (values.size() >= batch) {
+          readValues();
+        }
+      }
+      leaves.clear();
+    }
+
+    void readValues() throws IOException {
+      values.sort(Comparator.comparingLong(LargeValue::page));
+      for (LargeValue value : values) {
+        load(value.page);
+        visitor.entry(tree.name, value.key, overflow(value.page, value.length, true));
+      }
+      values.clear();
+    }
+
+    private void load(long page) throws IOException {
+      if (page > 0 && page < pages && !isMapped(page * pageBytes, pageBytes)) {
+        beforeRead.run();
+        mappedAt = page * pageBytes;
+        file.seek(mappedAt);
+        mapped = MemorySegment.ofArray(window).asSlice(0, Math.max(0, file.read(window)));
+      }
+    }
+  }
+
+  private void requireAllEntries(Tree tree) throws Damaged {
     if (entries != tree.entries) {
       throw new Damaged(
           "a table of " + path + " has " + entries + " entries instead of " + tree.entries);
@@ -260,7 +357,7 @@ public final class LmdbFile implements Closeable {
   }
 
   private void walk(Page page, Visitor visitor) throws IOException {
-    for (Page child : read(page, true, visitor)) {
+    for (Page child : read(page, true, visitor, null)) {
       walk(child, visitor);
     }
   }
@@ -270,10 +367,25 @@ public final class LmdbFile implements Closeable {
    * With no total count to compare, a lost entry is detected only as a gap in the page.
    */
   public List<Page> probe(Page page, Visitor visitor) throws IOException {
-    return read(page, false, visitor);
+    return read(page, false, visitor, null);
   }
 
-  private List<Page> read(Page page, boolean walking, Visitor visitor) throws IOException {
+  /** As {@link #probe}, but only checks that the pages of a large value exist and are not free. */
+  public List<Page> probeWithoutLargeValues(Page page, Visitor visitor) throws IOException {
+    List<LargeValue> values = new ArrayList<>();
+    List<Page> children = read(page, false, visitor, values);
+    for (LargeValue value : values) {
+      requireRun(value.page, Math.ceilDiv(HEADER + value.length, pageBytes), false);
+    }
+    return children;
+  }
+
+  /**
+   * @param deferred receives the large values in the visitor's place, unless it is null
+   */
+  private List<Page> read(
+      Page page, boolean walking, Visitor visitor, @Nullable List<LargeValue> deferred)
+      throws IOException {
     boolean leaf = page.height == 0;
     ByteBuffer bytes = readRun(page.number, 1, leaf ? LEAF : BRANCH, walking);
     int lower = bytes.getChar(FREE_SPACE_START);
@@ -303,13 +415,13 @@ public final class LmdbFile implements Closeable {
       if ((leaf || i > 0) && !isInOrder(page, previous, key)) { // a branch ignores its first key
         throw damaged(page.number);
       }
-      if (leaf) {
-        byte[] value =
-            (flags & BIG_DATA) != 0
-                ? overflow(bytes.getLong(data), length, walking)
-                : range(bytes, data, (int) end);
-        entries++;
-        visitor.entry(page.tree.name, key, value);
+      entries += leaf ? 1 : 0;
+      if (leaf && (flags & BIG_DATA) == 0) {
+        visitor.entry(page.tree.name, key, range(bytes, data, (int) end));
+      } else if (leaf && deferred != null) {
+        deferred.add(new LargeValue(key, bytes.getLong(data), length));
+      } else if (leaf) {
+        visitor.entry(page.tree.name, key, overflow(bytes.getLong(data), length, walking));
       } else if (i > 0) {
         children.add(
             new Page(page.tree, child, page.height - 1, i == 1 ? page.from : previous, key));
@@ -359,6 +471,16 @@ public final class LmdbFile implements Closeable {
    */
   private ByteBuffer readRun(long number, long count, int kind, boolean walking)
       throws IOException {
+    requireRun(number, count, walking);
+    ByteBuffer bytes = read(number * pageBytes, pageBytes);
+    int kinds = walking ? BRANCH | LEAF | OVERFLOW | META : 0xFFFF;
+    if (bytes.getLong(PAGE_NUMBER) != number || (bytes.getChar(PAGE_KIND) & kinds) != kind) {
+      throw damaged(number);
+    }
+    return bytes;
+  }
+
+  private void requireRun(long number, long count, boolean walking) throws Damaged {
     if (number < 2 || number > Math.min(pages, lastPage + 1) - count) {
       throw new Damaged(
           "page " + number + " of " + path + " is referred to, but lies outside of the file");
@@ -371,18 +493,16 @@ public final class LmdbFile implements Closeable {
         taken.set(page);
       }
     }
-    ByteBuffer bytes = read(number * pageBytes, pageBytes);
-    int kinds = walking ? BRANCH | LEAF | OVERFLOW | META : 0xFFFF;
-    if (bytes.getLong(PAGE_NUMBER) != number || (bytes.getChar(PAGE_KIND) & kinds) != kind) {
-      throw damaged(number);
-    }
-    return bytes;
+  }
+
+  private boolean isMapped(long at, int length) {
+    return at >= mappedAt && at + length <= mappedAt + mapped.byteSize();
   }
 
   private ByteBuffer read(long at, int length) throws IOException {
     byte[] bytes = new byte[length];
-    if (at + length <= mapped.byteSize()) {
-      MemorySegment.copy(mapped, ValueLayout.JAVA_BYTE, at, bytes, 0, length);
+    if (isMapped(at, length)) {
+      MemorySegment.copy(mapped, ValueLayout.JAVA_BYTE, at - mappedAt, bytes, 0, length);
     } else {
       try {
         file.seek(at);

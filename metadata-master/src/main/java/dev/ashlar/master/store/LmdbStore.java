@@ -168,7 +168,7 @@ public final class LmdbStore implements KeyValueStore {
       if (all) {
         LmdbFile.check(file, LmdbTxn::check);
       }
-      new PageProbe(file).close();
+      StoreVerifier.openProbe(file).close();
       return null;
     } catch (LmdbFile.Damaged | StoreException e) {
       return String.valueOf(e.getMessage());

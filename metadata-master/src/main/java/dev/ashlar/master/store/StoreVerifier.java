@@ -1,8 +1,10 @@
 package dev.ashlar.master.store;
 
 import dev.ashlar.lmdb.LmdbFile;
+import dev.ashlar.lmdb.PageProbe;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -38,9 +40,14 @@ final class StoreVerifier implements AutoCloseable {
     this.file = file;
     this.unpin = unpin;
     this.onDamage = onDamage;
-    probe = new PageProbe(file);
+    probe = openProbe(file);
     thread = Thread.ofPlatform().name("metadata-verify").daemon().start(() -> run(gate));
     metaPagesRead.join(); // it has read the meta pages, which commits overwrite
+  }
+
+  /** Checks the pages that LMDB needs to open the file and to allocate pages. */
+  static PageProbe openProbe(Path file) throws IOException {
+    return new PageProbe(file, List.of("data", "meta"), LmdbTxn::check, true);
   }
 
   private void run(Runnable gate) {

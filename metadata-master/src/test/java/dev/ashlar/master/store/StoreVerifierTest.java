@@ -120,7 +120,7 @@ final class StoreVerifierTest {
   private boolean refusesARead(byte[] file, boolean scan) throws IOException {
     Files.write(live().resolve("data.mdb"), file);
     try {
-      new PageProbe(live().resolve("data.mdb")).close();
+      StoreVerifier.openProbe(live().resolve("data.mdb")).close();
     } catch (IOException | StoreException refusedAtStart) {
       return false;
     }

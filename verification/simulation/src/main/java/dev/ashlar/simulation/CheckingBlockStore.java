@@ -309,11 +309,18 @@ final class CheckingBlockStore implements BlockStore {
     return store.verify(blocks);
   }
 
-  @Override public int sealSegment(BlockKey block) throws AshlarException { return store.sealSegment(block); }
+  @Override
+  public int sealSegment(BlockKey block) throws AshlarException {
+    return store.sealSegment(block);
+  }
 
-@Override public int currentSegment() throws AshlarException { return store.currentSegment(); }
+  @Override
+  public int currentSegment() throws AshlarException {
+    return store.currentSegment();
+  }
 
-@Override public List<BadBlock> takeBad() {
+  @Override
+  public List<BadBlock> takeBad() {
     return store.takeBad();
   }
 

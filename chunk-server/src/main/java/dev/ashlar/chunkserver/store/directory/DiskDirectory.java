@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.store.directory;
 
 import dev.ashlar.chunkserver.store.index.IndexCheck;
+import dev.ashlar.chunkserver.store.index.LargeIndexStore;
 import dev.ashlar.chunkserver.store.index.LmdbStore;
 import dev.ashlar.chunkserver.store.index.OrderedStore;
 import dev.ashlar.chunkserver.store.io.DiskIo;
@@ -368,7 +369,11 @@ public final class DiskDirectory implements DiskHome {
 
   @Override
   public OrderedStore openIndex() throws IOException {
-    LmdbStore store = LmdbStore.open(index());
+    Path data = index().resolve(DATA);
+    OrderedStore store =
+        LargeIndexStore.isLarge(data)
+            ? LargeIndexStore.open(index(), data)
+            : LmdbStore.open(index());
     try {
       LocalFiles.sync(index()); // a checkpoint is durable only if its file name is
       return store;
@@ -426,7 +431,7 @@ public final class DiskDirectory implements DiskHome {
   }
 
   /**
-   * Removes an index that is damaged or was marked for rebuilding.
+   * Removes an index that was marked for rebuilding, or that is small and damaged.
    *
    * @return whether the index that is there may be used
    */
@@ -441,7 +446,8 @@ public final class DiskDirectory implements DiskHome {
     }
     if (Files.isRegularFile(index().resolve(BOOT))) {
       Path data = index().resolve(DATA);
-      String fault = Files.exists(data) ? IndexCheck.fault(data) : null;
+      boolean small = Files.exists(data) && !LargeIndexStore.isLarge(data);
+      String fault = small ? IndexCheck.fault(data) : null;
       if (fault == null) {
         remove(index().resolve(LOCK_MDB));
         return true;

@@ -160,10 +160,11 @@ final class DiskLoop implements Runnable {
   }
 
   private boolean reclaimSpace(boolean idle) throws IOException {
-    boolean busy = writer.reclaim(punchRate, world::nanoTime);
+    boolean verified = state.index.verified(); // a damaged index might disown live bytes
+    boolean busy = verified && writer.reclaim(punchRate, world::nanoTime);
     if (idle || ++sinceStep >= BATCHES_PER_STEP) {
       sinceStep = 0;
-      busy |= compactor.step();
+      busy |= verified && compactor.step();
       if (writer.transaction.unsynced()) {
         writer.sync();
       }

@@ -1,6 +1,5 @@
 package dev.ashlar.chunkserver.store.engine;
 
-import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
@@ -14,6 +13,7 @@ import dev.ashlar.chunkserver.store.io.DiskIo;
 import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.chunkserver.store.io.RealDiskIo;
 import dev.ashlar.chunkserver.store.log.BlockLog;
+import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
@@ -302,11 +302,19 @@ public final class DiskStore implements BlockStore {
     return reading(() -> reader.list(after, limit));
   }
 
-  @Override public int sealSegment(BlockKey block) throws AshlarException { return reading(() -> reader.sealSegment(block)); }
+  @Override
+  public int sealSegment(BlockKey block) throws AshlarException {
+    return reading(() -> reader.sealSegment(block));
+  }
 
-@Override public int currentSegment() throws AshlarException { return reading(() -> LogAddress.segment(Math.max(0, state.index.position(state.index.committed())))); }
+  @Override
+  public int currentSegment() throws AshlarException {
+    return reading(
+        () -> LogAddress.segment(Math.max(0, state.index.position(state.index.committed()))));
+  }
 
-@Override public List<GroupDigest> digests() throws AshlarException {
+  @Override
+  public List<GroupDigest> digests() throws AshlarException {
     return reading(reader::digests);
   }
 

@@ -2,13 +2,13 @@ package dev.ashlar.chunkserver.store.engine;
 
 import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.index.IndexException;
+import dev.ashlar.chunkserver.store.index.IndexSummary;
 import dev.ashlar.chunkserver.store.io.DiskIo;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockLog.Segment;
 import dev.ashlar.chunkserver.store.log.BlockRow;
 import dev.ashlar.chunkserver.store.log.BlockVerifier;
 import dev.ashlar.chunkserver.store.log.Extent;
-import dev.ashlar.chunkserver.store.log.ExtentLists;
 import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.chunkserver.store.log.LogRecord;
 import dev.ashlar.chunkserver.store.log.SegmentName;
@@ -17,6 +17,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -381,42 +382,34 @@ final class Recovery {
     }
   }
 
-  /** Builds the in-memory tables from the index, and drops the fences of chunks without blocks. */
+  /**
+   * Builds the in-memory tables from the index's summary, and drops the fences of chunks without
+   * blocks.
+   */
   private void load() throws IOException {
     for (Segment segment : log.segments()) {
       state.space.allocated(segment.id(), segment.file().allocated());
     }
-    List<Extent> otherVersions = new ArrayList<>();
-    BlockKey[] last = {LogRecord.NO_BLOCK};
-    index.rows(
-        index.committed(),
-        null,
-        row -> {
-          if (last[0].chunk() != row.key().chunk() || last[0].index() != row.key().index()) {
-            otherVersions.clear();
-          }
-          last[0] = row.key();
-          state.totals.add(row);
-          state.space.sealed(row, 1);
-          for (Extent e : ExtentLists.subtract(row.extents(), otherVersions)) {
-            state.space.live(e, 1);
-          }
-          otherVersions.addAll(row.extents());
-          report(row);
-          return true;
-        });
-    List<Long> stale = new ArrayList<>();
-    index.fences(
-        index.committed(),
-        (chunk, epoch) -> {
-          if (!index.hasRow(index.committed(), chunk, 0)) {
-            stale.add(chunk);
-          }
-        });
-    for (long chunk : stale) {
-      index.dropFence(chunk);
+    List<GroupDigest> groups = new ArrayList<>();
+    boolean suspect = !damage.isEmpty();
+    for (IndexSummary.Counter c : index.summary().counters()) {
+      switch (c.kind()) {
+        case GROUP -> groups.add(new GroupDigest(c.id(), c.first(), c.second()));
+        case SEGMENT -> {
+          state.space.restore((int) c.id(), c.first(), c.second());
+          suspect |= c.first() > 0 && log.segment((int) c.id()) == null;
+        }
+        case UNUSED_FENCE -> index.dropFence(c.id());
+      }
     }
     index.commit();
+    state.totals.restore(groups, index.highestChunk());
+    if (suspect) {
+      index.allRows(row -> {
+        report(row);
+        return true;
+      });
+    }
   }
 
   private void report(BlockRow row) throws IOException {

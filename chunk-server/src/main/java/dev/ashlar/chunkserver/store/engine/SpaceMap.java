@@ -60,6 +60,11 @@ final class SpaceMap {
     use(row.sealTo()).records += (long) sign * row.recordBytes();
   }
 
+  void restore(int segment, long live, long records) {
+    use(segment).live = live;
+    use(segment).records = records;
+  }
+
   void drop(int segment) {
     Use use = segments.remove(segment);
     if (use != null) {

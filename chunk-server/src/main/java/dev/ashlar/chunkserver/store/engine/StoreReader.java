@@ -226,9 +226,12 @@ final class StoreReader {
     return new BlockInfo(row.length(), row.root(), row.crcs(), true, row.epoch());
   }
 
-  int sealSegment(BlockKey key) throws IOException { BlockRow row = row(key); return row == null ? 0 : row.sealTo(); }
+  int sealSegment(BlockKey key) throws IOException {
+    BlockRow row = row(key);
+    return row == null ? 0 : row.sealTo();
+  }
 
-Blocks list(@Nullable BlockKey after, int limit) throws IOException {
+  Blocks list(@Nullable BlockKey after, int limit) throws IOException {
     int maxBlocks = Math.clamp(limit, 1, MAX_LIST);
     NavigableMap<BlockKey, BlockEntry> found = new TreeMap<>();
     staged(after, found, maxBlocks + 1);
@@ -265,9 +268,9 @@ Blocks list(@Nullable BlockKey after, int limit) throws IOException {
     NavigableMap<BlockKey, BlockEntry> found = new TreeMap<>();
     List<BlockKey> sealed = state.index.ofGroup(state.index.committed(), group, from, maxBlocks);
     for (BlockKey key : sealed) {
-      BlockRow row = row(key);
-      if (row != null) {
-        found.put(key, row.entry());
+      BlockEntry entry = state.index.entry(state.index.committed(), key);
+      if (entry != null) {
+        found.put(key, entry);
       }
     }
     long seen = sealed.size() < maxBlocks ? Long.MAX_VALUE : sealed.getLast().chunk();

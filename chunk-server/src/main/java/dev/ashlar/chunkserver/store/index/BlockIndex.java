@@ -2,11 +2,16 @@ package dev.ashlar.chunkserver.store.index;
 
 import dev.ashlar.chunkserver.store.log.BlockRow;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +24,13 @@ import org.jspecify.annotations.Nullable;
 public final class BlockIndex {
   private static final char POSITION = 'p';
   private static final char DAMAGE = 'd';
+
+  /**
+   * From this length on, a block also has a head: its row without places and checksums. A block
+   * report reads only those, which share pages, whereas the row of a full block has a page of its
+   * own.
+   */
+  private static final int HEAD_FROM_BYTES = 1 << 20;
 
   @FunctionalInterface
   public interface RowVisitor {
@@ -33,9 +45,119 @@ public final class BlockIndex {
 
   private final CheckpointedStore store;
 
+  /** The difference between the true sums of the last checkpoint and its stored summary. */
+  private IndexSummary correction = new IndexSummary();
+
   /** Takes ownership of the store that holds the checkpoints. */
   public BlockIndex(OrderedStore durable) throws IOException {
     this.store = new CheckpointedStore(durable);
+    try {
+      if (!store.summarized()) {
+        summarize();
+      }
+    } catch (IOException | RuntimeException e) {
+      store.close();
+      throw e;
+    }
+  }
+
+  /**
+   * Reads all rows, because an earlier release has changed them without the summary and the heads.
+   */
+  private void summarize() throws IOException {
+    OrderedStore.View view = store.checkpointed();
+    correction.addStored(view, -1);
+    correction.addRows(view, IndexKeys.table(IndexKeys.BLOCK), 1);
+    fences(view, (chunk, _) -> correction.addUnusedFence(chunk, hasRow(view, chunk, 0) ? 0 : 1));
+    byte[] heads = IndexKeys.meta(IndexKeys.HEAD);
+    view.scan(
+        heads,
+        heads,
+        (key, value) -> {
+          BlockRow row = row(view, IndexKeys.blockOf(key));
+          if (row == null || !Arrays.equals(value, head(row))) {
+            store.delete(key);
+          }
+          return true;
+        });
+    store.commit();
+  }
+
+  /** The sums over the committed rows. */
+  public IndexSummary summary() throws IOException {
+    IndexSummary summary = unstoredSummary();
+    summary.addStored(store.checkpointed(), 1);
+    return summary;
+  }
+
+  /** The difference between the sums over the committed rows and the stored summary. */
+  private IndexSummary unstoredSummary() throws IOException {
+    IndexSummary difference = new IndexSummary();
+    difference.add(correction);
+    Set<Long> chunks = new HashSet<>();
+    byte[] block = {};
+    for (byte[] key : store.changedKeys().headSet(IndexKeys.table(IndexKeys.GROUP))) {
+      long chunk = IndexKeys.longAfterTable(key);
+      if (chunks.add(chunk)) {
+        difference.addUnusedFence(
+            chunk, unusedFences(committed(), chunk) - unusedFences(store.checkpointed(), chunk));
+      }
+      if (key[0] == IndexKeys.BLOCK
+          && (block.length == 0 || !OrderedStore.View.startsWith(key, block))) {
+        block = Arrays.copyOf(key, IndexKeys.BLOCK_PREFIX_BYTES);
+        difference.addRows(store.checkpointed(), block, -1);
+        difference.addRows(committed(), block, 1);
+      }
+    }
+    return difference;
+  }
+
+  private int unusedFences(OrderedStore.View view, long chunk) throws IOException {
+    return view.get(IndexKeys.fence(chunk)) != null && !hasRow(view, chunk, 0) ? 1 : 0;
+  }
+
+  /** At least the highest chunk id of any row, 0 if there is none. */
+  public long highestChunk() {
+    return Stream.of(
+            store.highestCheckpointed(IndexKeys.BLOCK),
+            store.changedKeys().lower(IndexKeys.table(IndexKeys.FENCE)))
+        .filter(Objects::nonNull)
+        .mapToLong(IndexKeys::longAfterTable)
+        .max()
+        .orElse(0);
+  }
+
+  /** See {@link OrderedStore#verified}. */
+  public boolean verified() throws IOException {
+    return store.verified();
+  }
+
+  /** Visits all committed rows, in any order. Only during recovery. */
+  public void allRows(RowVisitor visitor) throws IOException {
+    store.scanUnordered((key, value) ->
+        key[0] != IndexKeys.BLOCK || visitor.visit(decode(IndexKeys.blockOf(key), key, value)));
+  }
+
+  /** A block as reports list it, null if it has no row. */
+  public @Nullable BlockEntry entry(OrderedStore.View view, BlockKey block) throws IOException {
+    byte[] key = IndexKeys.head(block);
+    byte[] value = view.get(key);
+    if (value == null) {
+      BlockRow row = row(view, block);
+      return row == null ? null : row.entry();
+    }
+    ByteBuffer in = checked(key, value);
+    return new BlockEntry(block, in.getLong(), in.getInt(), in.getInt(), in.getLong(), true);
+  }
+
+  private static byte[] head(BlockRow row) {
+    return withCrc(
+        IndexKeys.head(row.key()),
+        ByteBuffer.allocate(24)
+            .putLong(row.group())
+            .putInt(row.length())
+            .putInt(row.root())
+            .putLong(row.epoch()));
   }
 
   public OrderedStore.View committed() {
@@ -59,7 +181,7 @@ public final class BlockIndex {
   }
 
   /** Visits the rows from a key on, as long as their keys share its first {@code prefixBytes}. */
-  private static void rows(OrderedStore.View view, byte[] from, int prefixBytes, RowVisitor visitor)
+  static void rows(OrderedStore.View view, byte[] from, int prefixBytes, RowVisitor visitor)
       throws IOException {
     view.scan(
         from,
@@ -119,11 +241,20 @@ public final class BlockIndex {
     byte[] key = IndexKeys.block(row.key());
     store.put(key, withCrc(key, value));
     store.put(IndexKeys.grouped(row.group(), row.key()), new byte[0]);
+    byte[] head = IndexKeys.head(row.key());
+    if (row.length() >= HEAD_FROM_BYTES) {
+      store.put(head, head(row));
+    } else if (pending().get(head) != null) {
+      store.delete(head);
+    }
   }
 
   public void remove(BlockRow row) throws IOException {
     store.delete(IndexKeys.block(row.key()));
     store.delete(IndexKeys.grouped(row.group(), row.key()));
+    if (row.length() >= HEAD_FROM_BYTES) {
+      store.delete(IndexKeys.head(row.key()));
+    }
   }
 
   /** Highest lease epoch that wrote to a chunk, 0 if unknown. */
@@ -184,7 +315,8 @@ public final class BlockIndex {
 
   /** See {@link CheckpointedStore#checkpoint}. */
   public void checkpoint() throws IOException {
-    store.checkpoint();
+    store.checkpoint(unstoredSummary().entries(store.checkpointed()));
+    correction = new IndexSummary();
   }
 
   public boolean digestMatches() {
@@ -237,12 +369,11 @@ public final class BlockIndex {
     return withCrc(key, ByteBuffer.allocate(8).putLong(value));
   }
 
-  private static long number(byte[] key, byte @Nullable [] value, long defaultValue)
-      throws IOException {
+  static long number(byte[] key, byte @Nullable [] value, long defaultValue) throws IOException {
     return value == null ? defaultValue : checked(key, value).getLong();
   }
 
-  private static byte[] withCrc(byte[] key, ByteBuffer value) {
+  static byte[] withCrc(byte[] key, ByteBuffer value) {
     byte[] bytes = new byte[value.position() + 4];
     value.flip().get(bytes, 0, value.limit());
     ByteBuffer.wrap(bytes).putInt(bytes.length - 4, crc(key, bytes));
@@ -256,7 +387,7 @@ public final class BlockIndex {
     return (int) crc.getValue();
   }
 
-  private static ByteBuffer checked(byte[] key, byte[] value) throws IOException {
+  static ByteBuffer checked(byte[] key, byte[] value) throws IOException {
     if (value.length < 12 || ByteBuffer.wrap(value).getInt(value.length - 4) != crc(key, value)) {
       throw new IndexException("An entry of the index does not match its checksum", null);
     }

@@ -8,6 +8,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.NavigableSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.zip.CRC32C;
@@ -19,13 +20,16 @@ import org.jspecify.annotations.Nullable;
  * the position recorded there.
  *
  * <p>Each checkpoint also stores a digest of all entries. It is updated from the changed entries
- * alone and verified on opening, so a mix of old and new pages cannot pass for a checkpoint.
+ * alone and verified after opening, so a mix of old and new pages cannot pass for a checkpoint.
  *
  * <p>Readers take no lock: a buffered key has one version per commit, and a reader ignores versions
  * newer than the commit at which it started.
  */
 final class CheckpointedStore implements OrderedStore {
-  private static final byte[] DIGEST_KEY = IndexKeys.meta('c');
+  static final byte[] DIGEST_KEY = IndexKeys.meta('c');
+
+  /** The digest without this entry. Earlier releases leave it unchanged, like the summary. */
+  private static final byte[] SUMMARIZED_KEY = IndexKeys.meta('t');
 
   /** Charged per change on top of its bytes, so that the buffer also bounds the pages to write. */
   private static final long CHANGE_OVERHEAD_BYTES = 400;
@@ -67,25 +71,91 @@ final class CheckpointedStore implements OrderedStore {
   private long bufferedBytes;
   private long digest;
   private boolean digestMatches;
+  private boolean summarized;
 
-  /** Takes ownership of the durable store and reads all of it. */
+  /** Takes ownership of the durable store. Reads all of it, unless it is large and summarized. */
   CheckpointedStore(OrderedStore durable) throws IOException {
     this.durable = durable;
     try {
-      durable
-          .committed()
-          .scan(
-              new byte[1],
-              (key, value) -> {
-                noteDurable(key);
-                digest += Arrays.equals(key, DIGEST_KEY) ? 0 : hash(key, value);
-                return true;
-              });
-      digestMatches = Arrays.equals(durable.committed().get(DIGEST_KEY), digestEntry(digest));
+      byte[] stored = durable.committed().get(DIGEST_KEY);
+      byte[] mark = durable.committed().get(SUMMARIZED_KEY);
+      long marked = BlockIndex.number(SUMMARIZED_KEY, mark, 0) + hash(SUMMARIZED_KEY, mark);
+      summarized = mark != null && Arrays.equals(stored, digestEntry(marked));
+      List<byte[]> lastKeys = summarized ? durable.lastKeysIfLarge() : null;
+      if (lastKeys != null) {
+        lastKeys.forEach(this::noteDurable);
+        digest = marked;
+      } else {
+        durable.verifyNow();
+        durable
+            .committed()
+            .scan(
+                new byte[1],
+                (key, value) -> {
+                  noteDurable(key);
+                  digest += Arrays.equals(key, DIGEST_KEY) ? 0 : hash(key, value);
+                  return true;
+                });
+      }
+      digestMatches = Arrays.equals(stored, digestEntry(digest));
+      summarized &= digestMatches;
     } catch (IOException | RuntimeException e) {
       durable.close();
       throw e;
     }
+  }
+
+  /** Whether the last checkpoint has kept the {@link IndexSummary} up to date. */
+  boolean summarized() {
+    return summarized;
+  }
+
+  /** The last checkpoint. */
+  View checkpointed() {
+    return new View() {
+      @Override
+      public byte @Nullable [] get(byte[] key) throws IOException {
+        return mayBeDurable(key) ? durable.committed().get(key) : null;
+      }
+
+      @Override
+      public void scan(byte[] from, Visitor visitor) throws IOException {
+        durable.committed().scan(from, visitor);
+      }
+
+      @Override
+      public void scan(byte[] from, byte[] prefix, Visitor visitor) throws IOException {
+        if (mayBeDurable(from)) {
+          durable.committed().scan(from, prefix, visitor);
+        }
+      }
+    };
+  }
+
+  /** The keys that may differ from the last checkpoint, in order. */
+  NavigableSet<byte[]> changedKeys() {
+    return buffer.changes.navigableKeySet();
+  }
+
+  /** At least the highest key of a table in the last checkpoint, null if it is empty. */
+  byte @Nullable [] highestCheckpointed(byte table) {
+    return highestDurable.get(table);
+  }
+
+  @Override
+  public void scanUnordered(Visitor visitor) throws IOException {
+    durable.scanUnordered((key, value) -> changedKeys().contains(key) || visitor.visit(key, value));
+    for (byte[] key : changedKeys()) {
+      byte[] value = committedView.get(key);
+      if (value != null) {
+        visitor.visit(key, value);
+      }
+    }
+  }
+
+  @Override
+  public boolean verified() throws IOException {
+    return durable.verified();
   }
 
   /** Whether the durable store is exactly what a checkpoint wrote. */
@@ -108,12 +178,13 @@ final class CheckpointedStore implements OrderedStore {
   /**
    * Makes all commits durable. Uncommitted changes stay pending.
    *
+   * @param summary the changed entries of the summary; a null value is a deletion
    * @throws NoSpaceException if the file system is full; the buffer and the previous checkpoint
    *     remain valid
    */
-  void checkpoint() throws IOException {
+  void checkpoint(Map<byte[], byte @Nullable []> summary) throws IOException {
     Buffer old = open();
-    if (digestMatches && !hasChanges()) {
+    if (summarized && !hasChanges()) {
       return;
     }
     Buffer next = new Buffer();
@@ -131,6 +202,11 @@ final class CheckpointedStore implements OrderedStore {
           nextBytes += charge(change.getKey(), newest.value);
         }
       }
+      for (Map.Entry<byte[], byte @Nullable []> entry : summary.entrySet()) {
+        nextDigest += write(entry.getKey(), entry.getValue());
+      }
+      long unmarked = nextDigest - hash(SUMMARIZED_KEY, durable.pending().get(SUMMARIZED_KEY));
+      nextDigest += write(SUMMARIZED_KEY, BlockIndex.number(SUMMARIZED_KEY, unmarked));
       durable.put(DIGEST_KEY, digestEntry(nextDigest));
       durable.commit();
     } finally {
@@ -138,6 +214,7 @@ final class CheckpointedStore implements OrderedStore {
     }
     digest = nextDigest;
     digestMatches = true;
+    summarized = true;
     bufferedBytes = nextBytes;
     buffer = next;
   }
@@ -165,7 +242,7 @@ final class CheckpointedStore implements OrderedStore {
     return highest != null && Arrays.compareUnsigned(key, highest) <= 0;
   }
 
-  private static long hash(byte[] key, byte @Nullable [] value) {
+  static long hash(byte[] key, byte @Nullable [] value) {
     if (value == null) {
       return 0;
     }

@@ -18,6 +18,15 @@ public final class GroupTotals {
 
   private final AtomicLong highestChunk = new AtomicLong();
 
+  /** Starts with the totals of an index. */
+  public void restore(List<GroupDigest> totals, long highest) {
+    highestChunk.set(highest);
+    for (GroupDigest group : totals) {
+      groups.put(group.group(), group);
+      blocks.addAndGet(group.blocks());
+    }
+  }
+
   public void add(BlockRow row) {
     highestChunk.accumulateAndGet(row.key().chunk(), Math::max);
     change(row, 1);

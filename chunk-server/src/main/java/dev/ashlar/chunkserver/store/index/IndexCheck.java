@@ -9,6 +9,7 @@ import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +23,17 @@ public final class IndexCheck implements LmdbFile.Visitor {
   /** The sum of the block table's hashes minus that of the group table's; 0 if the tables match. */
   private long difference;
 
+  /** The digest of the entries minus the stored one. */
+  private long digestDifference;
+
   IndexCheck() {}
+
+  /** Call after all entries. Only for an index whose last writer has kept its digest. */
+  void requireConsistent() throws LmdbFile.Damaged {
+    if (difference != 0 || digestDifference != 0) {
+      throw new LmdbFile.Damaged("the entries of the index do not belong together");
+    }
+  }
 
   /**
    * Describes the damage in an index file as a sentence fragment, or returns null if there is none.
@@ -72,6 +83,10 @@ public final class IndexCheck implements LmdbFile.Visitor {
       case IndexKeys.FENCE, IndexKeys.META -> BlockIndex.verifyChecksum(key, value);
       default -> throw new LmdbFile.Damaged("an entry of the index has an unknown key");
     }
+    digestDifference +=
+        Arrays.equals(key, CheckpointedStore.DIGEST_KEY)
+            ? -ByteBuffer.wrap(value).getLong()
+            : CheckpointedStore.hash(key, value);
   }
 
   private static void require(boolean valid) throws LmdbFile.Damaged {

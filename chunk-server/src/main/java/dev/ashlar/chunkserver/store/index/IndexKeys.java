@@ -11,6 +11,8 @@ import java.nio.ByteBuffer;
  * 'f' chunk u64                                   -> highest lease epoch seen
  * 'g' group u64, chunk u64, index u16, version u64 -> nothing
  * 'm' name                                        -> facts about the index itself
+ * 'm' kind, id u64                                -> a counter of the {@link IndexSummary}
+ * 'm' 'z', chunk u64, index u16, version u64      -> the head of a large block's row
  * </pre>
  */
 public final class IndexKeys {
@@ -18,6 +20,7 @@ public final class IndexKeys {
   static final byte FENCE = 'f';
   static final byte GROUP = 'g';
   static final byte META = 'm';
+  static final char HEAD = 'z';
 
   /** Leading bytes that the block keys of one chunk share. */
   static final int CHUNK_PREFIX_BYTES = 9;
@@ -47,7 +50,15 @@ public final class IndexKeys {
     return new byte[] {META, (byte) name};
   }
 
-  /** The block that ends a {@link #block} or {@link #grouped} key. */
+  static byte[] counter(char kind, long id) {
+    return ByteBuffer.allocate(10).put(meta(kind)).putLong(id).array();
+  }
+
+  static byte[] head(BlockKey key) {
+    return putBlock(ByteBuffer.allocate(20).put(meta(HEAD)), key).array();
+  }
+
+  /** The block that ends a {@link #head}, {@link #block} or {@link #grouped} key. */
   static BlockKey blockOf(byte[] key) {
     ByteBuffer b = ByteBuffer.wrap(key, key.length - 18, 18);
     long chunk = flip(b.getLong());

@@ -134,6 +134,26 @@ public final class LmdbStore implements OrderedStore {
     }
   }
 
+  /** Keeps the pages of the present version from being reused. Run the result before closing. */
+  Runnable pin() {
+    return env.txnRead()::close;
+  }
+
+  /** The highest committed key below this one, null if there is none. */
+  byte @Nullable [] lowerKey(byte[] key) throws IOException {
+    return new Committed()
+        .reading(
+            key,
+            (txn, at) -> {
+              try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
+                boolean found =
+                    cursor.seek(
+                        cursor.get(at, GetOp.MDB_SET_RANGE) ? SeekOp.MDB_PREV : SeekOp.MDB_LAST);
+                return found ? bytes(requireNonNull(cursor.key())) : null;
+              }
+            });
+  }
+
   @Override
   public View committed() {
     return new Committed();

@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.store.index;
 
 import java.io.IOException;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +40,31 @@ public interface OrderedStore extends AutoCloseable {
 
   /** Committed and not yet committed changes. Owning thread only. */
   View pending();
+
+  /**
+   * The highest committed key of each table, if the store is too large to be read at a start. A
+   * key's first byte names its table. Otherwise null.
+   */
+  default @Nullable List<byte[]> lastKeysIfLarge() throws IOException {
+    return null;
+  }
+
+  /** Visits all committed entries in the cheapest order. Nothing may be committed meanwhile. */
+  default void scanUnordered(Visitor visitor) throws IOException {
+    committed().scan(new byte[1], visitor);
+  }
+
+  /** Completes the verification of the store's file. Call it before the first commit. */
+  default void verifyNow() throws IOException {}
+
+  /**
+   * Whether the whole file has been verified. If not, this happens in the background from now on.
+   *
+   * @throws IndexException if it is damaged
+   */
+  default boolean verified() throws IOException {
+    return true;
+  }
 
   void put(byte[] key, byte[] value) throws IOException;
 

@@ -20,7 +20,9 @@ import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.chunkserver.store.log.SegmentName;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -96,6 +98,31 @@ class CheckpointTest {
       for (int chunk = 2; chunk <= 20; chunk++) {
         assertArrayEquals(Bytes.random(chunk, 1_000), Bytes.read(store, key(chunk, 1)));
       }
+    }
+  }
+
+  @Test
+  void damageInALargeIndexFailsTheDiskUntilARestartRebuildsIt() throws Exception {
+    try (DiskStore store = DiskStore.open(dir, OPTIONS)) {
+      for (int chunk = 1; chunk <= 20; chunk++) {
+        Bytes.put(store, key(chunk, 1), Bytes.random(chunk, 1_000));
+      }
+    }
+    try (LmdbStore index = LmdbStore.open(dir.resolve("index"))) {
+      index.delete(IndexKeys.fence(1)); // as after a lost write: only the digest shows it
+      index.commit();
+    }
+    try (RandomAccessFile file =
+        new RandomAccessFile(dir.resolve("index/data.mdb").toFile(), "rw")) {
+      file.setLength(65 << 20);
+    }
+    try (DiskStore store = DiskStore.open(dir, OPTIONS)) {
+      assertEquals(20, store.report().blocks());
+      Until.holds(() -> store.report().state() == DiskState.FAILED);
+    }
+    try (DiskStore store = DiskStore.open(dir, OPTIONS)) {
+      assertEquals(1, store.state().index.fence(store.state().index.committed(), 1));
+      StoreChecks.counters(store.state());
     }
   }
 

@@ -1,6 +1,5 @@
-package dev.ashlar.master.store;
+package dev.ashlar.lmdb;
 
-import dev.ashlar.lmdb.LmdbFile;
 import dev.ashlar.lmdb.LmdbFile.Damaged;
 import dev.ashlar.lmdb.LmdbFile.Page;
 import dev.ashlar.lmdb.LmdbFile.Tree;
@@ -13,13 +12,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the B-tree pages on the path to one key for damage before LMDB reads them, while the
- * {@link StoreVerifier} has not yet covered the whole file. Not thread-safe.
+ * Checks the B-tree pages on the path to one key for damage before LMDB reads them, while a
+ * verification in the background has not yet covered the whole file. Not thread-safe.
  *
  * <p>A damaged separator may send a search to the wrong page, so the neighbours of each page are
  * checked too. They are also the pages that a scan or a deletion touches next.
  */
-final class PageProbe implements Closeable {
+public final class PageProbe implements Closeable {
   private static final int MAX_CACHED_BRANCHES = 2048;
 
   /** A checked page, with its child pages and the results for those already checked. */
@@ -43,23 +42,32 @@ final class PageProbe implements Closeable {
   }
 
   private final LmdbFile file;
+  private final LmdbFile.Visitor visitor;
+  private final boolean largeValues;
   private int cachedBranches;
   private @Nullable Checked root;
 
   /**
    * Checks the pages that LMDB needs to open the file and to allocate pages.
    *
-   * @throws IOException or {@link StoreException} if they are damaged
+   * @param names the tables in order. Keys are looked up in the first, and the others are checked
+   *     at once
+   * @param largeValues whether to read the values that have pages of their own, at a seek each
    */
-  PageProbe(Path path) throws IOException {
+  public PageProbe(Path path, List<String> names, LmdbFile.Visitor visitor, boolean largeValues)
+      throws IOException {
+    this.visitor = visitor;
+    this.largeValues = largeValues;
     file = new LmdbFile(path);
     try {
       List<Tree> tables = file.tables();
-      if (!tables.stream().map(Tree::name).toList().equals(List.of("data", "meta"))
+      if (!tables.stream().map(Tree::name).toList().equals(names)
           || tables.stream().anyMatch(table -> table.flags() != 0)) {
         throw new Damaged("the list of tables of " + path + " is damaged");
       }
-      file.walk(tables.getLast(), LmdbTxn::check);
+      for (Tree table : tables.subList(1, tables.size())) {
+        file.walk(table, visitor);
+      }
       Page top = file.root(tables.getFirst());
       root = top == null ? null : check(top);
     } catch (IOException | RuntimeException e) {
@@ -69,7 +77,7 @@ final class PageProbe implements Closeable {
   }
 
   /** Checks the pages that lead to a key, and their neighbours. */
-  void checkAround(byte[] key) throws IOException {
+  public void checkAround(byte[] key) throws IOException {
     Checked page = root;
     if (page != null && cachedBranches > MAX_CACHED_BRANCHES) {
       Arrays.fill(page.children, null);
@@ -96,7 +104,8 @@ final class PageProbe implements Closeable {
   }
 
   private Checked check(Page page) throws IOException {
-    List<Page> below = file.probe(page, LmdbTxn::check);
+    List<Page> below =
+        largeValues ? file.probe(page, visitor) : file.probeWithoutLargeValues(page, visitor);
     return below.isEmpty() ? Checked.LEAF : new Checked(below, new Checked[below.size()]);
   }
 

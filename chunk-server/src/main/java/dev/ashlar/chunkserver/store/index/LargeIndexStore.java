@@ -1,0 +1,284 @@
+package dev.ashlar.chunkserver.store.index;
+
+import dev.ashlar.chunkserver.store.io.LinuxFiles;
+import dev.ashlar.lmdb.LmdbFile;
+import dev.ashlar.lmdb.PageProbe;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.EnvironmentException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * An {@link LmdbStore} that is too large to be verified before it is used. A background thread runs
+ * an {@link IndexCheck} on the version that was opened. Until then, the pages around each key are
+ * checked before LMDB reads them. After any damage was found, every access fails.
+ */
+public final class LargeIndexStore implements OrderedStore {
+  private static final Logger LOG = LoggerFactory.getLogger(LargeIndexStore.class);
+
+  /** A hard disk reads this much in under half a second. */
+  private static final long LARGE_BYTES = 64L << 20;
+
+  /** A batch of the sweep takes about 2 % of the heap. */
+  private static final int BATCH =
+      Math.clamp(Runtime.getRuntime().maxMemory() / 4096, 1 << 16, 1 << 22);
+
+  /** The sweep alternates between reading and pausing for this long. */
+  private static final long TURN_NS = 200_000_000;
+
+  private static final long STOP_MS = 10_000;
+
+  private final World world = RealWorld.INSTANCE;
+  private final World.Signal stop = world.signal();
+  private final Path path;
+  private final PageProbe probe;
+  private final LmdbFile file;
+  private final LmdbFile.Tree table;
+  private final LmdbStore store;
+  private final Runnable unpin;
+  private World.@Nullable Running thread;
+  private long turnStartNs;
+  private volatile boolean probing = true;
+  private volatile boolean closed;
+  private volatile @Nullable IOException failure;
+
+  public static boolean isLarge(Path file) {
+    return file.toFile().length() > LARGE_BYTES;
+  }
+
+  /**
+   * @param path the data file in LMDB's directory
+   * @throws IndexException if the pages that LMDB needs at once are damaged
+   */
+  public static LargeIndexStore open(Path directory, Path path) throws IOException {
+    PageProbe probe = null;
+    LmdbFile file = null;
+    try {
+      LmdbFile.Tree table;
+      try {
+        probe = new PageProbe(path, List.of(LmdbStore.TABLE), new IndexCheck(), false);
+        file = new LmdbFile(path);
+        table = file.tables().getFirst();
+      } catch (IOException e) {
+        throw translated(path, e);
+      }
+      return new LargeIndexStore(path, probe, file, table, LmdbStore.open(directory));
+    } catch (IOException | RuntimeException e) {
+      try (PageProbe _ = probe;
+          LmdbFile _ = file) {
+        throw e;
+      }
+    }
+  }
+
+  private LargeIndexStore(
+      Path path, PageProbe probe, LmdbFile file, LmdbFile.Tree table, LmdbStore store) {
+    this.path = path;
+    this.probe = probe;
+    this.file = file;
+    this.table = table;
+    this.store = store;
+    unpin = store.pin();
+  }
+
+  private static IOException translated(Path path, IOException e) {
+    return !(e instanceof LmdbFile.Damaged)
+            && LinuxFiles.cannotOpen(path, e) instanceof AshlarException exhausted
+        ? exhausted
+        : new IndexException(String.valueOf(e.getMessage()), e);
+  }
+
+  @Override
+  public @Nullable List<byte[]> lastKeysIfLarge() throws IOException {
+    List<byte[]> keys = new ArrayList<>();
+    for (byte[] key = store.lowerKey(checked(IndexKeys.table((byte) 0xFF)));
+        key != null;
+        key = store.lowerKey(checked(IndexKeys.table(key[0])))) {
+      keys.add(key);
+    }
+    return keys;
+  }
+
+  @Override
+  public void scanUnordered(Visitor visitor) throws IOException {
+    try (LmdbFile now = new LmdbFile(path)) {
+      now.sweep(
+          now.tables().getFirst(), (_, key, value) -> visitor.visit(key, value), BATCH, () -> {});
+    } catch (IOException e) {
+      throw translated(path, e);
+    }
+  }
+
+  @Override
+  public void verifyNow() throws IOException {
+    String fault = IndexCheck.fault(path);
+    if (fault != null) {
+      throw new IndexException(fault, null);
+    }
+    endProbing();
+  }
+
+  @Override
+  public boolean verified() throws IOException {
+    requireIntact();
+    if (probing && thread == null) {
+      thread = world.start("index-verify", this::sweep);
+    }
+    return !probing;
+  }
+
+  private void sweep() {
+    long startNs = world.nanoTime();
+    turnStartNs = startNs;
+    try {
+      IndexCheck check = new IndexCheck();
+      file.sweep(table, check, BATCH, this::takeTurns);
+      check.requireConsistent();
+      LOG.info("Verified {} in {} s", path, (world.nanoTime() - startNs) / 1_000_000_000);
+      endProbing();
+    } catch (CancellationException e) {
+      LOG.debug("{} was closed before it was verified", path);
+    } catch (OutOfMemoryError e) {
+      failure =
+          new EnvironmentException(
+              "No memory to verify " + path, "restart the server with a larger heap", e);
+    } catch (IOException | RuntimeException e) {
+      fail(e);
+    }
+  }
+
+  /** Leaves half of the disk's time to clients. */
+  private void takeTurns() {
+    try {
+      if (world.nanoTime() - turnStartNs >= TURN_NS) {
+        var _ = stop.await(TURN_NS);
+        turnStartNs = world.nanoTime();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    if (closed) {
+      throw new CancellationException();
+    }
+  }
+
+  private void fail(Exception e) {
+    failure =
+        new IndexException(
+            "its index is damaged (" + e.getMessage() + "); a restart of the server rebuilds it",
+            e);
+  }
+
+  private synchronized void endProbing() {
+    if (probing) {
+      probing = false;
+      unpin.run();
+      try (probe;
+          file) {
+      } catch (IOException e) {
+        LOG.debug("Closing {} after reading failed", path, e);
+      }
+    }
+  }
+
+  private void requireIntact() throws IOException {
+    IOException known = failure;
+    if (known != null) {
+      throw known;
+    }
+  }
+
+  /** Returns the key once the pages around it are known to be intact. */
+  private byte[] checked(byte[] key) throws IOException {
+    if (probing) {
+      probe(key);
+    }
+    requireIntact();
+    return key;
+  }
+
+  /** Synchronized, so that the pages stay pinned meanwhile. */
+  private synchronized void probe(byte[] key) {
+    try {
+      if (probing && failure == null) {
+        probe.checkAround(key);
+      }
+    } catch (IOException e) {
+      fail(e);
+    }
+  }
+
+  private final class CheckedView implements View {
+    private final View view;
+
+    CheckedView(View view) {
+      this.view = view;
+    }
+
+    @Override
+    public byte @Nullable [] get(byte[] key) throws IOException {
+      return view.get(checked(key));
+    }
+
+    @Override
+    public void scan(byte[] from, Visitor visitor) throws IOException {
+      view.scan(checked(from), (key, value) -> visitor.visit(checked(key), value));
+    }
+  }
+
+  @Override
+  public View committed() {
+    return new CheckedView(store.committed());
+  }
+
+  @Override
+  public View pending() {
+    return new CheckedView(store.pending());
+  }
+
+  @Override
+  public void put(byte[] key, byte[] value) throws IOException {
+    store.put(checked(key), value);
+  }
+
+  @Override
+  public void delete(byte[] key) throws IOException {
+    store.delete(checked(key));
+  }
+
+  @Override
+  public void commit() throws IOException {
+    requireIntact();
+    store.commit();
+  }
+
+  @Override
+  public void rollback() {
+    store.rollback();
+  }
+
+  @Override
+  public long bytes() {
+    return store.bytes();
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    stop.raise();
+    if (thread != null) {
+      var _ = thread.join(STOP_MS);
+    }
+    failure = new IndexException("The index " + path + " is closed", null);
+    endProbing();
+    store.close();
+  }
+}
