@@ -5,8 +5,10 @@ import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.RevocationFeed;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -90,6 +92,24 @@ public final class ClusterAdmin {
                 .query(new MonitorRequest.GetTrustedTime(), MonitorReply.TrustedTime.class)
                 .ms()
             : services.world().wallMs());
+  }
+
+  /** Returns the SSDs and their capacity, which {@link AshlarFileSystem#statfs} leaves out. */
+  public MonitorReply.Ssds ssds() throws AshlarException {
+    return Calls.orElse(
+        () -> masters.query(new MonitorRequest.GetSsds(), MonitorReply.Ssds.class),
+        MonitorReply.Ssds.NONE,
+        ErrorCode.UNSUPPORTED_VERSION);
+  }
+
+  /** Like {@link AshlarFileSystem#statfs}, but for this policy if it ends in {@code @ssd}. */
+  public MasterReply.Space space(String policy) throws AshlarException {
+    return masters.query(new MasterRequest.StatFs(policy, 0), MasterReply.Space.class);
+  }
+
+  /** The same for the policy of a file, or for that of a directory's new files. */
+  public MasterReply.Space space(long inode) throws AshlarException {
+    return masters.query(new MasterRequest.StatFs("", inode), MasterReply.Space.class);
   }
 
   /** Returns the recent throughput of clients and rebuilds. */

@@ -50,6 +50,10 @@ public record ChunkServerConfig(
       this(path, capacityBytes, false);
     }
 
+    public DiskDir withSsd(boolean label) {
+      return new DiskDir(path, capacityBytes, label);
+    }
+
     public DiskDir {
       if (capacityBytes < 0) {
         throw new IllegalArgumentException(

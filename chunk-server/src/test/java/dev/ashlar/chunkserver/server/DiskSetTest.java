@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
@@ -10,6 +11,7 @@ import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
@@ -34,6 +36,33 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Opening and closing a server's disks when some are slow, hung or duplicated. */
 class DiskSetTest {
+  @Test
+  void ssdIsOfferedOnlyToMastersThatKnowItsClass(@TempDir Path dir) throws IOException {
+    List<DiskDir> dirs = List.of(new DiskDir(dir, 0, true));
+    try (DiskSet disks =
+        DiskSet.open("s", dirs, _ -> null, (d, _) -> store(d), RealWorld.INSTANCE)) {
+      disks.setFeatureLevel(4);
+      assertEquals(DiskState.OPENING, disks.reports().getFirst().state());
+      disks.setFeatureLevel(5);
+      assertEquals(DiskState.UP, disks.reports().getFirst().state());
+      assertTrue(disks.reports().getFirst().ssd());
+    }
+  }
+
+  @Test
+  void diskKeepsTheClassThatItWasFormattedWith(@TempDir Path dir) throws IOException {
+    Path ssd = dir.resolve("ssd");
+    Files.createDirectories(ssd.resolve("log"));
+    Files.writeString(ssd.resolve("disk.identity"), "format=2\ndisk=7\ncluster=0\ncrc=976bc624\n");
+    try (DiskHome home = DiskHome.of(ssd, true)) {
+      assertEquals(7, home.disk());
+      home.adopt(9);
+    }
+    assertThrows(EnvironmentException.class, () -> DiskHome.of(ssd, false));
+    DiskHome.of(dir.resolve("disk"), false).close();
+    assertThrows(EnvironmentException.class, () -> DiskHome.of(dir.resolve("disk"), true));
+  }
+
   @Test
   @Timeout(60)
   void diskThatHangsOnOpenDoesNotBlockOtherDisks(@TempDir Path dir) throws IOException {

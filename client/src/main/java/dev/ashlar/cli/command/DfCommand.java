@@ -9,6 +9,7 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.function.LongFunction;
@@ -24,6 +25,7 @@ public final class DfCommand extends DescribedCommand {
         'raw' counts bytes on the disks, including redundancy. 'files' counts file data: its free space
         is the amount that fits under the cluster's policy with full redundancy and without giving
         up the tolerance of a host loss. 'used' is Ashlar's own data, and 'size' is used plus free.
+        SSDs have two rows of their own, without the space that they keep for journals.
         """,
         "bin/ashlar df -h");
   }
@@ -40,16 +42,29 @@ public final class DfCommand extends DescribedCommand {
     in.operands(0, 0, "no operand");
     try (Connection connection = Connection.open(in)) {
       MasterReply.Space space = connection.fs().statfs();
+      MonitorReply.Ssds ssds = connection.fs().admin().ssds();
       PrintStream out = in.terminal().out();
       if (in.has("json")) {
-        out.println(Json.pretty(space));
+        var fields = Json.fields(space);
+        fields.put("ssd", ssds.isEmpty() ? null : ssds.space());
+        out.println(Json.pretty(fields));
         return ExitCode.GOOD;
       }
       LongFunction<String> size = in.has("h") ? Sizes::human : Long::toString;
-      out.printf("%-6s %18s %18s %18s %5s%n", "", "size", "used", "free", "used");
-      row(out, "raw", space.rawBytes(), space.rawFreeBytes(), size);
-      row(out, "files", space.usableBytes(), space.usableFreeBytes(), size);
-      out.println(space.files() + " files and directories" + ", policy " + space.policy());
+      String format = ssds.isEmpty() ? "%-6s" : "%-9s";
+      out.printf(format + " %18s %18s %18s %5s%n", "", "size", "used", "free", "used");
+      row(out, format.formatted("raw"), space.rawBytes(), space.rawFreeBytes(), size);
+      row(out, format.formatted("files"), space.usableBytes(), space.usableFreeBytes(), size);
+      MasterReply.Space ssd = ssds.space();
+      if (!ssds.isEmpty()) {
+        row(out, format.formatted("ssd raw"), ssd.rawBytes(), ssd.rawFreeBytes(), size);
+        row(out, "ssd files", ssd.usableBytes(), ssd.usableFreeBytes(), size);
+      }
+      out.println(
+          space.files()
+              + " files and directories, policy "
+              + space.policy()
+              + (ssds.isEmpty() ? "" : ", on SSDs " + ssd.policy()));
       return ExitCode.GOOD;
     }
   }

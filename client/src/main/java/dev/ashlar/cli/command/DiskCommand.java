@@ -1,10 +1,12 @@
 package dev.ashlar.cli.command;
 
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MonitorReply.Ssds;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -26,6 +28,7 @@ public final class DiskCommand extends LifecycleCommand {
         """,
         "bin/ashlar disk list",
         "bin/ashlar disk add /dev/sdd",
+        "bin/ashlar disk add --ssd /dev/nvme0n1",
         "bin/ashlar disk replace 7c6a8272 /dev/sde",
         "bin/ashlar disk drain 7c6a8272 --wait",
         "bin/ashlar disk accept server-3:/data/2",
@@ -54,8 +57,14 @@ public final class DiskCommand extends LifecycleCommand {
   }
 
   @Override
-  List<?> entries(Inventory inventory) {
-    return inventory.disks();
+  List<?> entries(Inventory inventory, Ssds ssds) {
+    return inventory.disks().stream()
+        .map(disk -> {
+          var fields = Json.fields(disk);
+          fields.put("ssd", ssds.contains(disk.id()));
+          return fields;
+        })
+        .toList();
   }
 
   @Override
@@ -64,11 +73,11 @@ public final class DiskCommand extends LifecycleCommand {
   }
 
   @Override
-  List<List<String>> rows(Inventory inventory) {
-    return inventory.disks().stream().map(DiskCommand::row).toList();
+  List<List<String>> rows(Inventory inventory, Ssds ssds) {
+    return inventory.disks().stream().map(disk -> row(disk, ssds.contains(disk.id()))).toList();
   }
 
-  private static List<String> row(Inventory.Disk d) {
+  private static List<String> row(Inventory.Disk d, boolean ssd) {
     return List.of(
         d.id().isEmpty() ? "-" : d.id(),
         d.server(),
@@ -78,7 +87,7 @@ public final class DiskCommand extends LifecycleCommand {
         Sizes.human(d.usedBytes()),
         Sizes.human(d.capacityBytes()),
         Long.toString(d.blocks()),
-        notes(progress(d.drain()), d.note()));
+        notes(ssd ? "ssd" : "", progress(d.drain()), d.note()));
   }
 
   @Override

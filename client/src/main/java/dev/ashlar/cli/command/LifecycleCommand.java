@@ -12,6 +12,7 @@ import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MonitorReply.Ssds;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -36,11 +37,11 @@ abstract class LifecycleCommand extends CompoundCommand {
     super(name, summary, details, examples);
   }
 
-  abstract List<?> entries(Inventory inventory);
+  abstract List<?> entries(Inventory inventory, Ssds ssds);
 
   abstract List<String> columns();
 
-  abstract List<List<String>> rows(Inventory inventory);
+  abstract List<List<String>> rows(Inventory inventory, Ssds ssds);
 
   /** The drain of the server or disk that the operator named, if there is one. */
   abstract Optional<Inventory.Drain> drainOf(Inventory inventory, String target)
@@ -52,7 +53,7 @@ abstract class LifecycleCommand extends CompoundCommand {
         "show each " + name() + "'s state and the progress of drains",
         in -> {
           try (Connection connection = Connection.open(in)) {
-            list(in, connection.fs().admin().inventory());
+            list(in, connection.fs().admin().inventory(), connection.fs().admin().ssds());
           }
         },
         JsonOutput.option());
@@ -109,16 +110,16 @@ abstract class LifecycleCommand extends CompoundCommand {
         .sum();
   }
 
-  private void list(Invocation in, Inventory inventory) {
+  private void list(Invocation in, Inventory inventory, Ssds ssds) {
     PrintStream out = in.terminal().out();
     if (in.has("json")) {
-      out.println(Json.pretty(entries(inventory)));
+      out.println(Json.pretty(entries(inventory, ssds)));
       return;
     }
     TextTable.print(
         out,
         columns(),
-        rows(inventory).stream()
+        rows(inventory, ssds).stream()
             .map(row -> row.stream().map(in.terminal()::printable).toList())
             .toList());
     if (inventory.movement().pendingBlocks() > 0) {

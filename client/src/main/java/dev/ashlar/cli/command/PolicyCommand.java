@@ -11,11 +11,12 @@ import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.PolicyChange;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.cli.transfer.TreeWalk;
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
@@ -31,12 +32,14 @@ public final class PolicyCommand extends ActionCommand {
         "policy",
         "change the redundancy policy of files and directories",
         """
-        POLICY is rs-K-M, xor-K-1 or mirror-N. Files stay readable and writable while they are re-encoded;
+        POLICY is rs-K-M, xor-K-1 or mirror-N; with the suffix @ssd, the data is stored on SSDs.
+        Files stay readable and writable while they are re-encoded;
         their content, holes and modification times do not change. If the command is interrupted, run it again:
         it skips data that already has the new policy. 'stat' shows the current policy.
         """,
         "bin/ashlar policy set /images/vm1.raw mirror-3",
         "bin/ashlar policy set -r /archive rs-6-3",
+        "bin/ashlar policy set /.volumes/db mirror-3@ssd",
         "bin/ashlar policy default rs-4-2");
   }
 
@@ -76,7 +79,9 @@ public final class PolicyCommand extends ActionCommand {
         out.println(connection.fs().statfs().policy());
         return;
       }
-      requireEnoughDisks(connection.fs().admin().status(), Policy.parse(policy));
+      if (!Policy.parse(policy).ssd()) { // the masters refuse those
+        requireEnoughDisks(connection.fs(), Policy.parse(policy));
+      }
       out.println(connection.fs().admin().administer("default-policy", List.of(policy)) + ".");
       out.println(
           "Existing files keep their policies. 'ashlar policy set -r PATH "
@@ -101,7 +106,7 @@ public final class PolicyCommand extends ActionCommand {
     try (Connection connection = Connection.open(in)) {
       RemoteFiles files = connection.files();
       Attr attr = files.resolve(path, true).attr();
-      requireEnoughDisks(connection.fs().admin().status(), Policy.parse(policy));
+      requireEnoughDisks(connection.fs(), Policy.parse(policy));
       if (attr.isDirectory() && !in.has("r")) {
         files.setDirectoryPolicy(attr.inode(), policy);
         in.terminal()
@@ -121,16 +126,21 @@ public final class PolicyCommand extends ActionCommand {
   }
 
   /** A policy that cannot be placed would make the files unwritable. */
-  private static void requireEnoughDisks(ClusterStatus status, Policy policy)
-      throws FailedException {
+  private static void requireEnoughDisks(AshlarFileSystem fs, Policy policy) throws IOException {
+    if (policy.ssd()) {
+      FeatureLevel.require(fs.featureLevel(), FeatureLevel.DEVICE_CLASSES, "Policy " + policy);
+    }
+    MonitorReply.Ssds ssds = fs.admin().ssds();
+    String kind = policy.ssd() ? "SSDs" : ssds.isEmpty() ? "disks" : "hard disks";
     long disks =
-        status.disks().stream()
+        fs.admin().status().disks().stream()
+            .filter(d -> ssds.contains(d.id()) == policy.ssd())
             .filter(d -> d.state().equals("up") || d.state().equals("full"))
             .count();
     if (disks < policy.width()) {
       throw new FailedException(
-          "Policy %s needs %d disks, but the cluster has %d in service: add disks or choose a narrower policy"
-              .formatted(policy, policy.width(), disks));
+          "Policy %s needs %d %s, but the cluster has %d in service: add %3$s or choose a narrower policy"
+              .formatted(policy, policy.width(), kind, disks));
     }
   }
 

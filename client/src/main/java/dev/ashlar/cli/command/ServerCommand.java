@@ -5,6 +5,7 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MonitorReply.Ssds;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -44,7 +45,7 @@ final class ServerCommand extends LifecycleCommand {
   }
 
   @Override
-  List<?> entries(Inventory inventory) {
+  List<?> entries(Inventory inventory, Ssds ssds) {
     return inventory.servers();
   }
 
@@ -55,7 +56,7 @@ final class ServerCommand extends LifecycleCommand {
   }
 
   @Override
-  List<List<String>> rows(Inventory inventory) {
+  List<List<String>> rows(Inventory inventory, Ssds ssds) {
     return inventory.servers().stream().map(ServerCommand::row).toList();
   }
 

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.ServerActivity;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -84,8 +85,10 @@ final class StopCheck {
         obstacles.add(
             "data would be unreadable without " + String.join(", ", new TreeSet<>(absent)));
       }
+      MonitorReply.Ssds ssds = fs.admin().ssds();
       long writable =
           status.disks().stream()
+              .filter(disk -> !ssds.contains(disk.id()))
               .filter(disk -> !lost.contains(disk) && disk.state().equals("up"))
               .count();
       if (writable <= Math.min(1, Policy.parse(status.policy()).m())) {

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -10,6 +11,20 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class PolicyTest {
+  @ParameterizedTest
+  @CsvSource({"mirror-3", "rs-4-2-16k", "rs-2-1-16k-32k"})
+  void suffixChangesOnlyTheDeviceClass(String text) {
+    Policy plain = Policy.parse(text);
+    Policy ssd = Policy.parse(text + "@SSD");
+    assertEquals(text + "@ssd", ssd.toString());
+    assertNotEquals(plain, ssd);
+    assertEquals(plain, ssd.withSsd(false));
+    assertEquals(plain.blockBytes(), ssd.blockBytes());
+    assertEquals(plain.chunkBytes(), ssd.chunkBytes());
+    Policy narrow = NarrowPolicy.of(ssd, 1, 1);
+    assertTrue(NarrowPolicy.isNarrow(narrow) && Policy.parse(narrow.toString()).ssd());
+  }
+
   @ParameterizedTest
   @CsvSource({
     "rs-6-3,      RS,     6, 3, 65536, rs-6-3",

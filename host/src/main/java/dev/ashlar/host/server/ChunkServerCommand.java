@@ -241,7 +241,7 @@ public final class ChunkServerCommand extends DescribedCommand {
 
   private static List<DiskDir> disks(ServerArguments a) throws UsageException {
     List<DiskDir> disks = new ArrayList<>(a.disks("disk"));
-    a.disks("ssd").forEach(d -> disks.add(new DiskDir(d.path(), d.capacityBytes(), true)));
+    a.disks("ssd").forEach(d -> disks.add(d.withSsd(true)));
     return disks;
   }
 

@@ -20,7 +20,7 @@ final class ClientSetup {
 
   static void run(Invocation in, Invitation invitation)
       throws UsageException, IOException, InterruptedException {
-    for (String option : List.of("disk", "master-disk", "address", "encrypt")) {
+    for (String option : List.of("disk", "ssd", "master-disk", "address", "encrypt")) {
       if (in.has(option)) {
         throw new UsageException(
             "The invitation is for a client, so --"

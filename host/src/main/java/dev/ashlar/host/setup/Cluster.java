@@ -16,6 +16,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.Calls;
@@ -25,6 +26,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -231,11 +233,17 @@ final class Cluster implements AutoCloseable {
                 >= paths.size());
     warnOfSharedFileSystems(paths);
     String present = status().policy();
+    MonitorReply.Ssds ssds = admin().ssds();
+    Predicate<Inventory.Disk> isHard = disk -> !ssds.contains(disk.id());
     String chosen =
-        PolicyChoice.after(present, disksPerHost(isNew.negate()), disksPerHost(_ -> true));
+        PolicyChoice.after(present, disksPerHost(isHard.and(isNew.negate())), disksPerHost(isHard));
     if (grows && !chosen.equals(present)) {
       run("policy", "default", chosen, "--force");
     }
+  }
+
+  void requireDeviceClasses() throws IOException {
+    FeatureLevel.require(fs.featureLevel(), FeatureLevel.DEVICE_CLASSES, "--ssd");
   }
 
   private void warnOfSharedFileSystems(Set<String> newPaths) throws UsageException, IOException {

@@ -17,6 +17,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -29,30 +30,44 @@ public final class DiskActions {
   public static final List<Action> ALL =
       List.of(
           Action.of(
-              "add NEW...",
+              "add [NEW]...",
               "format and mount blank devices, or take directories, and serve them on this host",
               in -> change(in, null, in.operands()),
+              ServerSetup.SSD,
               Plan.DRY_RUN),
           Action.of(
               "replace DISK NEW",
-              "add NEW, drain a disk of this host if it still works, and remove and unmount it",
+              "add NEW in the same class, drain a disk of this host if it still works, and remove and unmount it",
               in -> change(in, in.operands().getFirst(), in.operands().subList(1, 2)),
               Plan.DRY_RUN));
 
-  /** The operand and the path of the disk that is being replaced, whose names vanish on the way. */
+  /**
+   * The operand, path and class of the disk that is being replaced, whose names vanish on the way.
+   */
   private static final Path REPLACED = Host.PENDING.resolve("replaced-disk");
 
   private DiskActions() {}
 
   private static void change(Invocation in, @Nullable String replaced, List<String> added)
       throws UsageException, IOException, InterruptedException {
-    List<DiskDir> sources = ServerSetup.disks(in, "NEW", added);
+
+    List<DiskDir> sources = ServerSetup.withSsds(in, "NEW", new ArrayList<>(added));
+    if (sources.isEmpty()) {
+      throw new UsageException("Name at least one disk, as NEW or with --ssd");
+    }
     try (Closeable _ = Host.lock();
         Cluster cluster = Cluster.open(in.terminal())) {
       ChunkServerConfig server = Host.requireServer(in.terminal());
       if (cluster.server(server.name()).filter(known -> known.state().equals("up")).isEmpty()
           && replaced == null) {
         throw new FailedException("This host's chunk server is not running: see 'ashlar doctor'");
+      }
+      if (in.has("ssd")) {
+        cluster.requireDeviceClasses();
+      }
+      if (replaced != null) {
+        boolean ssd = find(cluster, server, replaced).ssd();
+        sources.replaceAll(disk -> disk.withSsd(ssd));
       }
       Plan plan = new Plan();
       Path credentials = Cluster.settings().credentials();
@@ -83,7 +98,7 @@ public final class DiskActions {
   static String line(DiskDir disk) {
     String path = disk.path().toString();
     boolean sized = disk.capacityBytes() > 0 || path.contains("=");
-    return "disk="
+    return (disk.ssd() ? "ssd=" : "disk=")
         + ValueSyntax.quote(sized ? path + "=" + Sizes.exact(disk.capacityBytes()) : path);
   }
 
@@ -103,12 +118,12 @@ public final class DiskActions {
   private static DiskDir find(Cluster cluster, ChunkServerConfig server, String text)
       throws IOException, InterruptedException {
     List<String> note = Files.exists(REPLACED) ? Files.readAllLines(REPLACED) : List.of();
-    if (note.size() == 2 && note.getFirst().equals(text)) {
-      Path path = Path.of(note.getLast());
+    if (note.size() >= 2 && note.getFirst().equals(text)) {
+      Path path = Path.of(note.get(1));
       return server.disks().stream()
           .filter(disk -> disk.path().equals(path))
           .findAny()
-          .orElse(new DiskDir(path, 0));
+          .orElse(new DiskDir(path, 0, note.getLast().equals("ssd")));
     }
     String local = text.replaceFirst("^" + Pattern.quote(server.name() + ":"), "");
     Set<Path> paths = new HashSet<>();
@@ -153,7 +168,7 @@ public final class DiskActions {
     plan.add(
         "Move or rebuild the data of " + old.path() + ", and remove that disk",
         () -> {
-          Host.write(REPLACED, replaced + "\n" + old.path());
+          Host.write(REPLACED, replaced + "\n" + old.path() + (old.ssd() ? "\nssd" : ""));
           for (Inventory.Disk disk : cluster.disksOf(server.name())) {
             if (disk.path().equals(old.path().toString())
                 && !disk.id().isEmpty()

@@ -20,14 +20,14 @@ import org.apache.commons.cli.Options;
 public final class InitCommand extends DescribedCommand {
   public InitCommand() {
     super(
-        "init --disk DISK... [--encrypt] [--dry-run]",
+        "init --disk DISK... [--ssd DISK]... [--encrypt] [--dry-run]",
         "create a cluster on this host",
         """
         Formats and mounts the devices, creates a CA, and starts a master and a chunk server under systemd.
         A device that is not blank is refused. After an interruption, run the command again.
         'ashlar invite' adds further hosts.
         """,
-        "ashlar init --disk /dev/sdb --disk /dev/sdc",
+        "ashlar init --disk /dev/sdb --disk /dev/sdc --ssd /dev/nvme0n1",
         "ashlar init --disk /dev/sdb --master-disk /dev/nvme0n1 --encrypt --dry-run");
   }
 

@@ -15,7 +15,7 @@ import org.apache.commons.cli.Options;
 public final class JoinCommand extends DescribedCommand {
   public JoinCommand() {
     super(
-        "join FILE|- [--disk DISK]... [--dry-run]",
+        "join FILE|- [--disk DISK]... [--ssd DISK]... [--dry-run]",
         "add this host to a cluster",
         """
         Reads the output of 'ashlar invite'. A server is set up as by 'ashlar init', and encrypts if the inviting host does.

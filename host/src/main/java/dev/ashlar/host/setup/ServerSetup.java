@@ -41,6 +41,16 @@ import org.jspecify.annotations.Nullable;
 final class ServerSetup {
   private static final Duration FIRST_CONTACT = Duration.ofSeconds(20);
 
+  static final Option SSD =
+      Option.builder()
+          .longOpt("ssd")
+          .hasArg()
+          .type(List.class)
+          .argName("DISK")
+          .desc(
+              "an SSD, as a blank device or a directory: it stores journals and the policies that end in @ssd")
+          .get();
+
   private final Invocation in;
   private final Invitation invitation;
   private final String name;
@@ -78,6 +88,7 @@ final class ServerSetup {
                 .argName("DISK")
                 .desc("a blank device, which is formatted, or a directory; repeat for each disk")
                 .get())
+        .addOption(SSD)
         .addOption(
             CommandOptions.value(
                 "master-disk",
@@ -92,6 +103,17 @@ final class ServerSetup {
             CommandOptions.flag(
                 "encrypt", "put the disks and the metadata on LUKS, and refuse others"))
         .addOption(Plan.DRY_RUN);
+  }
+
+  /** The disks in {@code texts}, and then those of --ssd, which are appended to the list. */
+  static List<DiskDir> withSsds(Invocation in, String where, List<String> texts)
+      throws UsageException, IOException {
+    List<DiskDir> disks = new ArrayList<>(disks(in, where, texts));
+    texts.addAll(in.has("ssd") ? List.of(in.line().getOptionValues("ssd")) : List.of());
+    disks(in, "--ssd", texts).stream()
+        .skip(disks.size())
+        .forEachOrdered(disk -> disks.add(disk.withSsd(true)));
+    return disks;
   }
 
   /** Parses disks, and refuses two names for one device. */
@@ -119,12 +141,14 @@ final class ServerSetup {
   }
 
   void run() throws UsageException, IOException, InterruptedException {
-    if (!in.has("disk") && server == null) {
-      throw new UsageException("A server needs at least one --disk");
+    if (!in.has("disk") && server == null && (founder || !in.has("ssd"))) {
+      throw new UsageException(
+          "A server needs at least one --disk"
+              + (in.has("ssd") ? ". In a cluster of SSDs alone, give them all as --disk" : ""));
     }
     List<String> texts =
         new ArrayList<>(in.has("disk") ? List.of(in.line().getOptionValues("disk")) : List.of());
-    List<DiskDir> sources = disks(in, "--disk", texts);
+    List<DiskDir> sources = withSsds(in, "--disk", texts);
     Path masterSource = null;
     if (in.has("master-disk")) {
       texts.add(in.text("master-disk", ""));
@@ -236,6 +260,9 @@ final class ServerSetup {
       try (Cluster cluster =
           new Cluster(
               new HostDefaults(invitation.masters(), admin), in.terminal(), FIRST_CONTACT)) {
+        if (in.has("ssd")) {
+          cluster.requireDeviceClasses();
+        }
         Optional<Inventory.Server> namesake =
             cluster.server(name).filter(known -> known.state().equals("up"));
         if (server == null && namesake.isPresent()) {
@@ -296,7 +323,11 @@ final class ServerSetup {
                   + (founder
                       ? masterName + "=" + raft + "/" + client
                       : String.join(",", invitation.peers())),
-              founder ? "policy=" + PolicyChoice.of(List.of(disks.size())) : "join=true"));
+              founder
+                  ? "policy="
+                      + PolicyChoice.of(
+                          List.of((int) disks.stream().filter(disk -> !disk.ssd()).count()))
+                  : "join=true"));
     }
     if (server == null) {
       Host.write(

@@ -2,6 +2,7 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.directory.BlankPath;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Sizes;
@@ -92,7 +93,8 @@ record Storage(Plan plan, String label, boolean encrypted) {
             directory
                 + " is not empty, and is no disk of Ashlar: choose an empty directory or a blank device");
       }
-      disks.add(new DiskDir(directory, source.capacityBytes()));
+      DiskDirectory.requireClass(directory, source.ssd());
+      disks.add(new DiskDir(directory, source.capacityBytes(), source.ssd()));
     }
     return disks;
   }

@@ -235,7 +235,7 @@ record VolumeService(Cluster cluster) {
 
   private CapacityResponse capacity(CapacityRequest request) throws IOException {
     String text = Requirements.policy(request.getParametersMap());
-    MasterReply.Space space = cluster.fs().statfs();
+    MasterReply.Space space = cluster.fs().admin().space(text);
     Policy usual = Policy.parse(space.policy());
     Policy wanted = text.isEmpty() ? usual : Policy.parse(text);
     double ratio = (double) (wanted.k() * usual.width()) / (wanted.width() * usual.k());

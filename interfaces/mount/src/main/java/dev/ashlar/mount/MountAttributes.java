@@ -123,11 +123,12 @@ record MountAttributes(
   @Override
   public Capacity statfs(long node) throws IOException {
     posix.flush();
-    MasterReply.Space space = fs.statfs();
+    long inode = inodes.inode(node);
+    MasterReply.Space space = fs.admin().space(inode);
     Capacity capacity =
         new Capacity(
             space.usableBytes(), space.usableFreeBytes(), space.files() + FREE_INODES, FREE_INODES);
-    for (TreeReply.Quota quota : quotas(inodes.inode(node)).reversed()) {
+    for (TreeReply.Quota quota : quotas(inode).reversed()) {
       capacity = limited(capacity, quota);
     }
     return capacity;

@@ -120,7 +120,10 @@ final class Maintenance {
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */
   private void refresh() throws AshlarException {
     volume.setSharedLogBytes(catalog.sharedLogBytes(name, log.inode()));
-    volume.setFreeSpace(catalog.gauge.measure(policy));
+    // The policy may change while the volume is attached. Unlike a stat, this folds no journal.
+    Policy current =
+        catalog.attribute(log.inode(), "ashlar.policy").map(Policy::parse).orElse(policy);
+    volume.setFreeSpace(catalog.gauge.measure(current));
     long requested =
         catalog.attribute(log.inode(), Catalog.GROW_TO).map(Long::parseLong).orElse(0L);
     if (requested > volume.size()) {

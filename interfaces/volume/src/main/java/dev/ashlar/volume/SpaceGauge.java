@@ -6,7 +6,8 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.FreeSpace;
-import org.jspecify.annotations.Nullable;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Measures the cluster's free space. The volumes of a process share a request. Thread-safe. */
 final class SpaceGauge {
@@ -16,24 +17,27 @@ final class SpaceGauge {
 
   private final AshlarFileSystem fs;
   private final World world;
-  private volatile @Nullable Sample latest;
+
+  /** By policy for those on SSDs. All others share the empty key. */
+  private final Map<String, Sample> latest = new ConcurrentHashMap<>();
 
   SpaceGauge(AshlarFileSystem fs, World world) {
     this.fs = fs;
     this.world = world;
   }
 
-  private MasterReply.Space space() throws AshlarException {
-    Sample sample = latest;
+  private MasterReply.Space space(Policy policy) throws AshlarException {
+    String key = policy.ssd() ? policy.toString() : "";
+    Sample sample = latest.get(key);
     if (sample == null || world.nanoTime() - sample.takenNs > LIFETIME_NS) {
-      sample = new Sample(fs.statfs(), world.nanoTime());
-      latest = sample;
+      sample = new Sample(fs.admin().space(key), world.nanoTime());
+      latest.put(key, sample);
     }
     return sample.space;
   }
 
   FreeSpace measure(Policy policy) throws AshlarException {
-    MasterReply.Space space = space();
+    MasterReply.Space space = space(policy);
     double scale = efficiency(policy) / efficiency(Policy.parse(space.policy()));
     long withReserve = (long) (space.rawFreeBytes() * efficiency(policy));
     long free = (long) (space.usableFreeBytes() * scale);
@@ -45,7 +49,7 @@ final class SpaceGauge {
 
   /** The least reserve to expect: chunk servers keep one block free, and about 1 % net. */
   long reserveBytes(Policy policy) throws AshlarException {
-    return Math.max(policy.chunkBytes(), space().rawBytes() / 100);
+    return Math.max(policy.chunkBytes(), space(policy).rawBytes() / 100);
   }
 
   private static double efficiency(Policy policy) {

@@ -5,6 +5,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.AtomicFile;
+import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.Policy;
 import java.io.IOException;
 import java.io.Reader;
@@ -136,6 +137,9 @@ public record ClusterSettings(
 
   /** Checks that there are enough disks for the policy, and that all ports are valid. */
   void check() throws FailedException {
+    if (Policy.parse(policy).ssd()) {
+      throw new FailedException(Policies.noSsdDefault(Policy.parse(policy)));
+    }
     int width = Policy.parse(policy).width();
     if (servers * disks < width) {
       throw new FailedException(

@@ -96,7 +96,7 @@ public record LocalServers(ClusterDirectory directory, ClusterSettings settings)
             .mapToObj(disk -> directory.disk(name, disk))
             .toList();
     a.add(new LocalCredentials(directory, settings).flag(name));
-    a.addAll(settings.each().arguments(disks));
+    a.addAll(settings.each().arguments(name, disks));
     return new Member(name, false, List.of(settings.serverPort(i)), a);
   }
 

@@ -1,10 +1,14 @@
 package dev.ashlar.launcher.local;
 
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.Durations;
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.host.config.PathSyntax;
+import dev.ashlar.host.config.Setting;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.host.server.MasterCommand;
 import java.nio.file.Path;
@@ -28,9 +32,11 @@ public record ServerSettings(SortedMap<String, String> values) {
   public static final ServerSettings DEFAULT = new ServerSettings(new TreeMap<>());
 
   private static final String CAPACITY = "capacity";
+  private static final String SSD = "ssd";
 
   private enum Kind {
     SIZE,
+    DIRECTORY,
     TIME,
     INTERVAL,
     SWITCH
@@ -41,6 +47,8 @@ public record ServerSettings(SortedMap<String, String> values) {
       Map.of(
           CAPACITY,
           Kind.SIZE,
+          SSD,
+          Kind.DIRECTORY,
           "scrub-period",
           Kind.TIME,
           "scrub-rate",
@@ -61,6 +69,7 @@ public record ServerSettings(SortedMap<String, String> values) {
     boolean positive =
         switch (FLAGS.get(flag)) {
           case SIZE -> Sizes.parse(value) > 0;
+          case DIRECTORY -> Sizes.parse(value.substring(value.lastIndexOf('=') + 1)) >= 0;
           case TIME -> Durations.parse(value).compareTo(Duration.ZERO) > 0;
           case INTERVAL -> value.equalsIgnoreCase("off") || Durations.parse(value).toSeconds() > 0;
           case SWITCH -> true;
@@ -78,6 +87,11 @@ public record ServerSettings(SortedMap<String, String> values) {
                 CAPACITY,
                 "SIZE",
                 "capacity limit of each disk (default: the size of its file system)"))
+        .addOption(
+            CommandOptions.value(
+                SSD,
+                "DIR[=SIZE]",
+                "give each chunk server an SSD in DIR/SERVER; stays on for later starts"))
         .addOption(
             CommandOptions.value(
                 "scrub-period",
@@ -104,7 +118,13 @@ public record ServerSettings(SortedMap<String, String> values) {
     SortedMap<String, String> given = new TreeMap<>();
     for (String flag : FLAGS.keySet()) {
       String text = FLAGS.get(flag) == Kind.SWITCH && in.has(flag) ? "true" : in.text(flag);
-      if (text != null) {
+      if (text != null && flag.equals(SSD)) {
+        DiskDir ssd =
+            new PathSyntax(in.terminal()::variable)
+                .disks(List.of(new Setting("--ssd", text, Setting.Source.FLAG)))
+                .getFirst();
+        given.put(SSD, ssd.path() + "=" + ssd.capacityBytes());
+      } else if (text != null) {
         try {
           check(flag, text.strip());
         } catch (IllegalArgumentException e) {
@@ -117,7 +137,15 @@ public record ServerSettings(SortedMap<String, String> values) {
   }
 
   /** Returns these settings, with unset values taken from {@code others}. */
-  ServerSettings over(ServerSettings others) {
+  ServerSettings over(ServerSettings others) throws FailedException {
+    if (!ssdRoot().isEmpty()
+        && !others.ssdRoot().isEmpty()
+        && !ssdRoot().equals(others.ssdRoot())) {
+      throw new FailedException(
+          "This cluster has its SSDs in "
+              + others.ssdRoot()
+              + ": omit --ssd, or name that directory");
+    }
     SortedMap<String, String> all = new TreeMap<>(others.values);
     all.putAll(values);
     return new ServerSettings(all);
@@ -141,15 +169,24 @@ public record ServerSettings(SortedMap<String, String> values) {
     values.forEach(p::setProperty);
   }
 
+  /** The directory of the SSDs, which is stored as DIR=BYTES; empty if there are none. */
+  private String ssdRoot() {
+    return values.getOrDefault(SSD, "").replaceFirst("=[^=]*$", "");
+  }
+
   /** Returns the arguments for a chunk server with these disks. */
-  List<String> arguments(List<Path> disks) {
+  List<String> arguments(String server, List<Path> disks) {
     List<String> arguments = new ArrayList<>();
+    String ssd = values.get(SSD);
+    if (ssd != null) {
+      arguments.add("--ssd=" + Path.of(ssdRoot(), server) + ssd.substring(ssdRoot().length()));
+    }
     String capacity = values.get(CAPACITY);
     for (Path disk : disks) {
       arguments.addAll(List.of("--disk", disk + (capacity == null ? "" : "=" + capacity)));
     }
     values.forEach((flag, value) -> {
-      if (!List.of(CAPACITY, MasterCommand.BACKUP_EVERY, BusyWorkload.NAME).contains(flag)) {
+      if (!List.of(CAPACITY, SSD, MasterCommand.BACKUP_EVERY, BusyWorkload.NAME).contains(flag)) {
         arguments.addAll(List.of("--" + flag, value));
       }
     });

@@ -46,7 +46,7 @@ class ClusterSettingsTest {
   }
 
   @Test
-  void serverSettingsOverrideStoredOnesAndAreValidated() {
+  void serverSettingsOverrideStoredOnesAndAreValidated() throws Exception {
     ServerSettings kept =
         new ServerSettings(new TreeMap<>(Map.of("capacity", "2t", "scrub-rate", "1m")));
     ServerSettings given = new ServerSettings(new TreeMap<>(Map.of("scrub-rate", "2m")));

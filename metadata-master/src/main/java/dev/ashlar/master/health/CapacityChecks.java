@@ -19,11 +19,7 @@ public final class CapacityChecks {
 
   public static List<HealthReason> reasons(
       MasterReply.Space space, HealthReport.@Nullable Provisioning volumes) {
-    // No usable space may also mean too few disks, which has its own reason.
-    long percent =
-        space.usableFreeBytes() > 0
-            ? usedPercent(space.usableBytes(), space.usableFreeBytes())
-            : usedPercent(space.rawBytes(), space.rawFreeBytes());
+    long percent = usedPercent(space);
     List<HealthReason> reasons = new ArrayList<>();
     if (percent >= NEARLY_FULL_PERCENT) {
       reasons.add(
@@ -43,6 +39,17 @@ public final class CapacityChecks {
     return reasons;
   }
 
+  public static List<HealthReason> ssdReasons(MasterReply.Space space) {
+    long percent = usedPercent(space);
+    return percent < NEARLY_FULL_PERCENT
+        ? List.of()
+        : List.of(
+            HealthReason.warn(
+                "SSDS_NEARLY_FULL",
+                "The SSDs are " + percent + "% full",
+                "Add SSDs, or move data to the hard disks with 'ashlar policy set'"));
+  }
+
   /** Adds what uses the space to the capacity warning, as mounts and NBD report only an errno. */
   public static void explain(List<HealthReason> reasons, Supplier<String> holders) {
     for (int i = 0; i < reasons.size(); i++) {
@@ -53,6 +60,13 @@ public final class CapacityChecks {
         return;
       }
     }
+  }
+
+  private static long usedPercent(MasterReply.Space space) {
+    // No usable space may also mean too few disks, which has its own reason.
+    return space.usableFreeBytes() > 0
+        ? usedPercent(space.usableBytes(), space.usableFreeBytes())
+        : usedPercent(space.rawBytes(), space.rawFreeBytes());
   }
 
   private static long usedPercent(long total, long free) {

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.message.ClusterStatus.Server;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.function.LongPredicate;
@@ -38,15 +39,46 @@ public final class StatusChecks {
     this.view = SpaceReserve.excludedFrom(view);
   }
 
-  /** Checks the leader's status, for a cluster at this feature level. */
-  public static List<HealthReason> reasons(ClusterStatus status, ClusterView view, int level) {
+  /**
+   * Checks the leader's status, for a cluster at this feature level.
+   *
+   * @param ssdPolicies the policies that have data on SSDs
+   */
+  public static List<HealthReason> reasons(
+      ClusterStatus status,
+      ClusterView view,
+      int level,
+      LongPredicate isSsd,
+      Collection<String> ssdPolicies) {
     StatusChecks checks = new StatusChecks(status, view, level);
     checks.checkData();
-    checks.checkWrites();
+    checks.checkWrites(forPolicy(status, status.policy(), isSsd));
+    ssdPolicies.forEach(policy -> checks.checkWrites(forPolicy(status, policy, isSsd)));
     status.masters().forEach(checks::checkMaster);
     status.servers().forEach(checks::checkServer);
     checks.checkDisks();
     return checks.reasons;
+  }
+
+  /** The status as it would be with this default policy, and with the disks of its class only. */
+  public static ClusterStatus forPolicy(ClusterStatus s, String policy, LongPredicate isSsd) {
+    boolean ssd = !policy.isEmpty() && Policies.of(policy).ssd();
+    List<Disk> disks = s.disks().stream().filter(disk -> isSsd.test(disk.id()) == ssd).toList();
+    return new ClusterStatus(
+        s.cluster(),
+        policy,
+        s.answeredBy(),
+        s.leader(),
+        s.term(),
+        s.masters(),
+        s.servers(),
+        disks,
+        s.groups(),
+        s.redundancy(),
+        s.rebuild(),
+        s.files(),
+        s.directories(),
+        s.dataBytes());
   }
 
   /** Returns how many more masters may fail without loss of the majority. */
@@ -110,7 +142,7 @@ public final class StatusChecks {
     }
   }
 
-  private void checkWrites() {
+  private void checkWrites(ClusterStatus status) {
     if (status.servers().isEmpty()) {
       error(
           "NO_SERVERS",
@@ -138,7 +170,9 @@ public final class StatusChecks {
           "TOO_FEW_DISKS",
           "Writes fail: policy %s needs %s, but the cluster has %s in service"
               .formatted(policy, Plural.of(policy.width(), "disk"), count(status, inService)),
-          "Start the missing servers or add disks");
+          status.disks().size() < this.status.disks().size()
+              ? "Start the missing servers, or " + Placement.addDisks(policy.ssd())
+              : "Start the missing servers or add disks");
     }
   }
 

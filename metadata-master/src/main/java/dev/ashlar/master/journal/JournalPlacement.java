@@ -63,8 +63,12 @@ record JournalPlacement(
         IntStream.range(0, code.width()).mapToObj(group::target).filter(usable).toList();
     int needed = policy.m() + 2; // after m losses, a fold still finds two disks
     List<Long> disks = topology.disks().keySet().stream().filter(usable).toList();
+    List<Long> ssds =
+        topology.disks().keySet().stream()
+            .filter(disk -> view.takesJournals(disk) && !topology.lifecycle().draining(disk))
+            .toList();
     long[] replicas =
-        ssds(topology, disks, policy.m() + 1)
+        ssds(topology, ssds, disks, policy.m() + 1)
             .orElseGet(() -> spread(topology, members, policy.m() + 1, usable));
     if (members.size() < code.minimumBlocks()
         || replicas.length < Journals.replicasNeeded(policy, topology.isSsd(replicas[0]))
@@ -76,14 +80,11 @@ record JournalPlacement(
   }
 
   /**
-   * Up to {@code copies} SSDs with space for a journal. They must span as many hosts and domains as
-   * the usable disks offer, up to three. Fewer than {@code copies} suffice on three hosts.
+   * Up to {@code copies} of the candidates. They must span as many hosts and domains as the usable
+   * disks offer, up to three. Fewer than {@code copies} suffice on three hosts.
    */
-  private Optional<long[]> ssds(Topology topology, List<Long> usable, int copies) {
-    List<Long> candidates =
-        topology.disks().keySet().stream()
-            .filter(disk -> view.takesJournals(disk) && !topology.lifecycle().draining(disk))
-            .toList();
+  static Optional<long[]> ssds(
+      Topology topology, List<Long> candidates, List<Long> usable, int copies) {
     long[] chosen = spread(topology, candidates, copies, _ -> true);
     boolean enough =
         chosen.length == copies || count(chosen, topology::host) >= Journals.ENOUGH_SSDS;

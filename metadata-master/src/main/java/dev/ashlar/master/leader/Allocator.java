@@ -38,6 +38,7 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -98,14 +99,17 @@ public final class Allocator {
     try {
       return withPlacement(command, acceptsNarrow);
     } catch (AshlarException e) {
+      Policy policy = policyOf(command);
+      Topology ofClass = metadata.topology().ofClass(policy != null && policy.ssd());
       boolean full =
-          e.code() == ErrorCode.NO_SPACE
-              && new SpacePressure(metadata.topology(), liveness).explainsRefusal();
+          e.code() == ErrorCode.NO_SPACE && new SpacePressure(ofClass, liveness).explainsRefusal();
       if (full && backups.canFreeSpace()) {
         throw new AshlarException(
             ErrorCode.RETRY, "The space that backups have pinned is being freed", e);
       }
-      Optional<Policy> narrow = narrowerFor(command);
+      boolean useReserve =
+          command instanceof ExtentCommand.AllocateChunks a && a.allocation().useReserve();
+      Optional<Policy> narrow = policy == null ? Optional.empty() : narrower(policy, useReserve);
       throw narrow.isPresent() ? NarrowPolicy.offer(narrow.get(), e) : full ? withHolders(e) : e;
     }
   }
@@ -136,12 +140,10 @@ public final class Allocator {
         .forEach(stopped::check);
   }
 
-  private Optional<Policy> narrowerFor(Command command) throws AshlarException {
-    if (command instanceof ExtentCommand.AllocateChunks a) {
-      return narrower(Policies.of(a.allocation().policy()), a.allocation().useReserve());
-    }
-    Policy policy = metadata.read(txn -> new FixedChunkAllocations(txn).placementPolicy(command));
-    return policy == null ? Optional.empty() : narrower(policy, false);
+  private @Nullable Policy policyOf(Command command) throws AshlarException {
+    return command instanceof ExtentCommand.AllocateChunks a
+        ? Policies.of(a.allocation().policy())
+        : metadata.read(txn -> new FixedChunkAllocations(txn).placementPolicy(command));
   }
 
   /**

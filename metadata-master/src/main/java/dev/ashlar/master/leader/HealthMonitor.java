@@ -16,6 +16,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
+import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -188,15 +189,20 @@ public final class HealthMonitor {
     List<HealthReason> reasons = new ArrayList<>();
     Topology topology = metadata.topology();
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));
-    reasons.addAll(StatusChecks.reasons(current, view, metadata.level()));
+    Set<String> ssdPolicies = topology.ofClass(true).bytesByPolicy().keySet();
+    reasons.addAll(
+        StatusChecks.reasons(current, view, metadata.level(), topology::isSsd, ssdPolicies));
     if (Narrowing.isPreferred(topology, view)) {
-      reasons.add(StatusChecks.writesNarrow(current, view, ""));
+      reasons.add(
+          StatusChecks.writesNarrow(
+              StatusChecks.forPolicy(current, current.policy(), topology::isSsd), view, ""));
     }
     reasons.addAll(tolerance.reasons());
     MasterReply.Space space = metadata.read(txn -> Topology.load(txn).space(view));
     HealthReport.Provisioning counted = volumes;
     counted = counted == null ? null : counted.withFreeBytes(space.usableFreeBytes());
     reasons.addAll(CapacityChecks.reasons(space, counted));
+    reasons.addAll(CapacityChecks.ssdReasons(new SpaceQueries(topology, view).ssds().space()));
     CapacityChecks.explain(
         reasons, () -> metadata.read(txn -> SpaceHolders.describe(new Tables(txn))));
     return new HealthReport(

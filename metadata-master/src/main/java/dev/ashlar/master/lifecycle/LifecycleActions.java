@@ -325,7 +325,7 @@ public final class LifecycleActions {
   private String writeWarning(Set<Long> disks) {
     Policy policy = Policies.of(topology.cluster().policy());
     long remaining =
-        topology.disks().keySet().stream()
+        topology.ofClass(false).disks().keySet().stream()
             .filter(
                 d -> !disks.contains(d) && !topology.inMaintenance(d) && view.disk(d).writable())
             .count();

@@ -271,8 +271,8 @@ public final class Placement {
   /** The remedy for too few disks of a class, in a cluster that uses classes. */
   public static String addDisks(boolean ssd) {
     return ssd
-        ? "add some with --ssd, or use a policy without @ssd"
-        : "add some with --disk, or use a policy that ends in @ssd. A cluster that has only SSDs should give them as --disk";
+        ? "add disks with --ssd. Policies without @ssd use the hard disks"
+        : "add disks with --disk, because only policies that end in @ssd use SSDs. In a cluster of SSDs alone, give them all as --disk";
   }
 
   /**

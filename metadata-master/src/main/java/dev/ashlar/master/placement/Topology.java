@@ -15,6 +15,7 @@ import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
@@ -155,6 +156,17 @@ public record Topology(
   /** Whether the group holds data or takes the files of the default policy. */
   public boolean inUse(GroupRow group) {
     return countsOf(group).chunks() > 0 || group.policy().equals(cluster.policy());
+  }
+
+  /** The stored bytes of each policy that has any, without the narrow codes. */
+  public SortedMap<String, Long> bytesByPolicy() {
+    SortedMap<String, Long> bytes = new TreeMap<>();
+    for (GroupRow group : groups.values()) {
+      if (countsOf(group).chunks() > 0 && !NarrowPolicy.isNarrow(Policies.of(group.policy()))) {
+        bytes.merge(group.policy(), countsOf(group).bytes(), Long::sum);
+      }
+    }
+    return bytes;
   }
 
   public GroupCounts countsOf(GroupRow group) {

@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.query.ObjectQueries;
+import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.NamespaceQueries;
@@ -74,7 +75,12 @@ record QueryDispatcher(IdentityService identities) {
 
       case MasterRequest.GetInventory _ ->
           new MasterReply.InventoryReply(leader.lifecycle().inventory(node.status().of(leader)));
-      case MasterRequest.StatFs _ -> node.metadata().reload().space(leader.view());
+      case MasterRequest.StatFs m -> {
+        SpaceQueries space = new SpaceQueries(node.metadata().reload(), leader.view());
+        yield node.metadata().read(txn -> space.statfs(new Tables(txn), m));
+      }
+      case MonitorRequest.GetSsds _ ->
+          new SpaceQueries(node.metadata().reload(), leader.view()).ssds();
       case MasterRequest.GetLayout l -> layout(l, node, leader);
       case MasterRequest.Open o -> open(o, node, leader);
       case MasterRequest.Content c ->

@@ -3,8 +3,11 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.content.RestrictedContent;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -16,6 +19,7 @@ import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.util.List;
@@ -25,7 +29,8 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
   /** Whether the ordinary answer reveals nothing about files, once it is redacted. */
   static boolean isPublic(MasterRequest query) {
     return switch (query) {
-      case MasterRequest.StatFs _,
+      case MasterRequest.StatFs m -> m.inode() == 0;
+      case MonitorRequest.GetSsds _,
           MasterRequest.GetHealth _,
           FeatureRequest.GetFeatures _,
           JournalRequest.ConfirmJournal _,
@@ -39,6 +44,18 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
     RestrictedContent content = leader.contentFor(caller);
     return switch (query) {
       case TreeRequest m -> metadata.read(txn -> new TreeQueries(txn, caller).answer(m));
+      case MasterRequest.StatFs m -> {
+        SpaceQueries space = new SpaceQueries(metadata.reload(), leader.view());
+        yield metadata.read(txn -> {
+          try {
+            var _ = new QueryGuard(txn, caller).answer(new MasterRequest.GetAttr(m.inode()));
+          } catch (AshlarException | Refusal e) {
+            return space.statfs(
+                new Tables(txn), new MasterRequest.StatFs()); // as for a missing inode
+          }
+          return space.statfs(new Tables(txn), m);
+        });
+      }
       case ExtentRequest.OpenExtents m -> content.open(m);
       case ExtentRequest.GetExtents m -> content.extents(m);
       case ExtentRequest.GetUsage m -> content.usage(m.inode());

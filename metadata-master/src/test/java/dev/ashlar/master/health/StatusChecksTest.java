@@ -1,6 +1,7 @@
 package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
@@ -28,6 +29,8 @@ final class StatusChecksTest {
   private final List<Disk> disks = new ArrayList<>();
   private ClusterStatus.Redundancy data =
       new ClusterStatus.Redundancy(0, 0, 0, 0, 0, 0, List.of(), 0);
+  private List<Long> ssds = List.of();
+  private List<String> ssdPolicies = List.of();
   private boolean followerAnswers = true;
   private String policy = "mirror-2";
   private int level = FeatureLevel.LATEST;
@@ -61,12 +64,24 @@ final class StatusChecksTest {
         new ClusterStatus(
             1, policy, "m1", "m1", 1, masters, servers, disks, List.of(), data, rebuild, 0, 0, 0);
     return new HealthReport(
-        StatusChecks.reasons(status, this::view, level),
+        StatusChecks.reasons(status, this::view, level, ssds::contains, ssdPolicies),
         new Tolerance(0, 0, 0, StatusChecks.spareMasters(status)));
   }
 
   private String verdict() {
     return report().verdict() + " " + report().reasons().stream().map(HealthReason::code).toList();
+  }
+
+  @Test
+  void eachDeviceClassMustSufficeForItsPolicies() {
+    cluster("up", "up", "up");
+    ssds = List.of(0xa1L);
+    assertEquals("OK []", verdict());
+    ssdPolicies = List.of("mirror-2@ssd");
+    assertEquals("ERROR [TOO_FEW_DISKS]", verdict());
+    ssds = List.of(0xa1L, 0xa2L, 0xa3L);
+    assertEquals("ERROR [TOO_FEW_DISKS]", verdict());
+    assertTrue(report().reasons().getFirst().remedy().contains("give them all as --disk"));
   }
 
   @Test

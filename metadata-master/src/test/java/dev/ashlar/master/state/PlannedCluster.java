@@ -62,6 +62,12 @@ final class PlannedCluster {
     }
   }
 
+  long addSsd(String host) {
+    StateFixture.done(
+        world.apply(new LogCommand.RegisterDisk(nextDisk, host, "/ssd", "", 4 * GIB, true)));
+    return nextDisk++;
+  }
+
   void setHost(String host, Health state) {
     topology().disksOf(host).forEach(d -> health.put(d, state));
   }

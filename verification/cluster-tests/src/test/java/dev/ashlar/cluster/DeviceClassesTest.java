@@ -2,18 +2,25 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileReader;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.RecordCodec;
@@ -31,12 +38,17 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three servers with a hard disk and an SSD each. */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DeviceClassesTest {
   @TempDir static Path dir;
   private static InProcessCluster cluster;
@@ -57,8 +69,43 @@ class DeviceClassesTest {
   }
 
   private static boolean isSsd(BlockPlace block) throws AshlarException {
-    return fs.admin().status().disks().stream()
-        .anyMatch(d -> d.id() == block.disk() && d.path().endsWith("disk-2"));
+    return fs.admin().ssds().contains(block.disk());
+  }
+
+  private static void assertStoredOnSsds(boolean expected, long inode) throws AshlarException {
+    var chunks =
+        fs.extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, 1 << 20, 100, 0))
+            .chunks();
+    assertFalse(chunks.isEmpty());
+    for (ExtentReply.Chunk chunk : chunks) {
+      for (BlockPlace block : chunk.place().blocks()) {
+        assertEquals(expected, block.disk() == 0 ? expected : isSsd(block));
+      }
+    }
+  }
+
+  @Test
+  void policyMovesDataBetweenTheClasses() throws IOException {
+    byte[] content = new byte[200_000];
+    new Random(2).nextBytes(content);
+    long directory = fs.mkdir(Attr.ROOT, "d", 0755).inode();
+    long inode;
+    try (FileWriter writer = fs.stage(directory, "f", StageOptions.DEFAULT)) {
+      var _ = writer.write(ByteBuffer.wrap(content));
+      inode = writer.commit().inode();
+    }
+    assertStoredOnSsds(false, inode);
+
+    cluster.run("policy", "set", "-r", "/d", "rs-2-1@ssd").mustSucceed();
+    assertStoredOnSsds(true, inode);
+    assertEquals("rs-2-1@ssd", fs.admin().space(directory).policy());
+    assertEquals("rs-2-1", fs.admin().space(Attr.ROOT).policy());
+    assertTrue(cluster.run("df").mustSucceed().out().contains("on SSDs rs-2-1@ssd"));
+    assertTrue(cluster.run("policy", "set", "/d", "rs-2-2@ssd").err().contains("needs 4 SSDs"));
+
+    cluster.run("policy", "set", "-r", "/d", "rs-2-1").mustSucceed();
+    assertStoredOnSsds(false, inode);
+    assertArrayEquals(content, read(inode));
   }
 
   private static byte[] read(long inode) throws AshlarException {
@@ -123,6 +170,35 @@ class DeviceClassesTest {
         client.files().force(file);
       }
       assertArrayEquals(Arrays.copyOf(content, length), read(file.inode()));
+    }
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE) // it takes SSDs away
+  void journalsReturnToTheHardDisks() throws IOException {
+    List<String> leaving =
+        Arrays.stream(fs.admin().ssds().disks()).skip(1).mapToObj(DiskName::id).toList();
+    leaving.forEach(disk -> cluster.run("disk", "fail", disk, "--force").mustSucceed());
+    AtomicReference<JournalReply.JournalOpened> opened = new AtomicReference<>();
+    try (InterceptedClient client = new InterceptedClient(ClientConfig.of(cluster.address()));
+        FileHandle file = client.files().create(Attr.ROOT, "fallback", 0644, true, "")) {
+      client.intercept((_, forward) ->
+          forward
+              .get()
+              .thenApply(reply -> {
+                if (reply.message() instanceof JournalReply.JournalOpened journal
+                    && !journal.ssd()) {
+                  opened.set(journal);
+                }
+                return reply;
+              }));
+      for (int i = 0; i < 300 && opened.get() == null; i++) {
+        client.files().append(file, ByteBuffer.allocate(1));
+        client.files().force(file);
+      }
+    }
+    for (BlockPlace replica : opened.get().place().blocks()) {
+      assertFalse(isSsd(replica));
     }
   }
 

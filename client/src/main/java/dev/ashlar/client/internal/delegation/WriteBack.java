@@ -65,6 +65,10 @@ public final class WriteBack {
   private volatile @Nullable Delegation delegation;
   private long usedNs;
   private long spaceCheckedNs;
+
+  /** The parent of the latest delegation. Its device class is checked for space. */
+  private volatile long spaceDirectory;
+
   private long pausedUntilNs;
 
   // A loss fails the next change, which may rely on the lost ones, the next sync of everything, and
@@ -282,7 +286,9 @@ public final class WriteBack {
       if (node != null) {
         return node.attr;
       }
-      return command instanceof Command.Mkdir mkdir && mayDelegate() ? delegate(mkdir) : null;
+      return command instanceof Command.Mkdir mkdir && mayDelegate(mkdir.parent())
+          ? delegate(mkdir)
+          : null;
     }
   }
 
@@ -398,7 +404,8 @@ public final class WriteBack {
     }
   }
 
-  private boolean mayDelegate() throws AshlarException {
+  private boolean mayDelegate(long directory) throws AshlarException {
+    spaceDirectory = directory;
     return world.nanoTime() - pausedUntilNs >= 0
         && services.level().recentlyAtLeast(FeatureLevel.DELEGATIONS)
         && hasSpace();
@@ -412,7 +419,7 @@ public final class WriteBack {
     boolean enough =
         services
                 .masters()
-                .query(new MasterRequest.StatFs(), MasterReply.Space.class)
+                .query(new MasterRequest.StatFs("", spaceDirectory), MasterReply.Space.class)
                 .usableFreeBytes()
             >= MIN_FREE_BYTES;
     spaceCheckedNs = world.nanoTime();

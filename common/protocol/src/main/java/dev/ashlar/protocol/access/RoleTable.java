@@ -72,6 +72,7 @@ public final class RoleTable {
         MasterRequest.StatFs.class,
         MasterRequest.GetHealth.class,
         MonitorRequest.GetTrustedTime.class,
+        MonitorRequest.GetSsds.class,
         SecurityRequest.CheckAccess.class,
         ExtentRequest.OpenExtents.class,
         ExtentRequest.GetExtents.class,

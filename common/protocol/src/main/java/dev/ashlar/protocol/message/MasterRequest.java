@@ -70,9 +70,19 @@ public sealed interface MasterRequest extends Message {
   @Tag(108)
   record GetLayout(long inode, int first, int count, long client) implements MasterRequest {}
 
-  /** Answered by {@link MasterReply.Space}. */
+  /**
+   * Answered by {@link MasterReply.Space}: for a policy on SSDs if the request names one, and
+   * otherwise for the cluster's policy.
+   *
+   * @param policy may be empty
+   * @param inode if not 0, a file or directory whose policy takes the place of {@code policy}
+   */
   @Tag(109)
-  record StatFs() implements MasterRequest {}
+  record StatFs(String policy, long inode) implements MasterRequest {
+    public StatFs() {
+      this("", 0);
+    }
+  }
 
   /** Answered by {@link MasterReply.InventoryReply}. */
   @Tag(1100)

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import java.util.Arrays;
 import java.util.List;
 
 /** Replies to a {@link MonitorRequest}. Rates are in bytes per second. */
@@ -41,4 +42,27 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
 
   @Tag(4202)
   record Jobs(List<JobStatus> jobs) implements MonitorReply {}
+
+  /**
+   * The disks that are labelled as SSDs.
+   *
+   * @param space under the policy that has the most data on them, or else under a mirror
+   */
+  @Tag(4251)
+  record Ssds(long[] disks, MasterReply.Space space) implements MonitorReply {
+    public static final Ssds NONE = new Ssds(new long[0], new MasterReply.Space(0, 0, 0, 0, 0, ""));
+
+    public boolean isEmpty() {
+      return disks.length == 0;
+    }
+
+    public boolean contains(long disk) {
+      return Arrays.stream(disks).anyMatch(id -> id == disk);
+    }
+
+    /** The same for an id in hexadecimal, as in the {@link Inventory}. */
+    public boolean contains(String disk) {
+      return !disk.isEmpty() && contains(Long.parseUnsignedLong(disk, 16));
+    }
+  }
 }

@@ -63,4 +63,8 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   /** Answered by {@link MonitorReply.TrustedTime}. */
   @Tag(4191)
   record GetTrustedTime() implements MonitorRequest {}
+
+  /** Answered by {@link MonitorReply.Ssds}. */
+  @Tag(4250)
+  record GetSsds() implements MonitorRequest {}
 }

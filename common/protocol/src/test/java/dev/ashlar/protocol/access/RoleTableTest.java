@@ -29,7 +29,7 @@ class RoleTableTest {
   private static final String READ =
       ANY
           + """
-          Resolve Lookup GetAttr ReadDir ReadLink GetXattr ListXattrs StatFs GetHealth GetTrustedTime OpenExtents
+          Resolve Lookup GetAttr ReadDir ReadLink GetXattr ListXattrs StatFs GetHealth GetTrustedTime GetSsds OpenExtents
           GetExtents Renew GetUsage GetLiveRanges AwaitRecalls AwaitLease TestLock ReadChanges
           StaleResolve StaleLookup StaleGetAttr StaleReadDir StaleReadLink OpenSession CloseSession
           OpenClientLease CloseClientLease DropHolds HoldFile SetLocks CheckAccess

@@ -56,7 +56,10 @@ record RiskView(
         lost.size(),
         files.values().stream().limit(MAX_FILES).toList(),
         cursor == null && files.size() <= MAX_FILES,
-        StatusChecks.canWriteWithout(status, lost, reader.fs().featureLevel()),
+        StatusChecks.canWriteWithout(
+            StatusChecks.forPolicy(status, status.policy(), reader.fs().admin().ssds()::contains),
+            lost,
+            reader.fs().featureLevel()),
         masters,
         remaining > status.masters().size() / 2);
   }

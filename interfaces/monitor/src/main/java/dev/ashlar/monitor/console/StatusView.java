@@ -39,6 +39,7 @@ record StatusView(
   record Cluster(
       HealthReport.Tolerance mayFail,
       MasterReply.Space space,
+      MasterReply.@Nullable Space ssdSpace,
       long files,
       long dataBytes,
       ClusterStatus.Redundancy redundancy,
@@ -91,7 +92,8 @@ record StatusView(
       long usedBytes,
       long freeBytes,
       long blocks,
-      long scrubbedMs) {}
+      long scrubbedMs,
+      boolean ssd) {}
 
   static StatusView read(MasterServer master, ClusterReader reader, boolean secure)
       throws AshlarException {
@@ -156,6 +158,7 @@ record StatusView(
     return new Cluster(
         now.health().tolerance(),
         now.space(),
+        now.ssds().isEmpty() ? null : now.ssds().space(),
         status.files(),
         status.dataBytes(),
         status.redundancy(),
@@ -219,7 +222,8 @@ record StatusView(
                 disk.usedBytes(),
                 free.getOrDefault(disk.id(), 0L),
                 disk.blocks(),
-                scrubbed.getOrDefault(disk.id(), 0L)))
+                scrubbed.getOrDefault(disk.id(), 0L),
+                now.ssds().contains(disk.id())))
         .collect(Collectors.groupingBy(Disk::server));
   }
 }

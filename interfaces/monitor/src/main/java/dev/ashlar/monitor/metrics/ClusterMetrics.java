@@ -123,6 +123,12 @@ public final class ClusterMetrics {
         "capacity_usable_free_bytes",
         "Data that still fits under the default policy.",
         space.usableFreeBytes());
+    MasterReply.Space ssd = cluster.ssds().space();
+    out.gauge(
+        "ssd_raw_bytes", "Capacity of the SSDs, without the space for journals.", ssd.rawBytes());
+    out.gauge("ssd_raw_free_bytes", "Free space on the SSDs.", ssd.rawFreeBytes());
+    out.gauge("ssd_usable_bytes", "Capacity for data on SSDs, without parity.", ssd.usableBytes());
+    out.gauge("ssd_usable_free_bytes", "Data that still fits on SSDs.", ssd.usableFreeBytes());
     out.gauge("data_bytes", "Data in all files; each clone counts.", cluster.status().dataBytes());
     out.gauge("files", "Number of files.", cluster.status().files());
     out.gauge("directories", "Number of directories.", cluster.status().directories());
@@ -202,6 +208,8 @@ public final class ClusterMetrics {
     for (ClusterStatus.Disk disk : cluster.status().disks()) {
       Samples each = disk(disk.id(), disk.server(), disk.path());
       each.with("state", disk.state()).gauge("disk_state", "1 for the disk's current state.", 1);
+      each.gauge(
+          "disk_ssd", "1 if the disk is labelled as an SSD.", cluster.ssds().contains(disk.id()));
       each.gauge("disk_used_bytes", "Space that Ashlar uses on the disk.", disk.usedBytes());
       each.gauge("disk_free_bytes", "Space that Ashlar can still use.", disk.freeBytes());
     }

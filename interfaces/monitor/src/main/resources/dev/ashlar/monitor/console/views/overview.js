@@ -33,11 +33,14 @@ function health({ verdict, reasons, cluster }) {
     reasons.length > 0 && html('ul.reasons', reasons.map(item)));
 }
 
-function capacity({ space }) {
-  const used = space.usableBytes - space.usableFreeBytes;
+function capacity({ space, ssdSpace }) {
+  const used = ({ usableBytes, usableFreeBytes }) => usableBytes - usableFreeBytes;
+  const usage = (of, suffix) => [
+    fillBar(share(used(of), of.usableBytes)),
+    html('p.muted', `${bytes(used(of))} of ${bytes(of.usableBytes)} used${suffix}`),
+  ];
   return tile('Usable capacity', `${bytes(space.usableFreeBytes)} free`,
-    fillBar(share(used, space.usableBytes)),
-    html('p.muted', `${bytes(used)} of ${bytes(space.usableBytes)} used`));
+    usage(space, ''), ssdSpace && usage(ssdSpace, ` on SSDs, at ${ssdSpace.policy}`));
 }
 
 function redundancy({ chunks, whole, degraded, away, lost }) {
@@ -71,7 +74,8 @@ function map(cluster) {
       empty('No chunk servers', 'Start one with ', html('code', 'ashlar chunk-server'), '.'));
   }
   const disks = hosts.flatMap(host => host.disks);
-  return card('Hosts and disks', `${plural(disks.length, 'disk')}, ${bytes(cluster.space.rawBytes)} raw in service`,
+  const raw = cluster.space.rawBytes + (cluster.ssdSpace?.rawBytes ?? 0);
+  return card('Hosts and disks', `${plural(disks.length, 'disk')}, ${bytes(raw)} raw in service`,
     hostMap(cluster,
       disk => diskTile(disk, { href: route('servers', { server: disk.server }) }),
       host => link('what-if', host.servers.map(server => ['server', server.name]), 'What if I lose it?')));

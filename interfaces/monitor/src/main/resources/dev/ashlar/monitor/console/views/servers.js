@@ -56,6 +56,7 @@ function diskTable(disks) {
   return table('Disks', disks, [
     ['Server', disk => name(disk.server)],
     ['Path', disk => [name(disk.path), disk.note && html('p.muted', disk.note)], 'wrap'],
+    ['Class', disk => disk.ssd ? 'SSD' : 'Disk'],
     ['Id', disk => disk.id && html('code', { title: disk.id }, disk.id.slice(0, 8))],
     ['State', disk => badge(stateOf(disk))],
     ['Fill', disk => fillBar(fillOf(disk))],

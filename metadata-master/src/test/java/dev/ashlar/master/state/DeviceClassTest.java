@@ -1,0 +1,144 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.JournalCommand;
+import dev.ashlar.protocol.message.JournalReply;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.RecordCodec;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Three hosts with two hard disks and one SSD each. */
+class DeviceClassTest {
+  private static final Policy ON_SSDS = Policy.parse("mirror-3@ssd");
+
+  private final PlannedCluster cluster = PlannedCluster.of("rs-4-2", 3, 2);
+  private final StateFixture w = cluster.world;
+  private final long[] ssds = Stream.of("h1", "h2", "h3").mapToLong(cluster::addSsd).toArray();
+
+  private static ErrorCode refusal(Message reply) {
+    return ((Failure) reply).code();
+  }
+
+  private Placement onSsds(ClusterView view) {
+    return new Placement(cluster.topology(), view).of(ON_SSDS);
+  }
+
+  private void assertClassesAreApart() {
+    Topology topology = cluster.topology();
+    for (GroupRow group : topology.groups().values()) {
+      for (int i = 0; i < group.members().length; i++) {
+        assertEquals(Policy.parse(group.policy()).ssd(), topology.isSsd(group.target(i)));
+      }
+    }
+  }
+
+  @Test
+  void neitherRebalancingNorRebuildsCrossClasses() throws AshlarException {
+    onSsds(cluster.view()).missingGroups(ON_SSDS, true).forEach(w::apply);
+    cluster.write(20);
+    cluster.settle();
+    cluster.health.put(cluster.topology().disks().firstKey(), Health.LOST);
+    cluster.health.put(ssds[0], Health.LOST);
+    cluster.settle();
+    assertEquals(List.of(), cluster.completed);
+
+    cluster.addDisks("h1", "", 1, 4 * PlannedCluster.GIB);
+    long spare = cluster.addSsd("h1");
+    cluster.settle();
+    assertFalse(cluster.completed.isEmpty());
+    assertTrue(cluster.topology().groups().values().stream().anyMatch(group -> group.has(spare)));
+    assertClassesAreApart();
+  }
+
+  @Test
+  void fullClassHasNoSpaceWhileTheOtherHas() {
+    onSsds(cluster.view()).missingGroups(ON_SSDS, true).forEach(w::apply);
+    Topology topology = cluster.topology();
+    ClusterView view =
+        disk -> new DiskView(Health.UP, "address", 1L << 32, topology.isSsd(disk) ? 0 : 1L << 32);
+    AshlarException e =
+        assertThrows(
+            AshlarException.class,
+            () -> onSsds(view).choose(ON_SSDS, 1, new long[0], new Random(1)));
+    assertEquals(ErrorCode.NO_SPACE, e.code());
+    assertEquals(0, topology.space(view, ON_SSDS.toString()).usableFreeBytes());
+    assertEquals(6L << 32, topology.space(view).rawFreeBytes());
+  }
+
+  @Test
+  void stateMachineKeepsTheClassesApart() {
+    assertEquals(ErrorCode.INVALID, refusal(w.apply(new LogCommand.CreateGroup("mirror-3", ssds))));
+    assertEquals(ErrorCode.INVALID, refusal(w.apply(new LogCommand.SetPolicy("mirror-3@ssd"))));
+    GroupRow group = cluster.topology().groups().firstEntry().getValue();
+    assertEquals(
+        ErrorCode.INVALID,
+        refusal(
+            w.apply(new LogCommand.StartReplacement(group.id(), group.epoch(), 0, ssds[0], true))));
+    w.apply(new LogCommand.RegisterDisk(ssds[0], "h1", "/moved", "", 1L << 40));
+    assertTrue(cluster.topology().isSsd(ssds[0]));
+  }
+
+  @Test
+  void threeReplicasSufficeOnlyOnSsds() {
+    MasterReply.Opened file =
+        (MasterReply.Opened)
+            w.client(
+                StateFixture.CLIENT,
+                new Command.Create(Attr.ROOT, "f", 0644, 0, 0, true, "rs-3-3"));
+    long[] mixed = {ssds[0], ssds[1], cluster.topology().disks().firstKey()};
+    assertEquals(ErrorCode.CONFLICT, refusal(openJournal(file, mixed)));
+    assertEquals(ErrorCode.CONFLICT, refusal(openJournal(file, ssds[0], ssds[1])));
+    assertTrue(((JournalReply.JournalOpened) openJournal(file, ssds)).ssd());
+  }
+
+  private Message openJournal(MasterReply.Opened file, long... disks) {
+    return w.client(
+        StateFixture.CLIENT,
+        new JournalCommand.OpenJournal(
+            file.attr().inode(), file.epoch(), ExtentCommand.LATEST, 1, disks));
+  }
+
+  @Test
+  void levelFourRefusesPoliciesOnSsds() {
+    StateFixture old = new PlannedCluster("rs-4-2", 4).world;
+    Command create = new Command.Create(Attr.ROOT, "f", 0644, 0, 0, true, "mirror-3@ssd");
+    assertEquals(ErrorCode.UNSUPPORTED_VERSION, refusal(old.client(StateFixture.CLIENT, create)));
+  }
+
+  /** Disk 1 of server "s" at "/d" with 2 bytes, as levels 4 and 5 store it. */
+  @Test
+  void storedRowsKeepTheirClass() throws DecodeException {
+    HexFormat hex = HexFormat.of();
+    assertEquals(
+        new DiskRow(1, "s", "/d", "", 2, DiskState.UP, false),
+        RecordCodec.decode(DiskRow.class, hex.parseHex("09020173022f64000400")));
+    assertEquals(
+        new DiskRow(1, "s", "/d", "", 2, DiskState.UP, true),
+        RecordCodec.decode(DiskRow.class, hex.parseHex("0a020173022f6400040001")));
+  }
+}
