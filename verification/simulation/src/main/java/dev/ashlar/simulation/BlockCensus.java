@@ -33,7 +33,7 @@ final class BlockCensus {
 
   record Chunk(long id, long version, Policy policy, long length) {}
 
-  record Disk(long id, String host, String domain) {}
+  record Disk(long id, String host, String domain, boolean ssd) {}
 
   private record Copy(int index, Disk disk) {}
 
@@ -66,10 +66,15 @@ final class BlockCensus {
       for (ServerMachine.DiskSlot slot : server.slots()) {
         BlockStore store = slot.store();
         if (store != null) {
-          count(new Disk(store.diskId(), server.name(), server.host().domain()), store);
+          count(new Disk(store.diskId(), server.name(), server.host().domain(), slot.ssd()), store);
         }
       }
     }
+  }
+
+  /** The disks that a policy can use. */
+  List<Disk> disks(Policy policy) {
+    return disks.stream().filter(disk -> disk.ssd() == policy.ssd()).toList();
   }
 
   /** Returns the committed chunks that files refer to. */

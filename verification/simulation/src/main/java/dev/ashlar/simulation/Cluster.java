@@ -176,7 +176,8 @@ final class Cluster {
     String name = host.name();
     List<ChunkServerConfig.DiskDir> dirs = new ArrayList<>();
     for (int i = 1; i <= disks; i++) {
-      dirs.add(new ChunkServerConfig.DiskDir(FAKE_PATH.resolve(name + "-" + i), 0));
+      dirs.add(
+          new ChunkServerConfig.DiskDir(FAKE_PATH.resolve(name + "-" + i), 0, i <= host.ssds()));
     }
     return new ChunkServerConfig(
         name,

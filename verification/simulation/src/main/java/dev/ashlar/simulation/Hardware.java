@@ -19,9 +19,10 @@ record Hardware(List<Host> hosts) {
 
   /**
    * @param capacities of its disks, in bytes
+   * @param ssds how many of its disks are SSDs; they come first
    * @param spare whether it stays off until {@link Fault.Kind#ADD_HOST}
    */
-  record Host(String name, String domain, List<Long> capacities, boolean spare) {}
+  record Host(String name, String domain, List<Long> capacities, int ssds, boolean spare) {}
 
   /**
    * Draws hardware with at least one disk more than the widest policy needs. Three of four draws
@@ -43,9 +44,24 @@ record Hardware(List<Host> hosts) {
       String name = "s" + (i + 1);
       String domain = racks ? "rack" + (1 + random.nextInt(3)) : name;
       List<Long> capacities = Stream.generate(() -> drawCapacity(random)).limit(disks[i]).toList();
-      hosts.add(new Host(name, domain, capacities, i == count));
+      hosts.add(new Host(name, domain, capacities, 0, i == count));
     }
     return new Hardware(List.copyOf(hosts));
+  }
+
+  /** Adds SSDs to the initial hosts, in turn from a random one on, or each to a random host. */
+  Hardware withSsds(int count, Random random) {
+    List<Host> next = new ArrayList<>(hosts);
+    boolean even = random.nextBoolean();
+    int first = random.nextInt(initialHosts());
+    for (int i = 0; i < count; i++) {
+      int at = even ? (first + i) % initialHosts() : random.nextInt(initialHosts());
+      Host host = next.get(at);
+      List<Long> capacities =
+          Stream.concat(Stream.of(drawCapacity(random)), host.capacities().stream()).toList();
+      next.set(at, new Host(host.name(), host.domain(), capacities, host.ssds() + 1, false));
+    }
+    return new Hardware(List.copyOf(next));
   }
 
   static long drawCapacity(Random random) {
@@ -57,11 +73,13 @@ record Hardware(List<Host> hosts) {
     return hosts.size() - (hosts.getLast().spare() ? 1 : 0);
   }
 
-  /** Returns the disks per host, such as "3+1+2+(1)" with the spare host in parentheses. */
+  /** Returns the disks per host, such as "3s+1+2ss+(1)": s is an SSD, and the last host a spare. */
   @Override
   public String toString() {
     return hosts.stream()
-        .map(host -> (host.spare() ? "(%s)" : "%s").formatted(host.capacities().size()))
+        .map(host ->
+            (host.spare() ? "(%s)" : "%s")
+                .formatted(host.capacities().size() - host.ssds() + "s".repeat(host.ssds())))
         .collect(Collectors.joining("+"));
   }
 }

@@ -105,7 +105,7 @@ final class HealthAudit {
     for (Unit unit : List.of(Unit.DISK, Unit.DOMAIN)) {
       int best =
           policies.stream()
-              .mapToInt(policy -> bestTolerance(policy, unit, census.disks()))
+              .mapToInt(policy -> bestTolerance(policy, unit, census.disks(policy)))
               .min()
               .orElseThrow();
       if (!chunks.isEmpty() && unit.tolerated(report.tolerance()) < best) {
@@ -206,11 +206,11 @@ final class HealthAudit {
   private void requireWritable(List<ServerMachine> victims, String expectedCode) {
     List<ServerMachine> survivors =
         cluster.servers().stream().filter(server -> !victims.contains(server)).toList();
-    int disks = new BlockCensus(survivors, Set.of()).disks().size();
+    Policy policy = policies.get(random.nextInt(policies.size()));
+    int disks = new BlockCensus(survivors, Set.of()).disks(policy).size();
     if (disks < 2) {
       return;
     }
-    Policy policy = policies.get(random.nextInt(policies.size()));
     byte[] content = Content.of(0, 1 + random.nextInt(300_000));
     Attr file = auditor.runJob((fs, _) -> put(fs, policy, content), 120 * S);
     if (file == null) {
@@ -224,6 +224,9 @@ final class HealthAudit {
                         file.inode(), ExtentCommand.LATEST, 0, content.length, 100, 0)))
             .chunks()) {
       Policy used = Policy.parse(chunk.policy());
+      if (used.ssd() != policy.ssd()) {
+        throw new Violation(used + " stands in for " + policy + " of the other device class");
+      }
       if (!used.equals(policy) && used.m() != Math.min(policy.m(), disks - 1)) {
         throw new Violation(used + " stands in for " + policy + " on " + disks + " disks");
       }

@@ -87,11 +87,15 @@ record Invariants(Cluster cluster) {
       }
     }
     Map<Long, BlockStore> stores = new HashMap<>();
+    Set<Long> ssds = new HashSet<>();
     for (ServerMachine s : cluster.servers()) {
       for (ServerMachine.DiskSlot b : s.slots()) {
         BlockStore store = b.store();
         if (store == null) {
           return s.name() + " does not serve all its disks";
+        }
+        if (b.ssd()) {
+          ssds.add(store.diskId());
         }
         stores.put(store.diskId(), store);
       }
@@ -99,6 +103,10 @@ record Invariants(Cluster cluster) {
     Set<Place> needed = new HashSet<>();
     for (MasterReply.FileChunks f : files) {
       for (ChunkPlace c : f.chunks()) {
+        boolean ssd = Policy.parse(f.attr().policy()).ssd();
+        if (c.blocks().stream().anyMatch(b -> b.disk() != 0 && ssds.contains(b.disk()) != ssd)) {
+          return "A block of " + f.path() + " is not in the device class of " + f.attr().policy();
+        }
         String fault = blocks(f, c, stores, needed);
         if (fault != null) {
           return fault;

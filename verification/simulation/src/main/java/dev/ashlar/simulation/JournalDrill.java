@@ -92,18 +92,23 @@ final class JournalDrill {
 
   private void cutPower(long[] replicas) {
     long survivor = replicas[random.nextInt(replicas.length)];
-    int disksLeft = cluster.servers().stream().mapToInt(host -> host.slots().size()).sum();
+    int disksLeft = cluster.servers().stream().mapToInt(JournalDrill::hardDisks).sum();
     for (ServerMachine host : cluster.servers()) {
       List<Long> disks = host.slots().stream().map(slot -> slot.disk().disk()).toList();
       if (disks.contains(survivor)) {
         host.crash(true, SECOND);
       } else if (Arrays.stream(replicas).anyMatch(disks::contains)
-          && disksLeft - disks.size() >= 2) {
-        disksLeft -= disks.size();
+          && disksLeft - hardDisks(host) >= 2) {
+        disksLeft -= hardDisks(host);
         host.crash(true, -1);
       }
     }
     scheduler.note("JOURNAL DRILL: " + disksLeft + " disks are left");
+  }
+
+  /** The file has the default policy, so its fold needs two of these. */
+  private static int hardDisks(ServerMachine host) {
+    return host.slots().size() - host.host().ssds();
   }
 
   private boolean readAndRemove(AshlarFileSystem fs, SimWorld world) throws AshlarException {

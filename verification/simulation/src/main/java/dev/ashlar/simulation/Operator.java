@@ -14,7 +14,7 @@ final class Operator {
   private final Cluster cluster;
   private final Scheduler scheduler;
   private final AuditClient auditor;
-  private final int width;
+  private final List<Policy> policies;
   private @Nullable Action action;
   private boolean acknowledged;
 
@@ -28,7 +28,7 @@ final class Operator {
     this.cluster = cluster;
     this.scheduler = scheduler;
     this.auditor = auditor;
-    width = plan.policies().stream().mapToInt(Policy::width).max().orElseThrow();
+    policies = plan.policies();
   }
 
   /** Plans the round's action if the fault calls for one. A drain leaves enough disks in use. */
@@ -42,7 +42,15 @@ final class Operator {
     } else if (fault.kind() == Fault.Kind.DRAIN) {
       List<SimDisk> disks = server.slots().stream().map(ServerMachine.DiskSlot::disk).toList();
       SimDisk disk = disks.get(fault.a() % disks.size());
-      boolean wholeServer = fault.a() % 5 > 1 && slots().count() - disks.size() >= width;
+      boolean wholeServer =
+          fault.a() % 5 > 1
+              && policies.stream()
+                  .allMatch(policy ->
+                      slots()
+                              .filter(slot ->
+                                  slot.ssd() == policy.ssd() && !disks.contains(slot.disk()))
+                              .count()
+                          >= policy.width());
       action =
           wholeServer
               ? new Action("server", "drain", List.of(server.name()), disks)

@@ -60,6 +60,13 @@ record Plan(
     int width = policies.stream().mapToInt(Policy::width).max().orElse(1);
     int masters = random.nextInt(5) == 0 ? 5 : 3;
     Hardware hardware = Hardware.draw(width, random);
+    if (seed % 3 == 0) { // SSDs for journals, and in half of these runs for the second policy too
+      boolean storesData = random.nextBoolean();
+      policies = List.of(policies.getFirst(), policies.getLast().withSsd(storesData));
+      hardware =
+          hardware.withSsds(
+              (storesData ? policies.getLast().width() + 1 : 2) + random.nextInt(3), random);
+    }
     List<Fault> faults = new ArrayList<>();
     for (int round = 0; round < rounds; round++) {
       addFaults(faults, round, masters, hardware, 2, random);

@@ -42,6 +42,10 @@ final class ServerMachine extends Machine {
       disk = newDisk(capacity);
     }
 
+    boolean ssd() {
+      return slots.indexOf(this) < host.ssds();
+    }
+
     SimDisk disk() {
       return disk;
     }
