@@ -44,7 +44,6 @@ final class DiskModel implements LoopDriver.Disk {
   }
 
   private final FileChannel image;
-  private final boolean delays;
 
   /** The end of the last write to each cached region. */
   private final List<Long> regions = new ArrayList<>();
@@ -53,12 +52,8 @@ final class DiskModel implements LoopDriver.Disk {
   private long head;
   private long idleAtNs = System.nanoTime();
 
-  /**
-   * @param delays whether requests take the modelled time, or are only counted
-   */
-  DiskModel(FileChannel image, boolean delays) {
+  DiskModel(FileChannel image) {
     this.image = image;
-    this.delays = delays;
   }
 
   Counters counters() {
@@ -119,7 +114,7 @@ final class DiskModel implements LoopDriver.Disk {
     counters = counters.plus(new Counters(seeks, read, written, ns));
     long now = System.nanoTime();
     idleAtNs = (now - idleAtNs > OVERHEAD_NS ? now : idleAtNs) + ns;
-    while (delays && idleAtNs - now > MIN_DELAY_NS) {
+    while (idleAtNs - now > MIN_DELAY_NS) {
       LockSupport.parkNanos(idleAtNs - now);
       now = System.nanoTime();
     }

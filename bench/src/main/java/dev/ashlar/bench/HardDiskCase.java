@@ -46,10 +46,8 @@ final class HardDiskCase implements AutoCloseable {
    * Starts a cluster with an empty volume and a gateway.
    *
    * @param ssd whether each host also has an SSD
-   * @param delays whether the disks are slow, or only count
    */
-  HardDiskCase(Settings settings, boolean ssd, boolean delays)
-      throws IOException, InterruptedException {
+  HardDiskCase(Settings settings, boolean ssd) throws IOException, InterruptedException {
     this.settings = settings;
     cluster =
         HostCluster.start(
@@ -57,7 +55,7 @@ final class HardDiskCase implements AutoCloseable {
             _ -> "127.0.0.1",
             (hosts, host) -> {
               for (int disk = 1; disk <= HostCluster.DISKS_PER_HOST; disk++) {
-                mount(hosts, hosts.disk(host, disk), delays);
+                mount(hosts, hosts.disk(host, disk));
               }
               String option = "--ssd=" + hosts.disk(host, 1).resolveSibling("ssd") + "=" + SSD_SIZE;
               return new HostCluster.Host(List.of(), ssd ? List.of(option) : List.of());
@@ -77,7 +75,7 @@ final class HardDiskCase implements AutoCloseable {
         && Files.exists(Path.of("/dev/loop-control"));
   }
 
-  private void mount(HostCluster hosts, Path point, boolean delays) throws IOException {
+  private void mount(HostCluster hosts, Path point) throws IOException {
     Path image = Path.of(Files.createDirectories(point).toRealPath() + ".image");
     long bytes = Math.max(DISK_BYTES, 4 * settings.bytes());
     hosts.execute(List.of("truncate", "--size=" + bytes, image.toString()));
@@ -91,7 +89,7 @@ final class HardDiskCase implements AutoCloseable {
             image.toString()));
     FileChannel file = FileChannel.open(image, READ, WRITE);
     hosts.own(file);
-    DiskModel disk = new DiskModel(file, delays);
+    DiskModel disk = new DiskModel(file);
     String label = "ashlar-bench-" + UUID.randomUUID();
     LoopDriver.attach(label, disk, bytes, false, point, () -> {});
     LocalDevice device = LocalDevice.find(label).orElseThrow();

@@ -307,7 +307,7 @@ public final class Main {
       return 0;
     }
     if (cases.contains(HardDiskCase.NAME)) {
-      try (HardDiskCase disks = new HardDiskCase(settings, ssd, /* delays= */ true)) {
+      try (HardDiskCase disks = new HardDiskCase(settings, ssd)) {
         disks.run(out);
       }
       return 0;

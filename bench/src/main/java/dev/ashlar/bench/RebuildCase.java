@@ -243,12 +243,16 @@ final class RebuildCase {
     long startNs = System.nanoTime();
     while (System.nanoTime() - startNs < TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
       activity.run();
+      long before = rebuiltBytes;
       ClusterStatus status = poll(files);
       if (condition.test(status)) {
         return status;
       }
+      if (rebuiltBytes > before) {
+        startNs = System.nanoTime();
+      }
     }
-    throw new IOException("Redundancy was not restored after " + TIMEOUT_SECONDS + " s");
+    throw new IOException("The rebuild made no progress for " + TIMEOUT_SECONDS + " s");
   }
 
   private ClusterStatus poll(AshlarFileSystem files) throws IOException {

@@ -48,8 +48,11 @@ final class ShapedNetwork {
     return SUBNET + (host + 1);
   }
 
-  /** Connects a new host. The first call also creates the switch and connects the client. */
-  HostCluster.Host join(HostCluster cluster, int host) throws IOException {
+  /**
+   * Connects a new host, and returns a command that runs its arguments there. The first call also
+   * creates the switch and connects the client.
+   */
+  List<String> join(HostCluster cluster, int host) throws IOException {
     if (bridge == 0) {
       bridge = newNamespace(cluster);
       run(bridge, "ip link add name switch up type bridge");
@@ -57,7 +60,7 @@ final class ShapedNetwork {
     }
     long namespace = newNamespace(cluster);
     connect(namespace, host);
-    return new HostCluster.Host(enter(namespace), List.of());
+    return enter(namespace);
   }
 
   private static long newNamespace(HostCluster cluster) throws IOException {

@@ -19,6 +19,10 @@ record SlowNetworkCase(Settings settings, ShapedNetwork network, HostCluster clu
   static final String NAME = "slow-network";
   private static final String VOLUME = "bench";
 
+  /** The worst case for heartbeats is a rebuild that does not yield to clients. */
+  private static final List<String> NO_YIELDING =
+      List.of("--rebuild-rate=1g", "--rebuild-busy-rate=1g");
+
   private interface Transfer {
     /** Moves as many bytes as the source has, and returns the rate in MB/s. */
     double run() throws IOException, InterruptedException;
@@ -26,7 +30,9 @@ record SlowNetworkCase(Settings settings, ShapedNetwork network, HostCluster clu
 
   static void run(Settings settings, ShapedNetwork network, Path source, Consumer<Result> out)
       throws IOException, InterruptedException {
-    try (HostCluster cluster = HostCluster.start(settings, ShapedNetwork::address, network::join)) {
+    HostCluster.Hardware hardware =
+        (hosts, host) -> new HostCluster.Host(network.join(hosts, host), NO_YIELDING);
+    try (HostCluster cluster = HostCluster.start(settings, ShapedNetwork::address, hardware)) {
       new SlowNetworkCase(settings, network, cluster, source).run(out);
     }
   }

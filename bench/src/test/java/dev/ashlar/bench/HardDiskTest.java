@@ -32,14 +32,17 @@ final class HardDiskTest {
    */
   private record Bound(VolumeJob job, int operations, double seeks, double bytes) {}
 
-  /** At rs-4-2. The margins allow for hedged reads and timed commits on an overloaded machine. */
+  /**
+   * At rs-4-2. The margins allow for hedged reads and timed commits on an overloaded machine, and
+   * for the zeros that precede small syncs.
+   */
   private static final List<Bound> BOUNDS =
       List.of(
-          new Bound(VolumeJob.WRITE, 64, 16, 2.5),
+          new Bound(VolumeJob.WRITE, 64, 14, 4.5),
           new Bound(VolumeJob.READ, 64, 4, 3),
           new Bound(VolumeJob.RANDOM_READ, 200, 2, 12),
-          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 150, 14, 40),
-          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 32, 28, 2.5));
+          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 150, 6, 80),
+          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 32, 15, 4.5));
 
   @Test
   @Tag("extended")
@@ -53,7 +56,7 @@ final class HardDiskTest {
         new Settings(
             program, cluster, 1, 3, "rs-4-2", Ports.free(), VOLUME_BYTES, 0, 0, 0, 0, 0, 0);
     List<Executable> checks = new ArrayList<>();
-    try (HardDiskCase disks = new HardDiskCase(settings, /* ssd= */ false, /* delays= */ false)) {
+    try (HardDiskCase disks = new HardDiskCase(settings, /* ssd= */ false)) {
       for (Bound bound : BOUNDS) {
         Result result =
             disks.run(bound.job(), "--io_size=" + bound.operations() * bound.job().blockBytes());
@@ -73,7 +76,7 @@ final class HardDiskTest {
     Path file = Files.createFile(dir.resolve("image"));
     try (FileChannel image =
         FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      DiskModel disk = new DiskModel(image, /* delays= */ false);
+      DiskModel disk = new DiskModel(image);
       for (int offset : new int[] {0, 10 * MIB, 180, 10 * MIB + 180}) {
         disk.write(offset, ByteBuffer.allocate(180));
       }
