@@ -167,6 +167,15 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
   }
 
   @Override
+  public long blockBytes(Task.Rebuild task) {
+    try {
+      return RebuildPlan.of(task).length();
+    } catch (AshlarException e) {
+      return 0; // the rebuild reports it
+    }
+  }
+
+  @Override
   public boolean isHung(long disk) {
     return disks.all().stream().anyMatch(d -> d.id() == disk && !d.hung().isEmpty());
   }

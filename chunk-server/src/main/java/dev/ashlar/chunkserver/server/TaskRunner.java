@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterReply.Task;
@@ -32,6 +33,11 @@ final class TaskRunner {
   /** Rebuilds that may wait per slot, so that a slot need not idle until the next heartbeat. */
   private static final int AHEAD_PER_SLOT = 3;
 
+  /** Rebuilds of small blocks that run per slot, so that they share the syncs of a hard disk. */
+  private static final int SMALL_PER_SLOT = 4;
+
+  private static final long SMALL_BLOCK_BYTES = (2 << 20) + (64 << 10);
+
   /** The number of recent rebuilds that are remembered for {@link #beginDeletion}. */
   private static final int RECENT = 4_096;
 
@@ -44,7 +50,8 @@ final class TaskRunner {
   private final int slots;
   private final TaskExecutor work;
   private final HeartbeatOutbox outbox;
-  private final PerDiskExecutor rebuilds;
+  private final Lane large;
+  private final Lane small;
   private final PerDiskExecutor maintenance;
   private final World world;
   private final Set<Long> knownTasks = new HashSet<>();
@@ -64,8 +71,8 @@ final class TaskRunner {
 
   private long rebuildSequence;
 
-  /** The target disk of each running rebuild. */
-  private final List<Long> running = new ArrayList<>();
+  /** The lane of the latest rebuild, which the next ones will probably take too. */
+  private Lane current;
 
   private volatile boolean stopping;
 
@@ -77,6 +84,10 @@ final class TaskRunner {
 
     long verify(Task.Verify task) throws AshlarException;
 
+    default long blockBytes(Task.Rebuild task) {
+      return BlockLayout.BLOCK_BYTES;
+    }
+
     /** Whether a disk is hung, so that its tasks may never finish. */
     default boolean isHung(long disk) {
       return false;
@@ -84,6 +95,13 @@ final class TaskRunner {
   }
 
   private record Target(BlockKey block, long disk) {}
+
+  /**
+   * The rebuilds of large or of small blocks.
+   *
+   * @param running the target disk of each running rebuild
+   */
+  private record Lane(int limit, PerDiskExecutor threads, List<Long> running) {}
 
   /** A job that returns the bytes processed. */
   private interface Job {
@@ -100,18 +118,23 @@ final class TaskRunner {
     this.work = work;
     this.outbox = outbox;
     this.world = world;
-    rebuilds =
-        new PerDiskExecutor(
-            world,
-            server + "-rebuild",
-            (slots + disks - 1) / disks,
-            slots * (1 + AHEAD_PER_SLOT) + 64);
+    large = lane(server + "-rebuild", slots, disks);
+    small = lane(server + "-rebuild-small", slots * SMALL_PER_SLOT, disks);
+    current = large;
     maintenance = new PerDiskExecutor(world, server + "-chores", 1, MAINTENANCE_QUEUE);
+  }
+
+  private Lane lane(String name, int limit, int disks) {
+    int queue = slots * (SMALL_PER_SLOT + AHEAD_PER_SLOT) + 64;
+    return new Lane(
+        limit,
+        new PerDiskExecutor(world, name, Math.ceilDiv(limit, disks), queue),
+        new ArrayList<>());
   }
 
   /** The number of additional rebuilds that this server would accept now. */
   synchronized int freeSlots() {
-    return Math.max(0, slots * (1 + AHEAD_PER_SLOT) - openRebuilds());
+    return Math.max(0, current.limit + slots * AHEAD_PER_SLOT - openRebuilds());
   }
 
   private int openRebuilds() {
@@ -147,7 +170,9 @@ final class TaskRunner {
 
   private void rebuild(Task.Rebuild task) {
     Target target = new Target(task.block(), task.disk());
+    Lane lane = work.blockBytes(task) <= SMALL_BLOCK_BYTES ? small : large;
     synchronized (this) {
+      current = lane;
       recent.remove(target);
       recent.put(target, ++rebuildSequence);
       List<Long> running = targets.get(target);
@@ -158,18 +183,18 @@ final class TaskRunner {
       targets.put(target, new ArrayList<>(List.of(task.id())));
     }
     run(
-        job -> rebuilds.execute(task.disk(), job),
+        job -> lane.threads.execute(task.disk(), job),
         () -> {
           Outcome ended =
-              isBeingDeleted(target) ? Outcome.BEING_DELETED : attempt(() -> inSlot(task));
+              isBeingDeleted(target) ? Outcome.BEING_DELETED : attempt(() -> inSlot(lane, task));
           finish(target, ended);
         },
         () -> finish(target, Outcome.BUSY));
   }
 
-  private long inSlot(Task.Rebuild task) throws AshlarException {
+  private long inSlot(Lane lane, Task.Rebuild task) throws AshlarException {
     try {
-      while (!tryTakeSlot(task.disk())) {
+      while (!tryTakeSlot(lane, task.disk())) {
         if (stopping) {
           throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping");
         }
@@ -183,16 +208,16 @@ final class TaskRunner {
       return work.rebuild(task);
     } finally {
       synchronized (this) {
-        running.remove((Long) task.disk());
+        lane.running.remove((Long) task.disk());
       }
     }
   }
 
   /** Takes a slot for a rebuild onto this disk, if one is free. */
-  private synchronized boolean tryTakeSlot(long disk) {
-    boolean free = running.stream().filter(d -> !work.isHung(d)).count() < slots;
+  private synchronized boolean tryTakeSlot(Lane lane, long disk) {
+    boolean free = lane.running.stream().filter(d -> !work.isHung(d)).count() < lane.limit;
     if (free) {
-      running.add(disk);
+      lane.running.add(disk);
     }
     return free;
   }
@@ -204,7 +229,7 @@ final class TaskRunner {
   private synchronized void finish(Target target, Outcome ended) {
     List<Long> ids = Objects.requireNonNull(targets.remove(target));
     int left = openRebuilds();
-    if (!ended.outcome().isEmpty() || left == slots || left == 0) {
+    if (!ended.outcome().isEmpty() || left == current.limit || left == 0) {
       reportResult(ids, ended);
       return;
     }
@@ -315,7 +340,8 @@ final class TaskRunner {
    */
   boolean stop() {
     stopping = true;
-    boolean rebuildsEnded = rebuilds.stop();
+    boolean rebuildsEnded = large.threads.stop();
+    rebuildsEnded &= small.threads.stop();
     return maintenance.stop() && rebuildsEnded;
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
@@ -14,6 +15,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.TaskResult;
 import java.lang.reflect.Proxy;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
@@ -116,6 +118,32 @@ class TaskRunnerTest {
     assertEquals(8, counted.next().results().size());
     assertTrue(runner.stop());
     assertEquals(2, heartbeats.get());
+  }
+
+  @Test
+  void severalSmallBlocksAreRebuiltInEachSlot() {
+    Semaphore started = new Semaphore(0);
+    GatedWork small =
+        new GatedWork() {
+          @Override
+          public long rebuild(Task.Rebuild task) throws AshlarException {
+            started.release();
+            return super.rebuild(task);
+          }
+
+          @Override
+          public long blockBytes(Task.Rebuild task) {
+            return 1 << 20;
+          }
+        };
+    TaskRunner runner = new TaskRunner("small", 2, 1, small, outbox, RealWorld.INSTANCE);
+    for (int i = 1; runner.freeSlots() > 0; i++) {
+      runner.accept(rebuild(i, i, 1));
+    }
+    assertTimeoutPreemptively(Duration.ofMinutes(1), () -> started.acquire(8));
+    assertTrue(runner.openTasks().length > 8, "Further ones are queued");
+    gate.release(1_000);
+    assertTrue(runner.stop());
   }
 
   @Test
