@@ -183,13 +183,14 @@ public final class DirectAppender {
     flushed = end - tail;
   }
 
-  /** Whether the next sync has to make a larger size durable. */
-  public boolean grows() {
-    return positioned && end() > filled;
+  /** The size up to which appends overwrite the file. */
+  public long filled() {
+    return filled;
   }
 
-  /** Extends the file with zeros to a multiple of the page size, for appends to overwrite. */
-  public void fillTo(long size) throws IOException {
+  /** Extends the file with whole pages of zeros, for appends to overwrite. */
+  public void fillTo(long limit) throws IOException {
+    long size = positioned ? limit / PAGE * PAGE : 0;
     flush();
     ByteBuffer zeros = buffer.duplicate().clear().position(PAGE).slice(); // after the partial page
     MemorySegment.ofBuffer(zeros).fill((byte) 0);

@@ -32,6 +32,9 @@ public final class RealSegmentFile implements SegmentFile {
   /** Space is preallocated in steps of this many bytes, as long as they fit. */
   public static final long RESERVE = 4 << 20;
 
+  /** With less free space than this, none of it is spent on zeros. */
+  private static final long ZEROS_FREE_BYTES = 128 << 20;
+
   private final ZeroAhead zeros = new ZeroAhead();
   private @Nullable FileChannel writer;
   private @Nullable DirectAppender appender;
@@ -192,9 +195,31 @@ public final class RealSegmentFile implements SegmentFile {
   public void sync() throws IOException {
     DirectAppender direct = appender;
     if (direct != null) {
-      zeros.sync(direct, owner.holesFreeSpace() ? reserved : 0); // btrfs never overwrites
+      sync(direct);
     } else {
       writer().force(false);
+    }
+  }
+
+  private void sync(DirectAppender direct) throws IOException {
+    long filled = direct.filled();
+    long size = zeros.beforeSync(direct.end(), filled, System.currentTimeMillis());
+    if (size > filled && owner.holesFreeSpace() && owner.usableBytes() > ZEROS_FREE_BYTES) {
+      direct.fillTo(tryReserve(size) ? size : 0); // not on btrfs, which never overwrites
+    }
+    direct.flush();
+    long startNs = System.nanoTime();
+    direct.sync();
+    if (direct.filled() > filled) {
+      zeros.grew(System.nanoTime() - startNs);
+    }
+  }
+
+  private boolean tryReserve(long end) throws IOException {
+    try {
+      return reserve(end);
+    } catch (NoSpaceException | AshlarException e) {
+      return false; // no space or no descriptor, which the sync does not need
     }
   }
 

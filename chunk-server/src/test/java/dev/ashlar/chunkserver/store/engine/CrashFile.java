@@ -74,7 +74,7 @@ final class CrashFile implements SegmentFile {
   public void sync() throws IOException {
     DirectAppender direct = appender;
     if (direct != null) {
-      if (direct.grows() && direct.end() < 16 * DirectAppender.PAGE) {
+      if (direct.end() > direct.filled() && direct.end() < 16 * DirectAppender.PAGE) {
         direct.fillTo((direct.end() / DirectAppender.PAGE + 4) * DirectAppender.PAGE);
       }
       direct.sync();
