@@ -2,7 +2,6 @@ package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.NullMarked;
 
@@ -22,19 +21,22 @@ final class BackgroundWindow {
   /** Keeps a rebuild advancing under any client load. */
   private static final double MIN_SHARE = 0.25;
 
+  /** The same for slow disks, whose rebuild takes a day even at full speed. */
+  private static final long MIN_SLOW_DISK_OPEN_MS = PERIOD_MS / 2 - DRAIN_MS;
+
   /** Leaves a delayed read enough of its timeout to complete. */
   private final long maxQueuedNs;
 
   private final long openMs;
-  private final BooleanSupplier heavyLoad;
+  private final ClientLoad load;
   private final LongSupplier leaderClockMs;
 
   /** The window's share of the period is the busy rate's share of the full rate. */
-  BackgroundWindow(RebuildLimits limits, BooleanSupplier heavyLoad, LongSupplier leaderClockMs) {
+  BackgroundWindow(RebuildLimits limits, ClientLoad load, LongSupplier leaderClockMs) {
     double share = (double) limits.busyBytesPerSecond() / limits.bytesPerSecond();
     openMs = share >= 1 ? PERIOD_MS : Math.round(PERIOD_MS * Math.max(share, MIN_SHARE)) - DRAIN_MS;
     maxQueuedNs = limits.slowSource().toNanos() / 3;
-    this.heavyLoad = heavyLoad;
+    this.load = load;
     this.leaderClockMs = leaderClockMs;
   }
 
@@ -45,7 +47,8 @@ final class BackgroundWindow {
    */
   long delayNs(long queuedNs) {
     long phaseMs = Math.floorMod(leaderClockMs.getAsLong(), PERIOD_MS);
-    if (phaseMs < openMs || queuedNs >= maxQueuedNs || !heavyLoad.getAsBoolean()) {
+    long closesMs = load.waitsForDisks() ? Math.max(openMs, MIN_SLOW_DISK_OPEN_MS) : openMs;
+    if (phaseMs < closesMs || queuedNs >= maxQueuedNs || !load.heavy()) {
       return 0;
     }
     return TimeUnit.MILLISECONDS.toNanos(PERIOD_MS - phaseMs);

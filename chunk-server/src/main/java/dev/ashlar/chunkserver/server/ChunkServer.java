@@ -166,8 +166,7 @@ public final class ChunkServer implements AutoCloseable {
               config.rebuild().busyBytesPerSecond(),
               load::busy,
               world::nanoTime);
-      BackgroundWindow window =
-          new BackgroundWindow(config.rebuild(), load::heavy, gate::leaderClockMs);
+      BackgroundWindow window = new BackgroundWindow(config.rebuild(), load, gate::leaderClockMs);
       RpcPeers peers = new RpcPeers(others, config.rebuild().slowSource());
       parityRepair =
           new ParityRepair(

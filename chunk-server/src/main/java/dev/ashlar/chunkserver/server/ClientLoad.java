@@ -12,7 +12,10 @@ final class ClientLoad {
   /** This many bytes within one interval are heavy load: 8 MiB or 256 requests a second. */
   private static final int HEAVY_BYTES = 8 << 20;
 
-  /** So is this much waiting for disks. A hard disk is saturated far below those rates. */
+  /** A request that takes longer than this has waited for a slow disk. */
+  private static final long SEEK_NS = 4_000_000;
+
+  /** So much of such waiting is heavy load too. A hard disk is saturated far below those rates. */
   private static final long HEAVY_WAIT_NS = 200_000_000;
 
   private static final long INTERVAL_NS = 1_000_000_000;
@@ -23,11 +26,13 @@ final class ClientLoad {
   private long intervalBytes;
   private long intervalWaitNs;
   private long heavyUntilNs;
+  private long waitingUntilNs;
 
   ClientLoad(LongSupplier clockNs) {
     this.clockNs = clockNs;
     intervalStartNs = clockNs.getAsLong();
     heavyUntilNs = intervalStartNs;
+    waitingUntilNs = intervalStartNs;
     lastNs = intervalStartNs - RECENT_NS;
   }
 
@@ -55,8 +60,11 @@ final class ClientLoad {
       intervalWaitNs = 0;
     }
     intervalBytes += bytes;
-    intervalWaitNs += waitNs;
-    if (intervalBytes >= HEAVY_BYTES || intervalWaitNs >= HEAVY_WAIT_NS) {
+    intervalWaitNs += waitNs > SEEK_NS ? waitNs : 0;
+    if (intervalWaitNs >= HEAVY_WAIT_NS) {
+      waitingUntilNs = lastNs + INTERVAL_NS;
+    }
+    if (intervalBytes >= HEAVY_BYTES) {
       heavyUntilNs = lastNs + INTERVAL_NS;
     }
   }
@@ -68,6 +76,11 @@ final class ClientLoad {
 
   /** Whether clients ask for so much that they compete with background work for throughput. */
   synchronized boolean heavy() {
-    return clockNs.getAsLong() - heavyUntilNs < 0;
+    return clockNs.getAsLong() - heavyUntilNs < 0 || waitsForDisks();
+  }
+
+  /** Whether clients spend much time waiting for slow disks. */
+  synchronized boolean waitsForDisks() {
+    return clockNs.getAsLong() - waitingUntilNs < 0;
   }
 }

@@ -36,6 +36,9 @@ final class TaskRunner {
   /** Rebuilds of small blocks that run per slot, so that they share the syncs of a hard disk. */
   private static final int SMALL_PER_SLOT = 4;
 
+  /** Bounds their memory if there are many slots. */
+  private static final int MAX_SMALL = 16;
+
   private static final long SMALL_BLOCK_BYTES = (2 << 20) + (64 << 10);
 
   /** The number of recent rebuilds that are remembered for {@link #beginDeletion}. */
@@ -119,7 +122,11 @@ final class TaskRunner {
     this.outbox = outbox;
     this.world = world;
     large = lane(server + "-rebuild", slots, disks);
-    small = lane(server + "-rebuild-small", slots * SMALL_PER_SLOT, disks);
+    small =
+        lane(
+            server + "-rebuild-small",
+            Math.min(slots * SMALL_PER_SLOT, Math.max(slots, MAX_SMALL)),
+            disks);
     current = large;
     maintenance = new PerDiskExecutor(world, server + "-chores", 1, MAINTENANCE_QUEUE);
   }

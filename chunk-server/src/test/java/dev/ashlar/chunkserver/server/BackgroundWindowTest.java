@@ -21,7 +21,7 @@ class BackgroundWindowTest {
   private long nowMs = 10_200;
   private final ClientLoad load = new ClientLoad(() -> nowMs * 1_000_000);
   private final BackgroundWindow window =
-      new BackgroundWindow(RebuildLimits.DEFAULT, load::heavy, () -> nowMs);
+      new BackgroundWindow(RebuildLimits.DEFAULT, load, () -> nowMs);
 
   @ParameterizedTest
   @CsvSource({
@@ -37,7 +37,7 @@ class BackgroundWindowTest {
       int bytes, int everyMs, long busyMib, int openPerSecond) {
     RebuildLimits limits =
         new RebuildLimits(2, 1024L * MIB, busyMib * MIB, MIB, Duration.ofSeconds(5));
-    BackgroundWindow limited = new BackgroundWindow(limits, load::heavy, () -> nowMs);
+    BackgroundWindow limited = new BackgroundWindow(limits, load, () -> nowMs);
     int open = 0;
     for (int ms = -1000; ms < 1000; ms++, nowMs++) {
       if (ms % everyMs == 0) {
@@ -61,6 +61,8 @@ class BackgroundWindowTest {
       nowMs += 10 - waitMs;
     }
     assertEquals(heavy, window.delayNs(0) > 0);
+    nowMs = 11_399;
+    assertEquals(0, window.delayNs(0), "Slow disks rebuild for half of the time");
   }
 
   @Test
