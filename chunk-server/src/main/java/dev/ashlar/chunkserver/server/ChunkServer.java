@@ -355,7 +355,7 @@ public final class ChunkServer implements AutoCloseable {
     } else {
       disk.store().end();
     }
-    LOG.info("Disk {} in {} is no longer configured", DiskName.id(disk.id()), disk.path());
+    LOG.info("Disk {} in {} is closed", DiskName.id(disk.id()), disk.path());
   }
 
   /** Builds the next heartbeat. Heartbeat thread only. */
@@ -364,6 +364,7 @@ public final class ChunkServer implements AutoCloseable {
     for (ServedDisk d : dirs == null ? List.<ServedDisk>of() : disks.reconfigure(dirs)) {
       var _ = world.start(config.name() + "-release-" + DiskName.id(d.id()), () -> release(d));
     }
+    disks.reopenDamaged(this::release);
     startDiskMonitors();
     List.copyOf(monitors.values()).forEach(DiskMonitor::detectHang);
     reportedBlank = disks.blank();

@@ -22,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -104,8 +105,9 @@ final class DiskSet implements AutoCloseable {
       this.dir = dir;
     }
 
-    void run(Opener opener) {
+    void run(Runnable first, Opener opener) {
       try {
+        first.run();
         if (gate.awaitConsent(() -> started.complete(true))) {
           store.complete(opener.open(dir, id -> disk = id));
         }
@@ -222,10 +224,37 @@ final class DiskSet implements AutoCloseable {
     return disks;
   }
 
+  /**
+   * Opens the disks again whose index has to be rebuilt.
+   *
+   * @param release closes a disk; may block
+   */
+  void reopenDamaged(Consumer<ServedDisk> release) {
+    for (ServedDisk d : disks) {
+      if (d.store().report().state() == DiskState.OPENING) {
+        reopen(d, release);
+      }
+    }
+  }
+
+  private synchronized void reopen(ServedDisk disk, Consumer<ServedDisk> release) {
+    if (!closed) {
+      Opening opening = beginOpening(disk.dir(), () -> release.accept(disk));
+      opening.disk = disk.id();
+      disks.remove(disk);
+      serveWhenOpen(opening);
+    }
+  }
+
   private Opening beginOpening(DiskDir dir) {
+    return beginOpening(dir, () -> {});
+  }
+
+  private Opening beginOpening(DiskDir dir, Runnable first) {
     Opening opening = new Opening(dir, new FormatGate(dir, inspector, world));
     openings.add(opening);
-    var _ = world.start(server + "-open-" + dir.path().getFileName(), () -> opening.run(opener));
+    var _ =
+        world.start(server + "-open-" + dir.path().getFileName(), () -> opening.run(first, opener));
     return opening;
   }
 

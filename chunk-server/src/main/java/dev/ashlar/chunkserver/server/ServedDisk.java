@@ -58,6 +58,10 @@ final class ServedDisk {
     return store.diskId();
   }
 
+  DiskDir dir() {
+    return dir;
+  }
+
   Path path() {
     return dir.path();
   }

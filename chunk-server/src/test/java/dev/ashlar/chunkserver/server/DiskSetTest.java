@@ -9,8 +9,13 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.chunkserver.store.engine.Bytes;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
+import dev.ashlar.chunkserver.store.engine.Until;
+import dev.ashlar.chunkserver.store.index.IndexKeys;
+import dev.ashlar.chunkserver.store.index.LmdbStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
@@ -18,6 +23,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,6 +52,32 @@ class DiskSetTest {
       disks.setFeatureLevel(5);
       assertEquals(DiskState.UP, disks.reports().getFirst().state());
       assertTrue(disks.reports().getFirst().ssd());
+    }
+  }
+
+  @Test
+  @Timeout(120)
+  void diskWithADamagedLargeIndexIsOpenedAgain(@TempDir Path dir) throws IOException {
+    DiskDir disk = new DiskDir(dir, 0);
+    try (BlockStore store = store(disk)) {
+      Bytes.put(store, new BlockKey(1, 1, 0), Bytes.random(1, 1_000));
+    }
+    try (LmdbStore index = LmdbStore.open(dir.resolve("index"))) {
+      index.delete(IndexKeys.fence(1));
+      index.commit();
+    }
+    try (var file = new RandomAccessFile(dir.resolve("index/data.mdb").toFile(), "rw")) {
+      file.setLength(65 << 20);
+    }
+    try (DiskSet disks =
+        DiskSet.open("s", List.of(disk), _ -> null, (d, _) -> store(d), RealWorld.INSTANCE)) {
+      ServedDisk first = disks.all().getFirst();
+      Until.holds(() -> {
+        disks.reopenDamaged(d -> d.store().close());
+        assertTrue(disks.reports().stream().noneMatch(r -> r.state() == DiskState.FAILED));
+        return !disks.all().isEmpty() && !disks.all().contains(first);
+      });
+      assertEquals(1, disks.all().getFirst().report().blocks());
     }
   }
 

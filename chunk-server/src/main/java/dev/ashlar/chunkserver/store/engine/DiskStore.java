@@ -354,8 +354,10 @@ public final class DiskStore implements BlockStore {
     } catch (IOException e) {
       LOG.debug("Disk {}: cannot ask for its space", DiskName.id(diskId()), e);
     }
-    DiskState now =
-        failed != null ? DiskState.FAILED : full != null ? DiskState.FULL : DiskState.UP;
+    DiskState now = full != null ? DiskState.FULL : DiskState.UP;
+    if (failed != null) { // the blocks are not lost if the disk only has to be opened again
+      now = failed.getCause() instanceof IndexException.Late ? DiskState.OPENING : DiskState.FAILED;
+    }
     String error = failed != null ? String.valueOf(failed.getMessage()) : full == null ? "" : full;
     return new DiskReport(
         diskId(),

@@ -67,6 +67,9 @@ final class Recovery {
   /** Segments with pages that could not be read. */
   private final Set<Integer> unreadable = new HashSet<>();
 
+  /** Whether the index may name bytes that are lost. Seals after the synced part are verified. */
+  private boolean suspect;
+
   private int uncommitted;
 
   /** How many more unreadable pages are tolerated. Each may take a dying disk many seconds. */
@@ -234,6 +237,7 @@ final class Recovery {
         || place.length() == 0
         || unreadable.contains(LogAddress.segment(place.address()))) {
       state.damagedUpTo = Math.max(state.damagedUpTo, place.end());
+      suspect = true;
     }
   }
 
@@ -391,7 +395,7 @@ final class Recovery {
       state.space.allocated(segment.id(), segment.file().allocated());
     }
     List<GroupDigest> groups = new ArrayList<>();
-    boolean suspect = !damage.isEmpty();
+
     for (IndexSummary.Counter c : index.summary().counters()) {
       switch (c.kind()) {
         case GROUP -> groups.add(new GroupDigest(c.id(), c.first(), c.second()));

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * from the log. Read methods take the view to use, committed or pending.
  */
 public final class BlockIndex {
-  private static final char POSITION = 'p';
+  static final char POSITION = 'p';
   private static final char DAMAGE = 'd';
 
   /**

@@ -79,7 +79,10 @@ final class CheckpointedStore implements OrderedStore {
     try {
       byte[] stored = durable.committed().get(DIGEST_KEY);
       byte[] mark = durable.committed().get(SUMMARIZED_KEY);
-      long marked = BlockIndex.number(SUMMARIZED_KEY, mark, 0) + hash(SUMMARIZED_KEY, mark);
+      long marked =
+          BlockIndex.number(SUMMARIZED_KEY, mark, 0)
+              - positionHash(durable.committed())
+              + hash(SUMMARIZED_KEY, mark);
       summarized = mark != null && Arrays.equals(stored, digestEntry(marked));
       List<byte[]> lastKeys = summarized ? durable.lastKeysIfLarge() : null;
       if (lastKeys != null) {
@@ -206,7 +209,8 @@ final class CheckpointedStore implements OrderedStore {
         nextDigest += write(entry.getKey(), entry.getValue());
       }
       long unmarked = nextDigest - hash(SUMMARIZED_KEY, durable.pending().get(SUMMARIZED_KEY));
-      nextDigest += write(SUMMARIZED_KEY, BlockIndex.number(SUMMARIZED_KEY, unmarked));
+      long mark = unmarked + positionHash(durable.pending());
+      nextDigest += write(SUMMARIZED_KEY, BlockIndex.number(SUMMARIZED_KEY, mark));
       durable.put(DIGEST_KEY, digestEntry(nextDigest));
       durable.commit();
     } finally {
@@ -217,6 +221,12 @@ final class CheckpointedStore implements OrderedStore {
     summarized = true;
     bufferedBytes = nextBytes;
     buffer = next;
+  }
+
+  /** Part of the mark, because releases before 0.4.0 change rows without changing the digest. */
+  private static long positionHash(View view) throws IOException {
+    byte[] key = IndexKeys.meta(BlockIndex.POSITION);
+    return hash(key, view.get(key));
   }
 
   /** Writes or deletes a durable entry, and returns the change of the digest. */

@@ -172,9 +172,7 @@ public final class LargeIndexStore implements OrderedStore {
 
   private void fail(Exception e) {
     failure =
-        new IndexException(
-            "its index is damaged (" + e.getMessage() + "); a restart of the server rebuilds it",
-            e);
+        new IndexException.Late("its index is damaged and will be rebuilt: " + e.getMessage(), e);
   }
 
   private synchronized void endProbing() {

@@ -29,7 +29,7 @@ public final class Bytes {
 
   private Bytes() {}
 
-  static byte[] random(long seed, int length) {
+  public static byte[] random(long seed, int length) {
     byte[] bytes = new byte[length];
     new Random(seed).nextBytes(bytes);
     return bytes;
@@ -64,7 +64,7 @@ public final class Bytes {
     }
   }
 
-  static void put(BlockStore store, BlockKey key, byte[] whole) throws IOException {
+  public static void put(BlockStore store, BlockKey key, byte[] whole) throws IOException {
     put(store, key, 1, 0, 0, whole, 1 << 20);
   }
 

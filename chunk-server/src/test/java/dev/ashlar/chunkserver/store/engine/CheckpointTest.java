@@ -102,7 +102,7 @@ class CheckpointTest {
   }
 
   @Test
-  void damageInALargeIndexFailsTheDiskUntilARestartRebuildsIt() throws Exception {
+  void damageInALargeIndexAsksForTheDiskToBeOpenedAgain() throws Exception {
     try (DiskStore store = DiskStore.open(dir, OPTIONS)) {
       for (int chunk = 1; chunk <= 20; chunk++) {
         Bytes.put(store, key(chunk, 1), Bytes.random(chunk, 1_000));
@@ -118,7 +118,7 @@ class CheckpointTest {
     }
     try (DiskStore store = DiskStore.open(dir, OPTIONS)) {
       assertEquals(20, store.report().blocks());
-      Until.holds(() -> store.report().state() == DiskState.FAILED);
+      Until.holds(() -> store.report().state() == DiskState.OPENING);
     }
     try (DiskStore store = DiskStore.open(dir, OPTIONS)) {
       assertEquals(1, store.state().index.fence(store.state().index.committed(), 1));

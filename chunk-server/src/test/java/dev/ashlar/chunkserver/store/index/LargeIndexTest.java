@@ -131,6 +131,19 @@ class LargeIndexTest {
   }
 
   @Test
+  void aReleaseThatIgnoresTheDigestInvalidatesTheSummary() throws IOException {
+    byte[] position = IndexKeys.meta(BlockIndex.POSITION);
+    try (LmdbStore store = LmdbStore.open(dir)) {
+      store.delete(IndexKeys.block(row(1).key()));
+      store.delete(IndexKeys.grouped(1, row(1).key()));
+      store.put(position, BlockIndex.number(position, 1));
+      store.commit();
+    }
+    open();
+    assertEquals(BLOCKS / 10 - 1, index.summary().counters().get(1).first());
+  }
+
+  @Test
   void aSweepInSmallBatchesVisitsEveryEntry() throws IOException {
     IndexCheck check = new IndexCheck();
     int[] reads = {0};
