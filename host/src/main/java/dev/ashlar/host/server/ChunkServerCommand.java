@@ -5,7 +5,6 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.Timing;
-import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
@@ -127,7 +126,7 @@ public final class ChunkServerCommand extends DescribedCommand {
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     ServerArguments a = ServerArguments.of(in, options());
     ChunkServerConfig config = config(a);
-    requireClasses(config.disks());
+
     Credentials credentials = a.credentials(IdentityRole.CHUNK_SERVER);
     boolean encrypted = a.on(ServerArguments.REQUIRE_ENCRYPTION);
     if (encrypted) {
@@ -171,9 +170,7 @@ public final class ChunkServerCommand extends DescribedCommand {
 
   private void reloadDisks(Invocation in, ChunkServer server) {
     try {
-      List<DiskDir> disks = config(ServerArguments.of(in, options())).disks();
-      requireClasses(disks);
-      server.setDisks(disks);
+      server.setDisks(config(ServerArguments.of(in, options())).disks());
     } catch (UsageException | IOException e) {
       LoggerFactory.getLogger(ChunkServerCommand.class)
           .error("Keeping the present disks: {}", Program.explain(e));
@@ -243,12 +240,6 @@ public final class ChunkServerCommand extends DescribedCommand {
     List<DiskDir> disks = new ArrayList<>(a.disks("disk"));
     a.disks("ssd").forEach(d -> disks.add(d.withSsd(true)));
     return disks;
-  }
-
-  private static void requireClasses(List<DiskDir> disks) throws IOException {
-    for (DiskDir disk : disks) {
-      DiskDirectory.requireClass(disk.path(), disk.ssd());
-    }
   }
 
   /** Returns the address to advertise, or an empty string for the listening address. */
