@@ -33,7 +33,7 @@ public final class JournalFormat {
   public static final int MAX_SSD_BYTES = 64 << 20;
 
   /** Replaces {@link #MAX_RECORD_BYTES} in such a journal. */
-  public static final int MAX_SSD_RECORD_BYTES = 8 << 20;
+  public static final int MAX_SSD_RECORD_BYTES = 4 << 20;
 
   /** Bytes at a file offset. */
   public record Write(long offset, byte[] bytes) {}

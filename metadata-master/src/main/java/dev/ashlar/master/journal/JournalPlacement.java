@@ -32,6 +32,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Chooses the disks of journals, and of the mirrored chunks that they are folded into. */
@@ -66,13 +67,19 @@ record JournalPlacement(
     List<Long> ssds =
         topology.disks().keySet().stream()
             .filter(disk -> view.takesJournals(disk) && !topology.lifecycle().draining(disk))
-            .toList();
+            .collect(Collectors.toCollection(ArrayList::new));
+    Collections.shuffle(ssds, metadata.world().random());
+    long usableSsds = disks.stream().filter(topology::isSsd).count();
+    long hardDisks = disks.size() - usableSsds;
+    // A fold needs two disks of one class.
+    boolean foldable =
+        policy.ssd() ? usableSsds >= needed || hardDisks >= needed - 1 : hardDisks >= needed;
     long[] replicas =
         ssds(topology, ssds, disks, policy.m() + 1)
             .orElseGet(() -> spread(topology, members, policy.m() + 1, usable));
     if (members.size() < code.minimumBlocks()
         || replicas.length < Journals.replicasNeeded(policy, topology.isSsd(replicas[0]))
-        || disks.stream().filter(disk -> policy.ssd() || !topology.isSsd(disk)).count() < needed) {
+        || !foldable) {
       throw new AshlarException(
           ErrorCode.NO_SPACE, "Too few disks are available for a journal of policy " + policy);
     }

@@ -100,7 +100,8 @@ public record Topology(
 
   /** The disks and groups of one device class. Placement never looks beyond a class. */
   public Topology ofClass(boolean ssd) {
-    if (disks.values().stream().allMatch(disk -> disk.ssd() == ssd)) {
+    if (disks.values().stream().allMatch(disk -> disk.ssd() == ssd)
+        && groups.values().stream().allMatch(group -> Policies.of(group.policy()).ssd() == ssd)) {
       return this;
     }
     SortedMap<Long, DiskRow> ownDisks = new TreeMap<>(disks);

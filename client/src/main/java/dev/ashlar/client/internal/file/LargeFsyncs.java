@@ -40,7 +40,7 @@ final class LargeFsyncs {
     }
   }
 
-  /** Has the next fsync committed, so that the time of a commit stays known. */
+  /** Makes the next fsync commit, so that the time of a commit stays known. */
   void journalEnded() {
     commitsLeft = Math.max(1, commitsLeft);
   }
