@@ -613,7 +613,8 @@ public final class AshlarFileSystem implements AutoCloseable {
   /**
    * The version of a file that has no writer. No writer can open the file until {@link
    * ExtentRequest.LeaseVersion#TERM} after the start of this call. Empty if the file has a writer,
-   * or the cluster cannot promise that.
+   * or the cluster cannot promise that. Changes that need no open file, such as a removal, do not
+   * wait.
    */
   public OptionalLong leaseVersion(long inode) throws AshlarException {
     long version =

@@ -166,7 +166,7 @@ class VolumeHandoverTest {
   }
 
   @Test
-  void aReaderSeesTheFirstWriteOfEachNewWriter() throws IOException {
+  void aReaderSeesTheFirstWriteOfEachNewWriter() throws Exception {
     rig.volume("create quiet 1m");
     AtomicInteger acknowledged = new AtomicInteger();
     int last = 5;
@@ -186,6 +186,7 @@ class VolumeHandoverTest {
         int known = acknowledged.get();
         assertTrue(read(reader, 0, 1)[0] >= known, "a read missed write " + known);
       }
+      assertEquals(true, writers.get());
       assertEquals(last, read(reader, 0, 1)[0]);
     }
   }

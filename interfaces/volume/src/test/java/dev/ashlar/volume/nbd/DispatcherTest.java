@@ -61,9 +61,10 @@ class DispatcherTest {
   @Test
   void aFailureOfTheInputEndsTheRun() {
     IOException failure = new EOFException();
+    Thread caller = Thread.currentThread();
     Dispatcher.Source source =
         () -> {
-          if (!Thread.currentThread().isVirtual() && inline.get() > 0) {
+          if (!Thread.currentThread().equals(caller)) {
             throw failure;
           }
           return next(_ -> {});

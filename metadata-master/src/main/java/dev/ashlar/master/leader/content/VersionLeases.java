@@ -50,9 +50,9 @@ public final class VersionLeases {
     return metadata.read(txn -> {
       Tables t = new Tables(txn);
       var file = t.inode(inode);
-      return file == null || t.lease(inode) != null || Journals.openOf(t, inode) != null
-          ? REFUSED
-          : new VersionLeased(file.attr().version());
+      boolean changing =
+          t.lease(inode) != null || Journals.openOf(t, inode) != null || t.isBeingEdited(inode);
+      return file == null || changing ? REFUSED : new VersionLeased(file.attr().version());
     });
   }
 
