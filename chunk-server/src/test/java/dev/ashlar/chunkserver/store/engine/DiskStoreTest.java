@@ -288,7 +288,7 @@ class DiskStoreTest {
     Path identity = dir.resolve("d/disk.identity");
     String text = Files.readString(identity);
     Files.writeString(identity, text.replace("format=1", "format=3"));
-    refused("format '2'", this::open);
+    refused("format '3'", this::open);
     Files.writeString(identity, text.replace("cluster=0", "cluster=5"));
     refused("damaged", this::open);
     Files.delete(identity);
