@@ -167,15 +167,15 @@ class VolumeHandoverTest {
 
   @Test
   void aReaderSeesTheFirstWriteOfEachNewWriter() throws Exception {
-    rig.volume("create quiet 1m");
+    rig.volume("create reopened 1m");
     AtomicInteger acknowledged = new AtomicInteger();
     int last = 5;
-    try (VolumeConnection reader = connect("b", "quiet");
+    try (VolumeConnection reader = connect("b", "reopened");
         ExecutorService threads = Executors.newCachedThreadPool()) {
       Future<?> writers =
           threads.submit(() -> {
             for (int value = 1; value <= last; value++) {
-              try (VolumeConnection writer = connect("a", "quiet")) {
+              try (VolumeConnection writer = connect("a", "reopened")) {
                 write(writer, 0, new byte[] {(byte) value});
                 acknowledged.set(value);
               }
