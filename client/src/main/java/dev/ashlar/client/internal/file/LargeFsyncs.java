@@ -1,7 +1,7 @@
 package dev.ashlar.client.internal.file;
 
 /**
- * Decides whether the large fsyncs of a file go to a journal on SSDs. That sends their data three
+ * Decides whether the large fsyncs of a file go to a journal on SSDs. That sends their data m+1
  * more times, so it pays only if the network is fast and the file's disks are slow. The times of
  * both ways show that. Guarded by the file's commit lock.
  */

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Chooses the thread for each request of a connection. Normally each gets a virtual thread. While
  * the client sends one quick request at a time, a platform thread receives them and runs them
- * itself, which saves most of their context switches. If such a request stalls, the connection's
- * own thread resumes receiving, so later requests wait for at most twice {@link #STALL_NS}.
+ * itself, which saves the handoff to another thread. If such a request stalls, the connection's own
+ * thread resumes receiving, so later requests wait for at most twice {@link #STALL_NS}.
  */
 final class Dispatcher {
   /** So many requests in a row must have been quick and alone. */
