@@ -120,6 +120,13 @@ public final class DiskActions {
     List<String> note = Files.exists(REPLACED) ? Files.readAllLines(REPLACED) : List.of();
     if (note.size() >= 2 && note.getFirst().equals(text)) {
       Path path = Path.of(note.get(1));
+      Path current = text.startsWith("/") ? Storage.mountPointOf(Path.of(text)) : null;
+      if (current != null && !current.equals(path)) {
+        // Device names change with a reboot or a swap.
+        throw new FailedException(
+            "'%s' is now the disk %s, but an unfinished replacement used that name for %s: name the disk by its path"
+                .formatted(text, current, path));
+      }
       return server.disks().stream()
           .filter(disk -> disk.path().equals(path))
           .findAny()
