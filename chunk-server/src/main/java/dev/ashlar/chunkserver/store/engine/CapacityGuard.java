@@ -27,6 +27,10 @@ final class CapacityGuard {
     this.options = options;
   }
 
+  boolean isLimited() {
+    return options.capacityBytes() > 0;
+  }
+
   /** Throws NO_SPACE unless this many more bytes fit. */
   void requireSpace(int bytes) throws IOException {
     String full = full(bytes);

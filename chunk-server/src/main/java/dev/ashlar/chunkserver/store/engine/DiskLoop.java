@@ -170,6 +170,8 @@ final class DiskLoop implements Runnable {
       }
       if (idle && !busy) {
         mark();
+        boolean unused = verified && punchRate.idleNs() >= IDLE_MILLIS * 1_000_000;
+        busy = unused && writer.prepareSegments();
       }
     }
     return busy;

@@ -44,13 +44,18 @@ final class EpochReclaimer<T> {
 
   private long pins;
 
-  /** The number of readers so far. */
+  /** The number of readers so far, without the scrub. */
   synchronized long pins() {
     return pins;
   }
 
   synchronized Pin pin() {
     pins++;
+    return pinForScrub();
+  }
+
+  /** The scrub of a large disk never pauses for long, so it must not make the disk look busy. */
+  synchronized Pin pinForScrub() {
     Generation<T> last = generations.getLast();
     last.readers++;
     return new Pin(last);

@@ -48,6 +48,11 @@ final class PunchRate {
     return nowNs - lastUseNs >= IDLE_NS ? Long.MAX_VALUE : credit;
   }
 
+  /** The time without requests, as of the last {@link #allowance}. */
+  long idleNs() {
+    return lastNs - lastUseNs;
+  }
+
   void spend(long bytes) {
     credit = Math.max(-BURST_BYTES, credit - bytes);
   }

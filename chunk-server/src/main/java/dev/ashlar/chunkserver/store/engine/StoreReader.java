@@ -306,7 +306,7 @@ final class StoreReader {
     BlockVerifier verifier = spare == null ? new BlockVerifier(state.log) : spare;
     List<BadBlock> bad = new ArrayList<>();
     for (BlockKey key : keys) {
-      EpochReclaimer<StoreState.Retired>.Pin lease = state.epochs.pin();
+      EpochReclaimer<StoreState.Retired>.Pin lease = state.epochs.pinForScrub();
       try {
         BlockRow row = row(key);
         String fault = row == null ? null : verifier.fault(row);

@@ -228,6 +228,11 @@ final class StoreWriter {
     appender.tryAppendMark();
   }
 
+  /** Does a step of idle work for later writes. A capacity limit leaves no room for that. */
+  boolean prepareSegments() throws IOException {
+    return !capacity.isLimited() && log.prepareSegments();
+  }
+
   /** Frees some space that no reader uses any more. Returns false if there was nothing to do. */
   boolean reclaim() throws IOException {
     return reclaimer.step(Long.MAX_VALUE, _ -> {}, () -> true);

@@ -75,10 +75,11 @@ public final class DirectAppender {
   /**
    * Opens an existing file.
    *
+   * @param zeroBytes the size up to which it holds zeros for appends to overwrite
    * @throws UnsupportedOperationException if Java cannot do this here, or only in larger units
    * @throws IOException if the file system cannot, or if the file cannot be opened
    */
-  static DirectAppender open(Path file, Memory memory) throws IOException {
+  static DirectAppender open(Path file, Memory memory, long zeroBytes) throws IOException {
     if (PAGE % Files.getFileStore(file).getBlockSize() != 0) {
       throw new UnsupportedOperationException(
           "The file system's block size does not divide the page size");
@@ -86,7 +87,9 @@ public final class DirectAppender {
     FileChannel channel =
         LinuxFiles.open(
             file, StandardOpenOption.READ, StandardOpenOption.WRITE, DirectOption.get());
-    return over(channel, memory);
+    DirectAppender appender = over(channel, memory);
+    appender.filled = zeroBytes;
+    return appender;
   }
 
   /** Creates an appender that takes ownership of the channel. */

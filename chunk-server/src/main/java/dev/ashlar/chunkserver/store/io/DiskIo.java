@@ -28,6 +28,14 @@ public interface DiskIo extends AutoCloseable {
 
   void syncDirectory() throws IOException;
 
+  /**
+   * Does a short step of work that makes future files of this size faster to write. Returns false
+   * if there is none.
+   */
+  default boolean prepareFiles(int bytes) throws IOException {
+    return false;
+  }
+
   /** False if only deleting a whole file reliably frees space. */
   default boolean holesFreeSpace() {
     return true;

@@ -28,6 +28,7 @@ public final class RealDiskIo implements DiskIo {
 
   private final Path directory;
   private final FileStore space;
+  private final SpareSegments spares;
   private final boolean holesFreeSpace;
   private final DirectAppender.Memory memory = new DirectAppender.Memory();
   private final IdleReadChannels readers = new IdleReadChannels(OPEN_READERS);
@@ -41,6 +42,11 @@ public final class RealDiskIo implements DiskIo {
   private record Free(long bytes, long askedNs) {}
 
   public RealDiskIo(Path directory) throws IOException {
+    this(directory, new SpareSegments(directory, null));
+  }
+
+  RealDiskIo(Path directory, SpareSegments spares) throws IOException {
+    this.spares = spares;
     this.directory = directory;
     this.space = Files.getFileStore(directory);
     // Btrfs frees an extent only when all of it is punched, yet reports the file as smaller.
@@ -74,14 +80,21 @@ public final class RealDiskIo implements DiskIo {
         names.add(String.valueOf(file.getFileName()));
       }
     }
+    names.removeIf(name -> name.startsWith(SpareSegments.PREFIX));
     return names;
   }
 
   @Override
   public SegmentFile create(String name) throws IOException {
     RealSegmentFile file = new RealSegmentFile(directory.resolve(name), this);
-    file.create();
+    file.create(spares.take(directory.resolve(name)));
     return file;
+  }
+
+  /** Zeros do not help on btrfs, which never overwrites in place. */
+  @Override
+  public boolean prepareFiles(int bytes) throws IOException {
+    return direct && holesFreeSpace && spares.step(bytes, usableBytes());
   }
 
   @Override

@@ -40,6 +40,10 @@ public final class RealSegmentFile implements SegmentFile {
   private @Nullable DirectAppender appender;
   private boolean decided;
   private long reserved;
+
+  /** The zeros that the file was created with, until the first write. */
+  private long spareBytes;
+
   private volatile @Nullable CachedReads cached; // this and the next three: guarded by this
   private @Nullable FileChannel reader;
   private int users;
@@ -50,8 +54,16 @@ public final class RealSegmentFile implements SegmentFile {
     this.owner = owner;
   }
 
-  /** Creates the file, which must not exist. */
-  void create() throws IOException {
+  /**
+   * Creates the file.
+   *
+   * @param zeroBytes the size of the spare that has just got its name; 0 if it does not exist
+   */
+  void create(long zeroBytes) throws IOException {
+    spareBytes = zeroBytes;
+    if (zeroBytes > 0) {
+      return;
+    }
     try {
       writer =
           LinuxFiles.open(
@@ -90,8 +102,12 @@ public final class RealSegmentFile implements SegmentFile {
     }
     if (!decided) {
       decided = true;
-      reserved = position; // earlier ranges may have been punched out
+      reserved = Math.max(position, spareBytes); // earlier ranges may have been punched out
       appender = owner.direct() ? openAppender(position + left) : null;
+      if (appender == null && spareBytes > 0) {
+        truncate(position); // only an appender removes the zeros when the segment ends
+      }
+      spareBytes = 0;
     }
     DirectAppender direct = appender;
     if (direct != null) {
@@ -114,7 +130,7 @@ public final class RealSegmentFile implements SegmentFile {
   private @Nullable DirectAppender openAppender(long end) throws IOException {
     try {
       if (reserve(end)) {
-        return DirectAppender.open(path, owner.memory());
+        return DirectAppender.open(path, owner.memory(), spareBytes);
       }
     } catch (UnsupportedOperationException e) {
       LOG.debug("No direct writing to {}", path, e);

@@ -214,6 +214,11 @@ public final class BlockLog {
     dirty = true;
   }
 
+  /** See {@link DiskIo#prepareFiles}. */
+  public boolean prepareSegments() throws IOException {
+    return io.prepareFiles(segmentBytes);
+  }
+
   /** Closes before deleting, because releasing the preallocated space needs the file's name. */
   private void discard(SegmentFile file, int id) throws IOException {
     try {

@@ -1,0 +1,129 @@
+package dev.ashlar.chunkserver.store.io;
+
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Files of zeros that an idle hard disk writes in advance, and that become its next segments. A
+ * sync then costs one seek instead of three (see {@link ZeroAhead}), however large it is. The files
+ * hold no data, so they may be deleted or left incomplete at any time. Not thread-safe.
+ */
+final class SpareSegments {
+  static final String PREFIX = "spare-";
+  static final int COUNT = 4;
+
+  private static final Logger LOG = LoggerFactory.getLogger(SpareSegments.class);
+
+  /** A request that arrives meanwhile waits for one step. */
+  private static final int STEP_BYTES = 1 << 20;
+
+  /** Allocated by the first hard disk, and never modified. */
+  private static final class Zeros {
+    static final ByteBuffer BYTES =
+        ByteBuffer.allocateDirect(STEP_BYTES + DirectAppender.PAGE)
+            .alignedSlice(DirectAppender.PAGE);
+  }
+
+  /** The spares take at most this fraction of the free space, and are deleted at twice that. */
+  private static final int FREE_SPACE_DIVISOR = 8;
+
+  // A hard disk needs a rotation for any sync, and two more for the file system's journal.
+  private static final long MIN_SYNC_NS = 4_000_000;
+  private static final long MIN_GAIN_NS = 10_000_000;
+  private static final int PROBES = 5;
+
+  private final Path directory;
+  private final List<Path> files;
+  private @Nullable Boolean hardDisk;
+
+  /**
+   * @param hardDisk null to measure it when that is first needed
+   */
+  SpareSegments(Path directory, @Nullable Boolean hardDisk) {
+    this.directory = directory;
+    this.hardDisk = hardDisk;
+    files = IntStream.range(0, COUNT).mapToObj(i -> directory.resolve(PREFIX + i)).toList();
+  }
+
+  /** Renames a spare, and returns its size; 0 if there is none. */
+  long take(Path target) {
+    Path largest = files.stream().max(Comparator.comparingLong(SpareSegments::size)).orElseThrow();
+    try {
+      return size(largest) == 0 ? 0 : size(Files.move(largest, target));
+    } catch (IOException e) {
+      LOG.debug("Cannot use {}", largest, e); // creating the segment reports a real fault
+      return 0;
+    }
+  }
+
+  /** Writes some zeros. Returns false if there was nothing to do. */
+  boolean step(long segmentBytes, long usableBytes) {
+    long allowedBytes = usableBytes / FREE_SPACE_DIVISOR;
+    try {
+      for (Path file : files) {
+        if (COUNT * segmentBytes > 2 * allowedBytes) {
+          Files.deleteIfExists(file);
+        } else if (size(file) < segmentBytes
+            && COUNT * segmentBytes <= allowedBytes
+            && isHardDisk()) {
+          return extend(file, segmentBytes);
+        }
+      }
+    } catch (IOException | UnsupportedOperationException e) {
+      LOG.debug("No spare segments in {}", directory, e); // the next real write reports a fault
+      hardDisk = false;
+    }
+    return false;
+  }
+
+  private boolean extend(Path file, long segmentBytes) throws IOException {
+    try (FileChannel channel = LinuxFiles.open(file, CREATE, WRITE, DirectOption.get())) {
+      long size = channel.size();
+      if (size == 0) {
+        var _ = LinuxFiles.reserve(file, 0, segmentBytes); // keeps the file contiguous
+      }
+      return channel.write(Zeros.BYTES.slice(0, STEP_BYTES), size) > 0;
+    }
+  }
+
+  private static long size(Path file) {
+    return file.toFile().length();
+  }
+
+  /** Times syncs, because virtual disks misreport whether they rotate. */
+  private boolean isHardDisk() throws IOException {
+    if (hardDisk == null) {
+      try (FileChannel probe =
+          LinuxFiles.open(directory.resolve(PREFIX + "probe"), CREATE, WRITE, DELETE_ON_CLOSE)) {
+        long growingNs = Long.MAX_VALUE;
+        long overwritingNs = Long.MAX_VALUE;
+        for (int i = 0; i < PROBES && overwritingNs >= MIN_SYNC_NS; i++) {
+          growingNs = Math.min(growingNs, timeSync(probe, i));
+          overwritingNs = Math.min(overwritingNs, timeSync(probe, i));
+        }
+        hardDisk = overwritingNs >= MIN_SYNC_NS && growingNs - overwritingNs >= MIN_GAIN_NS;
+      }
+    }
+    return hardDisk;
+  }
+
+  private static long timeSync(FileChannel file, long page) throws IOException {
+    long startNs = System.nanoTime();
+    file.write(ByteBuffer.allocate(DirectAppender.PAGE), page * DirectAppender.PAGE);
+    file.force(false);
+    return System.nanoTime() - startNs;
+  }
+}

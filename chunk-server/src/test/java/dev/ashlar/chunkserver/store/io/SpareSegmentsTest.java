@@ -1,0 +1,117 @@
+package dev.ashlar.chunkserver.store.io;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.chunkserver.store.DiskOptions;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
+import dev.ashlar.chunkserver.store.engine.Bytes;
+import dev.ashlar.chunkserver.store.engine.DiskStore;
+import dev.ashlar.chunkserver.store.engine.Until;
+import dev.ashlar.chunkserver.store.log.SegmentName;
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.RealWorld;
+import java.io.File;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class SpareSegmentsTest {
+  private static final int SEGMENT = 2 << 20;
+  private static final long ALL_SPARES = (long) SpareSegments.COUNT * SEGMENT;
+
+  @TempDir Path dir;
+
+  private static long bytes(Path dir) {
+    return Stream.of(dir.toFile().listFiles()).mapToLong(File::length).sum();
+  }
+
+  private RealDiskIo prepared() throws IOException {
+    RealDiskIo io = new RealDiskIo(dir, new SpareSegments(dir, true));
+    while (io.prepareFiles(SEGMENT)) {}
+    assertEquals(ALL_SPARES, bytes(dir));
+    return io;
+  }
+
+  @Test
+  void newSegmentOverwritesASpareAndLosesItsZerosWhenItEnds() throws IOException {
+    try (RealDiskIo io = prepared();
+        SegmentFile file = io.create(SegmentName.of(1))) {
+      assertEquals(List.of(SegmentName.of(1)), io.list());
+      file.write(0, ByteBuffer.allocate(1 << 20));
+      file.sync();
+      assertEquals(SEGMENT, file.size());
+      assertEquals(1 << 20, file.allocated(), 8192);
+
+      file.endWriting();
+      assertEquals(1 << 20, file.size());
+      assertTrue(io.prepareFiles(SEGMENT), "The spare is replaced");
+    }
+  }
+
+  @Test
+  void idleDiskPreparesSparesAndRecoversFromACrashInOne() throws IOException {
+    DiskOptions options = DiskOptions.DEFAULTS.withSegment(SEGMENT);
+    Path disk = dir.resolve("disk");
+    Path crashed = dir.resolve("crashed");
+    List<BlockKey> keys = new ArrayList<>();
+    try (DiskStore store =
+        DiskStore.open(
+            DiskDirectory.open(disk, log -> new RealDiskIo(log, new SpareSegments(log, true))),
+            options,
+            RealWorld.INSTANCE)) {
+      Until.holds(() -> bytes(disk.resolve("log")) == ALL_SPARES);
+      for (int chunk = 1; chunk <= 5; chunk++) {
+        keys.add(new BlockKey(chunk, 1, 0));
+        Bytes.put(store, keys.getLast(), Bytes.random(chunk, 600_000));
+      }
+      assertEquals(SEGMENT, Files.size(disk.resolve("log").resolve(SegmentName.of(2))));
+      Files.createDirectories(crashed.resolve("log"));
+      for (String file :
+          List.of("disk.identity", "log/" + SegmentName.of(1), "log/" + SegmentName.of(2))) {
+        Files.copy(disk.resolve(file), crashed.resolve(file));
+      }
+    }
+    // A spare that had just got its name.
+    Files.write(crashed.resolve("log").resolve(SegmentName.of(3)), new byte[SEGMENT]);
+    try (DiskStore store = DiskStore.open(crashed, options)) {
+      assertEquals(5, store.report().blocks());
+      assertEquals(List.of(), store.verify(keys));
+      assertEquals(
+          2 * 600_000, Files.size(crashed.resolve("log").resolve(SegmentName.of(2))), 20_000);
+    }
+  }
+
+  /** Recovery takes zeros at the end of an earlier segment for damage. */
+  @Test
+  void bufferedSegmentKeepsNoZeros() throws IOException {
+    try (RealDiskIo io = prepared()) {
+      io.notDirect();
+      try (SegmentFile file = io.create(SegmentName.of(1))) {
+        file.write(0, ByteBuffer.allocate(64));
+        assertEquals(64, file.size());
+      }
+    }
+  }
+
+  @Test
+  void sparesNeedAHardDiskAndAmpleSpace() throws IOException {
+    assertFalse(new SpareSegments(dir, false).step(SEGMENT, Long.MAX_VALUE));
+    SpareSegments spares = new SpareSegments(dir, true);
+    assertFalse(spares.step(SEGMENT, 7 * ALL_SPARES));
+    assertEquals(0, bytes(dir));
+
+    prepared().close();
+    assertFalse(spares.step(SEGMENT, 5 * ALL_SPARES));
+    assertEquals(ALL_SPARES, bytes(dir));
+    assertFalse(spares.step(SEGMENT, 3 * ALL_SPARES));
+    assertEquals(0, bytes(dir));
+  }
+}
