@@ -95,7 +95,11 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
 
   @Override
   public void flush() throws AshlarException {
+    long startNs = world.nanoTime();
     retry(volume::flush);
+    if (writing != null) {
+      writing.maintenance.noteFlush(startNs);
+    }
   }
 
   @Override

@@ -42,7 +42,7 @@ final class Maintenance {
   private final List<World.Running> threads = new ArrayList<>();
   private volatile boolean stopped;
   private volatile long lastWriteNs;
-  private long lastFlushNs;
+  private volatile long lastFlushNs;
   private long lastRefreshNs;
   private long lastDefragmentNs;
 
@@ -84,6 +84,11 @@ final class Maintenance {
 
   void noteWrite() {
     lastWriteNs = world.nanoTime();
+  }
+
+  /** Postpones the automatic flush, which would split a group of writes into two commits. */
+  void noteFlush(long startNs) {
+    lastFlushNs = startNs;
   }
 
   private boolean write() throws AshlarException {

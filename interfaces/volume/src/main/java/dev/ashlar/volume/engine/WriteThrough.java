@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
  */
 public final class WriteThrough implements BlockDevice {
   private final BlockDevice device;
+  private final GroupCommit commits;
 
   /** One element per caller of {@link #change}. */
   private final Queue<Range> changing = new ConcurrentLinkedQueue<>();
@@ -40,6 +41,7 @@ public final class WriteThrough implements BlockDevice {
 
   public WriteThrough(BlockDevice device) {
     this.device = device;
+    commits = new GroupCommit(device::flush);
   }
 
   /** Applies a change that stays within a range, and makes it durable. */
@@ -49,7 +51,7 @@ public final class WriteThrough implements BlockDevice {
     changing.add(range);
     try {
       change.applyTo(device);
-      device.flush();
+      commits.flush();
     } finally {
       changing.remove(range);
     }

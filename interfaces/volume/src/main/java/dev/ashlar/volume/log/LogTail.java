@@ -183,6 +183,21 @@ public final class LogTail {
     return batch;
   }
 
+  /**
+   * Ends the segment early unless it has room for another group of this size, which would need two
+   * commits if it crossed the end.
+   */
+  void keepTogether(long blocks) {
+    long filled = nextStart - segments.segmentOf(nextStart);
+    int capacity = Math.min(segmentFill, segments.segmentBlocks());
+    if (open == null
+        && blocks > batchBlocks
+        && blocks <= capacity / 2
+        && filled + blocks >= capacity) {
+      startSegmentFrom(nextStart);
+    }
+  }
+
   void sealIfFull() {
     if (open != null && open.blocks() == batchBlocks) {
       seal();

@@ -112,6 +112,7 @@ public final class LogWriter {
         group.add(batch.bytes.slice(0, batch.bytes.position()));
         end = batch.end();
       }
+      tail.keepTogether(end - start);
     } finally {
       tailLock.unlock();
     }
@@ -223,13 +224,7 @@ public final class LogWriter {
    * by itself: what followed it would become another small chunk, and joins the next group instead.
    */
   private void commitSome() throws AshlarException {
-    long end =
-        aheadEnd > writtenEnd
-            ? aheadEnd
-            : locked(() -> {
-              tail.seal();
-              return tail.end();
-            });
+    long end = aheadEnd > writtenEnd ? aheadEnd : locked(this::endGroup);
     try {
       for (Batch batch = nextBatch();
           batch != null && batch.start < end && !needsOwnCommit(batch);
@@ -240,6 +235,13 @@ public final class LogWriter {
     } catch (AshlarException e) {
       rewind(e);
     }
+  }
+
+  private long endGroup() {
+    tail.seal();
+    long end = tail.end();
+    tail.keepTogether(end - Math.max(Math.max(durableEnd, aheadEnd), segments.segmentOf(end - 1)));
+    return end;
   }
 
   private boolean needsOwnCommit(Batch batch) {

@@ -70,16 +70,32 @@ final class PipelinedCommitTest {
     }
   }
 
+  private final GatedLog file = new GatedLog();
+
+  private Volume create() throws AshlarException {
+    return Volume.create(
+        file,
+        16 * MIB,
+        new VolumeConfig(
+            8192, 256, 512, 1024, () -> 64 * MIB, 1L << 40, () -> 0, Runnable::run, () -> {}));
+  }
+
+  @Test
+  void endOfASegmentDoesNotSplitTheGroupsOfAStream() throws Exception {
+    Volume volume = create();
+    volume.write(0, ByteBuffer.allocate(1));
+    file.commitMib.clear();
+    for (int group = 0; group < 5; group++) {
+      volume.write(group % 2 * 8L * MIB, ByteBuffer.allocate(8 * MIB));
+      volume.flush();
+    }
+    assertEquals(5, file.commitMib.size());
+  }
+
   @Test
   @Timeout(120)
   void groupUploadedAheadIsCommittedWithoutLaterWrites() throws Exception {
-    GatedLog file = new GatedLog();
-    Volume volume =
-        Volume.create(
-            file,
-            16 * MIB,
-            new VolumeConfig(
-                8192, 256, 512, 1024, () -> 64 * MIB, 1L << 40, () -> 0, Runnable::run, () -> {}));
+    Volume volume = create();
     Callable<Boolean> flush =
         () -> {
           volume.flush();

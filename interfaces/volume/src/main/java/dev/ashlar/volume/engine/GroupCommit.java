@@ -1,0 +1,111 @@
+package dev.ashlar.volume.engine;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets concurrent writers share one flush. A client sends its next writes right after the replies,
+ * so the first writer of a group waits briefly for the others, and then flushes for all of them.
+ * Thread-safe.
+ */
+final class GroupCommit {
+  /** A group stops waiting after this fraction of a flush's duration without a new writer. */
+  private static final int GAP_DIVISOR = 6;
+
+  private static final long MAX_GAP_NS = 6_000_000;
+
+  private static final class Group {
+    final long startNs = System.nanoTime();
+    final CompletableFuture<Boolean> flushed = new CompletableFuture<>();
+    int writers;
+
+    /** The sum of the writers' arrival times, from {@link #startNs}. */
+    long arrivalsNs;
+  }
+
+  private final Calls.Action<AshlarException> flush;
+  private final ReentrantLock lock = new ReentrantLock();
+  private final Condition changed = lock.newCondition();
+  private final GroupSize size = new GroupSize();
+  private @Nullable Group open;
+  private int flushingWriters;
+  private long lastEventNs;
+
+  /** A moving average. */
+  private long flushNs;
+
+  GroupCommit(Calls.Action<AshlarException> flush) {
+    this.flush = flush;
+  }
+
+  /** Returns after a flush that began after the call. */
+  void flush() throws AshlarException {
+    Group group;
+    boolean leads;
+    lock.lock();
+    try {
+      leads = open == null;
+      group = open == null ? new Group() : open;
+      open = group;
+      lastEventNs = System.nanoTime();
+      group.arrivalsNs += lastEventNs - group.startNs;
+      size.observe(++group.writers + flushingWriters);
+      if (leads) {
+        gather(group);
+      } else if (group.writers >= size.wanted()) {
+        changed.signal();
+      }
+    } finally {
+      lock.unlock();
+    }
+    if (leads) {
+      lead(group);
+    } else if (!group.flushed.join()) { // bounded by the timeout of the leader's flush
+      flush.run(); // reports the failure, unless it is over
+    }
+  }
+
+  private void gather(Group group) {
+    try {
+      long gapNs = Math.min(flushNs / GAP_DIVISOR, MAX_GAP_NS);
+      while (group.writers < size.wanted()) {
+        long leftNs =
+            flushingWriters > 0 ? Long.MAX_VALUE : lastEventNs + gapNs - System.nanoTime();
+        if (leftNs <= 0) {
+          break;
+        }
+        var _ = changed.awaitNanos(leftNs); // a running flush has a timeout, and signals its end
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    open = null;
+    flushingWriters += group.writers;
+  }
+
+  private void lead(Group group) throws AshlarException {
+    long startNs = System.nanoTime();
+    boolean flushed = false;
+    try {
+      flush.run();
+      flushed = true;
+    } finally {
+      lock.lock();
+      try {
+        lastEventNs = System.nanoTime();
+        flushNs += (lastEventNs - startNs - flushNs) / 4;
+        flushingWriters -= group.writers;
+        size.committed(
+            group.writers, group.writers * (lastEventNs - group.startNs) - group.arrivalsNs);
+        changed.signal();
+      } finally {
+        lock.unlock();
+      }
+      group.flushed.complete(flushed);
+    }
+  }
+}

@@ -1,0 +1,114 @@
+package dev.ashlar.volume.engine;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntToLongFunction;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(120)
+final class GroupCommitTest {
+  private final AtomicInteger flushes = new AtomicInteger();
+  private final Semaphore gate = new Semaphore(0);
+  private volatile boolean failing;
+  private final GroupCommit commits =
+      new GroupCommit(() -> {
+        flushes.incrementAndGet();
+        gate.acquireUninterruptibly();
+        if (failing) {
+          throw new AshlarException(ErrorCode.NO_SPACE, "full");
+        }
+      });
+
+  private static void await(BooleanSupplier condition) {
+    while (!condition.getAsBoolean()) {
+      assertFalse(Thread.interrupted(), "The test timed out");
+      Thread.yield();
+    }
+  }
+
+  /** Starts writers one after the other, and returns when all of them wait. */
+  private List<FutureTask<?>> start(int count) {
+    List<FutureTask<?>> writers = new ArrayList<>();
+    for (int i = 0; i < count; i++) {
+      FutureTask<?> writer =
+          new FutureTask<>(() -> {
+            commits.flush();
+            return true;
+          });
+      Thread thread = Thread.ofPlatform().daemon().start(writer);
+      await(() -> thread.getState().name().endsWith("WAITING"));
+      writers.add(writer);
+    }
+    return writers;
+  }
+
+  @Test
+  void writersThatArriveDuringAFlushShareTheNextOne() throws Exception {
+    List<FutureTask<?>> writers = start(8);
+    gate.release();
+    writers.removeFirst().get();
+    await(() -> flushes.get() == 2);
+    assertFalse(writers.stream().anyMatch(FutureTask::isDone));
+
+    gate.release();
+    for (FutureTask<?> writer : writers) {
+      writer.get();
+    }
+    assertEquals(2, flushes.get());
+  }
+
+  @Test
+  void failedFlushFailsEveryWriterOfItsGroup() {
+    List<FutureTask<?>> writers = start(4);
+    failing = true;
+    gate.release(100);
+    for (FutureTask<?> writer : writers) {
+      assertEquals(
+          "full", assertThrows(ExecutionException.class, writer::get).getCause().getMessage());
+    }
+  }
+
+  /** Returns how many of 1,000 commits of eight writers' stream had all of them. */
+  private static int wholeGroups(GroupSize size, IntToLongFunction latencyOfGroup) {
+    int whole = 0;
+    for (int i = 0; i < 1_000; i++) {
+      size.observe(8);
+      int writers = size.wanted();
+      whole += writers == 8 ? 1 : 0;
+      long stall = i % 50 == 7 ? 1_000 : 0;
+      size.committed(writers, writers * (latencyOfGroup.applyAsLong(writers) + stall));
+    }
+    return whole;
+  }
+
+  @Test
+  void groupSizeFollowsTheLowerLatencyDespiteStalls() {
+    GroupSize size = new GroupSize();
+    assertEquals(970, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
+    var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
+    assertEquals(30, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
+  }
+
+  @Test
+  void singleWriterWaitsForNoOther() {
+    GroupSize size = new GroupSize();
+    size.observe(8);
+    size.committed(8, 8);
+    size.observe(1);
+    size.committed(1, 1);
+    size.observe(1);
+    assertEquals(1, size.wanted());
+  }
+}
