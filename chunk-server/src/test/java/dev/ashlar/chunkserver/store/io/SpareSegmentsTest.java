@@ -48,7 +48,7 @@ final class SpareSegmentsTest {
       file.write(0, ByteBuffer.allocate(1 << 20));
       file.sync();
       assertEquals(SEGMENT, file.size());
-      assertEquals(1 << 20, file.allocated(), 8192);
+      assertEquals(1 << 20, file.allocated(), 8192.0);
 
       file.endWriting();
       assertEquals(1 << 20, file.size());
@@ -85,7 +85,7 @@ final class SpareSegmentsTest {
       assertEquals(5, store.report().blocks());
       assertEquals(List.of(), store.verify(keys));
       assertEquals(
-          2 * 600_000, Files.size(crashed.resolve("log").resolve(SegmentName.of(2))), 20_000);
+          2 * 600_000, Files.size(crashed.resolve("log").resolve(SegmentName.of(2))), 20_000.0);
     }
   }
 

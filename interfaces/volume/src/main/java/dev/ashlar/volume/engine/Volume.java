@@ -245,8 +245,11 @@ public final class Volume implements BlockDevice {
         long block = at / BLOCK_BYTES;
         bytes =
             BLOCK_BYTES
-                * state.locked(() ->
-                    state.put(state.map.seek(block), block, rest.remaining() / BLOCK_BYTES, rest));
+                * state.locked(() -> {
+                  state.tail.keepGroupTogether();
+                  return state.put(
+                      state.map.seek(block), block, rest.remaining() / BLOCK_BYTES, rest);
+                });
       }
       rest.position(rest.position() + bytes);
     }

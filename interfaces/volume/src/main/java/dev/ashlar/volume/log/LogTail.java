@@ -30,6 +30,7 @@ public final class LogTail {
   private @Nullable Batch open;
   private long lastFooter = -1;
   private long nextStart;
+  private long lastGroupBlocks;
   private long checkpoint;
   private int batchesSinceCheckpoint;
   private volatile long volumeBytes;
@@ -183,17 +184,22 @@ public final class LogTail {
     return batch;
   }
 
+  /** Notes the size of a group of batches that is about to be committed. */
+  void groupEnded(long blocks) {
+    lastGroupBlocks = blocks;
+  }
+
   /**
-   * Ends the segment early unless it has room for another group of this size, which would need two
-   * commits if it crossed the end.
+   * Call before appending a client's write. After a large group, it ends the segment early unless
+   * another such group fits, because crossing the end takes two commits. Cleaning must not do that:
+   * it could separate each copy from its checkpoint, and so create garbage without end.
    */
-  void keepTogether(long blocks) {
-    long filled = nextStart - segments.segmentOf(nextStart);
+  public void keepGroupTogether() {
+    long blocks = lastGroupBlocks;
+    lastGroupBlocks = 0;
     int capacity = Math.min(segmentFill, segments.segmentBlocks());
-    if (open == null
-        && blocks > batchBlocks
-        && blocks <= capacity / 2
-        && filled + blocks >= capacity) {
+    long room = capacity - nextStart % segments.segmentBlocks();
+    if (open == null && blocks > batchBlocks && blocks <= capacity / 2 && blocks >= room) {
       startSegmentFrom(nextStart);
     }
   }

@@ -112,7 +112,7 @@ public final class LogWriter {
         group.add(batch.bytes.slice(0, batch.bytes.position()));
         end = batch.end();
       }
-      tail.keepTogether(end - start);
+      tail.groupEnded(end - start);
     } finally {
       tailLock.unlock();
     }
@@ -240,7 +240,7 @@ public final class LogWriter {
   private long endGroup() {
     tail.seal();
     long end = tail.end();
-    tail.keepTogether(end - Math.max(Math.max(durableEnd, aheadEnd), segments.segmentOf(end - 1)));
+    tail.groupEnded(end - Math.max(Math.max(durableEnd, aheadEnd), segments.segmentOf(end - 1)));
     return end;
   }
 
