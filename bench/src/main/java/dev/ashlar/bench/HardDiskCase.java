@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +30,11 @@ final class HardDiskCase implements AutoCloseable {
   static final String NAME = "hard-disks";
   private static final String VOLUME = "bench";
   private static final long DISK_BYTES = 16L << 30;
+  private static final long IDLE_BYTES = 4 << 20;
+
+  /** Without a pause, this uses up the zeros that idle disks have written. */
+  private static final String SPARES_USED_UP = "--io_size=6g";
+
   private static final String SSD_SIZE = "4g";
 
   /** Short enough for several runs during a rebuild. */
@@ -61,11 +67,20 @@ final class HardDiskCase implements AutoCloseable {
               return new HostCluster.Host(List.of(), ssd ? List.of(option) : List.of());
             });
     try {
+      awaitIdleDisks();
       cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
       gateway = new BenchGateway(settings, cluster);
     } catch (IOException | InterruptedException e) {
       cluster.close();
       throw e;
+    }
+  }
+
+  /** An idle disk first fills its spare segments with zeros. */
+  private void awaitIdleDisks() throws InterruptedException {
+    for (long before = -1; before < 0 || counters().writtenBytes() - before > IDLE_BYTES; ) {
+      before = counters().writtenBytes();
+      Thread.sleep(Duration.ofSeconds(1));
     }
   }
 
@@ -117,6 +132,11 @@ final class HardDiskCase implements AutoCloseable {
         out.accept(run(job, "--runtime=" + settings.seconds()));
       }
     }
+    gateway.fio("fill", VOLUME, VolumeJob.WRITE.options() + " " + SPARES_USED_UP);
+    for (VolumeJob job :
+        List.of(VolumeJob.WRITE, VolumeJob.FLUSHED_LARGE_WRITE, VolumeJob.FLUSHED_SMALL_WRITE)) {
+      out.accept(run(job.title() + ", no spares", job, "--runtime=" + settings.seconds()));
+    }
     RebuildCase rebuild = new RebuildCase(settings, cluster, out);
     evict();
     out.accept(rebuild.replaceDisk("rebuild, idle"));
@@ -133,12 +153,17 @@ final class HardDiskCase implements AutoCloseable {
    * @param limit a fio option that ends the job before the end of the volume
    */
   Result run(VolumeJob job, String limit) throws IOException, InterruptedException {
+    return run(job.title(), job, limit);
+  }
+
+  private Result run(String title, VolumeJob job, String limit)
+      throws IOException, InterruptedException {
     if (job.isCold()) {
       evict();
     }
     Counters before = counters();
     ResourceUsage usage = cluster.usage();
-    Result result = gateway.fio(job.title(), VOLUME, job.options() + " " + limit);
+    Result result = gateway.fio(title, VOLUME, job.options() + " " + limit);
     Counters after = counters();
     double bytes = result.figure("MiB") * (1 << 20);
     double seconds = bytes / 1e6 / result.figure("MB/s");

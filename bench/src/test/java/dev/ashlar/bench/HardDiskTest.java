@@ -34,15 +34,15 @@ final class HardDiskTest {
 
   /**
    * At rs-4-2. The margins allow for hedged reads and timed commits on an overloaded machine, and
-   * for the zeros that precede small syncs.
+   * for index checkpoints.
    */
   private static final List<Bound> BOUNDS =
       List.of(
-          new Bound(VolumeJob.WRITE, 64, 14, 4.5),
+          new Bound(VolumeJob.WRITE, 64, 4, 3),
           new Bound(VolumeJob.READ, 64, 4, 3),
           new Bound(VolumeJob.RANDOM_READ, 200, 2, 12),
-          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 150, 6, 80),
-          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 32, 15, 4.5));
+          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 300, 4, 40),
+          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 64, 8, 3));
 
   @Test
   @Tag("extended")
