@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * replies, and hedges late requests. Not thread-safe.
  */
 final class ReadDriver implements AutoCloseable {
-  /** A request this old is hedged even without budget. */
+  /** A request is hedged even without budget once its disk has been silent for this long. */
   private static final long FORCED_HEDGE_NS = 1_000_000_000L;
 
   private static final long MIN_WAIT_NS = 1_000_000;
@@ -188,7 +188,9 @@ final class ReadDriver implements AutoCloseable {
     if (age < services.readHealth().lateNs(request.place())) {
       return false;
     }
-    return age > FORCED_HEDGE_NS || services.hedges().trySpend();
+    return (age > FORCED_HEDGE_NS
+            && services.readHealth().isSilent(request.place(), FORCED_HEDGE_NS))
+        || services.hedges().trySpend();
   }
 
   private void onReply(Mailbox.Answer<List<BlockRequest>> answer) {

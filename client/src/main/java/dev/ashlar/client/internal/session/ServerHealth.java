@@ -58,6 +58,7 @@ public final class ServerHealth {
     final Backoff slow = new Backoff();
     private final long[] samples = new long[SAMPLES];
     private int count;
+    volatile @Nullable Long lastReplyNs;
     private long lateNs = UNKNOWN_NS;
     private long writePatienceNs = CEILING_NS;
 
@@ -144,10 +145,20 @@ public final class ServerHealth {
   /** Records the latency of a successful request. */
   public void recordLatency(BlockPlace place, long tookNs) {
     Disk disk = disk(place);
+    disk.lastReplyNs = nanoClock.getAsLong();
     if (disk.recordLatency(tookNs)) {
       disk.slow.reset();
       server(place.server()).failed.reset();
     }
+  }
+
+  /**
+   * Whether a disk has answered nothing for this long. One that does answer is only busy, and
+   * decoding its blocks from k others would overload those too.
+   */
+  public boolean isSilent(BlockPlace place, long forNs) {
+    Long last = disk(place).lastReplyNs;
+    return last == null || nanoClock.getAsLong() - last >= forNs;
   }
 
   /** Avoids a failed server for some seconds, doubling with each consecutive failure. */
@@ -155,9 +166,13 @@ public final class ServerHealth {
     server(address).failed.avoid(nanoClock.getAsLong(), FAILED_AVOID_NS);
   }
 
-  /** Avoids a disk briefly after a hedged request beat it, doubling each consecutive time. */
+  /**
+   * Avoids a silent disk briefly after a hedged request beat it, doubling each consecutive time.
+   */
   public void recordSlow(BlockPlace place) {
-    disk(place).slow.avoid(nanoClock.getAsLong(), SLOW_AVOID_NS);
+    if (isSilent(place, lateNs(place))) {
+      disk(place).slow.avoid(nanoClock.getAsLong(), SLOW_AVOID_NS);
+    }
   }
 
   /** Whether the server has failed moments ago. */

@@ -105,6 +105,19 @@ class SessionPartsTest {
   }
 
   @Test
+  void busyDiskIsAvoidedOnlyOnceItStopsAnswering() {
+    AtomicLong clock = new AtomicLong();
+    ServerHealth health = new ServerHealth(clock::get);
+    health.recordLatency(HARD_DISK, 100 * MS);
+    clock.addAndGet(health.lateNs(HARD_DISK) - 1);
+    health.recordSlow(HARD_DISK);
+    assertFalse(health.isSuspect(HARD_DISK));
+    clock.incrementAndGet();
+    health.recordSlow(HARD_DISK);
+    assertTrue(health.isSuspect(HARD_DISK));
+  }
+
+  @Test
   void aHardDiskIsNotJudgedByTheSsdOfItsServer() {
     ServerHealth health = new ServerHealth(() -> 0);
     for (int i = 0; i < 800; i++) {
