@@ -13,9 +13,11 @@ import dev.ashlar.protocol.internal.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -103,7 +105,7 @@ public final class ClientShutdown {
 
   /** systemd would signal these processes only after the network and the servers have stopped. */
   private void endUsers() throws IOException, InterruptedException {
-    List<ProcessHandle> users = mounts.users();
+    List<ProcessHandle> users = users(mounts, mappings);
     for (ProcessHandle user : users) {
       log.info("Stopping {}, which uses a mount or a mapped volume", describe(user));
       user.destroy();
@@ -113,8 +115,8 @@ public final class ClientShutdown {
             EXIT_TIMEOUT,
             () ->
                 users.stream().allMatch(user -> user.info().command().isEmpty())
-                    && mounts.users().isEmpty());
-    for (ProcessHandle user : mounts.users()) {
+                    && users(mounts, mappings).isEmpty());
+    for (ProcessHandle user : users(mounts, mappings)) {
       log.warn("Killing {}, which still uses a mount or a mapped volume", describe(user));
       user.destroyForcibly();
     }
@@ -122,7 +124,7 @@ public final class ClientShutdown {
 
   /** Unmounts everything unless a process uses any of it. Returns the obstacle, if there is one. */
   private Optional<String> release() throws IOException {
-    List<ProcessHandle> users = mounts.users();
+    List<ProcessHandle> users = users(mounts, mappings);
     if (!users.isEmpty()) {
       return Optional.of("A mount or a mapped volume is in use by " + describe(users.getFirst()));
     }
@@ -132,6 +134,22 @@ public final class ClientShutdown {
       obstacle = device.usage().map(usage -> device.path() + " is " + usage);
     }
     return obstacle;
+  }
+
+  /**
+   * Leaves out the mappings' own processes. A supervisor that got SIGTERM opens files on the mounts
+   * to find their users, and its children do to sync them.
+   */
+  static List<ProcessHandle> users(MountSet mounts, List<Mapping> mappings) throws IOException {
+    List<ProcessHandle> users = new ArrayList<>(mounts.users());
+    for (Mapping mapping : mappings) {
+      mapping
+          .supervisor()
+          .process()
+          .ifPresent(
+              own -> users.removeAll(Stream.concat(Stream.of(own), own.descendants()).toList()));
+    }
+    return users;
   }
 
   private static String describe(ProcessHandle process) {
