@@ -118,7 +118,7 @@ public final class DiskActions {
   private static DiskDir find(Cluster cluster, ChunkServerConfig server, String text)
       throws IOException, InterruptedException {
     List<String> note = Files.exists(REPLACED) ? Files.readAllLines(REPLACED) : List.of();
-    if (note.size() >= 2 && note.getFirst().equals(text)) {
+    if (note.size() >= 2 && note.subList(0, 2).contains(text)) {
       Path path = Path.of(note.get(1));
       Path current = text.startsWith("/") ? Storage.mountPointOf(Path.of(text)) : null;
       if (current != null && !current.equals(path)) {
