@@ -94,6 +94,11 @@ record Storage(Plan plan, String label, boolean encrypted) {
                 + " is not empty, and is no disk of Ashlar: choose an empty directory or a blank device");
       }
       DiskDirectory.requireClass(directory, source.ssd());
+      if (mountPointOf(source.path()) != null && !isMounted(directory)) {
+        plan.add(
+            "Check the device class of " + source.path(),
+            () -> DiskDirectory.requireClass(directory, source.ssd()));
+      }
       disks.add(new DiskDir(directory, source.capacityBytes(), source.ssd()));
     }
     return disks;
