@@ -30,8 +30,8 @@ public final class Programs {
    * open. After {@link #TIMEOUT}, the cause of the failure is a {@link TimeoutException}.
    */
   public static Result run(List<String> command) throws IOException, InterruptedException {
-    Path output = Files.createTempFile("ashlar", ".out");
-    Path errors = Files.createTempFile("ashlar", ".err");
+    Path output = temporaryFile();
+    Path errors = temporaryFile();
     try {
       Process process =
           new ProcessBuilder(command)
@@ -53,6 +53,14 @@ public final class Programs {
   /** Returns the output of a program that must succeed. */
   public static String output(String... command) throws IOException, InterruptedException {
     return run(List.of(command)).checked(command[0]);
+  }
+
+  /** Prefers memory: on a full disk, many programs lose their output and still succeed. */
+  private static Path temporaryFile() throws IOException {
+    Path memory = Path.of("/dev/shm");
+    return Files.isWritable(memory) && memory.toFile().getUsableSpace() > 0
+        ? Files.createTempFile(memory, "ashlar", ".out")
+        : Files.createTempFile("ashlar", ".out");
   }
 
   private static String text(Path file) throws IOException {
