@@ -124,6 +124,11 @@ final class HostChecks {
               + ", so commands need flags, and a shutdown does not wait for other hosts",
           "Write the lines cluster=HOST:PORT,... and credentials=DIR into it");
     }
+    if (master != null && Host.isMarked(Host.ETC) && !OwnAddress.isLocal(master.clientAddress())) {
+      problem(
+          "This host no longer has the address " + Quorum.hostOf(master.clientAddress()),
+          "Restore it. Or, if two other masters are up, run 'ashlar leave --force' and join again with the same name and disks");
+    }
   }
 
   private void checkCredentials() throws IOException, InterruptedException {

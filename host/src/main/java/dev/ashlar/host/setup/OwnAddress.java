@@ -55,6 +55,14 @@ final class OwnAddress {
     return host.matches("[^\\[].*:.*:.*") ? "[" + host + "]" : host;
   }
 
+  /** Whether a network interface of this host has the address of a master. */
+  static boolean isLocal(String master) throws UsageException, IOException {
+    Setting setting = new Setting("The master's address", master, Setting.Source.FLAG);
+    return NetworkInterface.getByInetAddress(
+            Addresses.resolve(setting, Host.MASTER_PORT).getAddress())
+        != null;
+  }
+
   /** Fails unless other hosts could reach a server at this address, and its port is free. */
   static void requireFree(String host, int port) throws UsageException, IOException {
     InetSocketAddress address =
