@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  * followed by the cell size as in {@code rs-6-3-64k}, and then by the maximum block size as in
  * {@code rs-6-3-64k-1024k}. The suffix {@code @ssd} stores the data on SSDs.
  *
+ * <p>The device class is not a component, although {@link #equals} compares it. The constructors
+ * always return a policy for hard disks, so a copy must end in {@code .withSsd(original.ssd())}.
+ *
  * @param k the number of data blocks of a chunk (1 for a mirror)
  * @param m the number of parity blocks or additional copies, which is how many blocks may be lost
  * @param cellBytes the stripe unit: consecutive bytes of a file on one server; a multiple of {@link
@@ -37,6 +40,9 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
 
   /** Set in the field {@code blockBytes} and hidden by its accessor: the components are API. */
   private static final int SSD_BIT = 1;
+
+  /** Passes the class from {@link #withSsd} to the constructor, which has no parameter for it. */
+  private static final ScopedValue<Boolean> ON_SSDS = ScopedValue.newInstance();
 
   private static final Pattern TEXT =
       Pattern.compile(
@@ -71,8 +77,8 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
               + " bytes");
     }
     if (blockBytes < cellBytes
-        || (blockBytes & ~SSD_BIT) > BlockLayout.BLOCK_BYTES
-        || (blockBytes & ~SSD_BIT) % cellBytes != 0) {
+        || blockBytes > BlockLayout.BLOCK_BYTES
+        || blockBytes % cellBytes != 0) {
       throw new IllegalArgumentException(
           "The block size must be a multiple of the cell's "
               + (cellBytes >> 10)
@@ -82,6 +88,7 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
               + blockBytes
               + " bytes");
     }
+    blockBytes |= ON_SSDS.orElse(false) ? SSD_BIT : 0;
   }
 
   /** With the largest blocks. */
@@ -107,17 +114,18 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
               + "': use rs-K-M, xor-K-1 or mirror-N, for example rs-6-3, or mirror-3@ssd on SSDs");
     }
     int cell = kib(t.group(5), DEFAULT_CELL_BYTES);
-    int block = kib(t.group(6), largestBlock(cell)) | (t.group(7) == null ? 0 : SSD_BIT);
+    int block = kib(t.group(6), largestBlock(cell));
+    boolean ssd = t.group(7) != null;
     if (t.group(1) == null) {
       int copies = Integer.parseInt(t.group(4));
       if (copies < 1) {
         throw new IllegalArgumentException("A mirror needs at least one copy, as in mirror-3");
       }
-      return new Policy(Kind.MIRROR, 1, copies - 1, cell, block);
+      return new Policy(Kind.MIRROR, 1, copies - 1, cell, block).withSsd(ssd);
     }
     Kind kind = t.group(1).equalsIgnoreCase("rs") ? Kind.RS : Kind.XOR;
     int k = Integer.parseInt(t.group(2));
-    return new Policy(kind, k, Integer.parseInt(t.group(3)), cell, block);
+    return new Policy(kind, k, Integer.parseInt(t.group(3)), cell, block).withSsd(ssd);
   }
 
   private static int kib(@Nullable String text, int defaultValue) {
@@ -158,7 +166,10 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
 
   /** The same code and layout in the given device class. */
   public Policy withSsd(boolean ssd) {
-    return new Policy(kind, k, m, cellBytes, blockBytes() | (ssd ? SSD_BIT : 0));
+    return ssd == ssd()
+        ? this
+        : ScopedValue.where(ON_SSDS, ssd)
+            .call(() -> new Policy(kind, k, m, cellBytes, blockBytes()));
   }
 
   @Override

@@ -25,6 +25,12 @@ class PolicyTest {
     assertTrue(NarrowPolicy.isNarrow(narrow) && Policy.parse(narrow.toString()).ssd());
   }
 
+  @Test
+  void noBlockSizeSelectsTheSsds() {
+    assertThrows(
+        IllegalArgumentException.class, () -> new Policy(Policy.Kind.RS, 2, 1, 65536, 65537));
+  }
+
   @ParameterizedTest
   @CsvSource({
     "rs-6-3,      RS,     6, 3, 65536, rs-6-3",
