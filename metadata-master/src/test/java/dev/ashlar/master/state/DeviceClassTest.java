@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -10,6 +11,7 @@ import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;
@@ -17,6 +19,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.Failure;
@@ -140,5 +143,35 @@ class DeviceClassTest {
     assertEquals(
         new DiskRow(1, "s", "/d", "", 2, DiskState.UP, true),
         RecordCodec.decode(DiskRow.class, hex.parseHex("0a020173022f6400040001")));
+  }
+
+  @Test
+  void journalRowsAndLogEntriesKeepTheirFormat() throws DecodeException {
+    assertFormat(
+        "0702040608010a0c", new JournalRow(1, 2, 3, 4, new long[] {5}, 6, false),
+        "0802040608010a0c01", new JournalRow(1, 2, 3, 4, new long[] {5}, 6, true));
+    assertFormat(
+        "0402017004", new JournalLogCommand.StageFold(1, "p", 2, 0),
+        "050201700406", new JournalLogCommand.StageFold(1, "p", 2, 3));
+    assertFormat(
+        "08020173022f640004", new LogCommand.RegisterDisk(1, "s", "/d", "", 2, false),
+        "09020173022f64000401", new LogCommand.RegisterDisk(1, "s", "/d", "", 2, true));
+    var first = new CommittedChunk(0, 5, 1, 9, 2, 1, 7, 0, new int[0]);
+    var second = new CommittedChunk(1, 6, 1, 9, 2, 1, 7, 0, new int[0]);
+    var edits = List.of(new ExtentCommand.Edit(0, 9, 0, 0));
+    assertFormat(
+        "1209000a021204020e00000104001200001206",
+        new JournalLogCommand.FoldedContent(first, edits, 9, 3, List.of()),
+        "1d09000a021204020e000001040012000012060109020c021204020e0000",
+        new JournalLogCommand.FoldedContent(first, edits, 9, 3, List.of(second)));
+  }
+
+  /** Compares encodings, because the records contain arrays. */
+  private static void assertFormat(String level4, Record old, String level5, Record current)
+      throws DecodeException {
+    HexFormat hex = HexFormat.of();
+    Record decoded = RecordCodec.decode(old.getClass(), hex.parseHex(level4));
+    assertArrayEquals(RecordCodec.encode(old), RecordCodec.encode(decoded));
+    assertEquals(level5, hex.formatHex(RecordCodec.encode(current)));
   }
 }
