@@ -28,8 +28,8 @@ import org.slf4j.LoggerFactory;
  * One thread, which also decides when to step.
  *
  * <p>Chunks are immutable, so one comparison suffices. The log's order tells which blocks are new:
- * a pass starts at the oldest segment with a block that the previous pass may have missed. A block
- * that was rebuilt or moved has a new seal, and is compared again.
+ * a pass starts at the oldest segment with a block that the previous pass may have missed. A chunk
+ * is compared again if its responsible block was rebuilt or moved, which gives it a new seal.
  */
 public final class ParityScrub {
   private static final Logger LOG = LoggerFactory.getLogger(ParityScrub.class);
