@@ -8,7 +8,9 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcSender;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -44,6 +46,13 @@ public record DiskCalls(World world, RpcSender sender, ClusterView view, Supplie
             BlockToken.READ | BlockToken.WRITE,
             JournalFormat.FENCE_EPOCH,
             JournalFormat.GROUP);
+  }
+
+  /** Returns whether the disk has deleted the journal's records. */
+  CompletableFuture<Boolean> deleteJournal(long disk, long journal) {
+    var request = new ReplicaRequest.DeleteJournal(disk, tokenFor(journal));
+    return send(disk, request, null, ChunkReply.JournalDeleted.class)
+        .thenApply(Optional::isPresent);
   }
 
   /** The result is empty after any failure. */

@@ -9,11 +9,8 @@ import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd;
-import dev.ashlar.protocol.message.ReplicaRequest;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -50,22 +47,17 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
   }
 
   /** Deletes the records of an ended journal. Returns the disks that may still have some. */
-  CompletableFuture<List<Long>> delete(JournalRow journal) {
-    BlockToken token = calls.tokenFor(journal.id());
+  CompletableFuture<List<Long>> delete(JournalRow journal, JournalDeletions deletions) {
     List<Long> left = new CopyOnWriteArrayList<>(Arrays.stream(journal.disks()).boxed().toList());
-    CompletableFuture<?>[] deletions =
+    CompletableFuture<?>[] replies =
         Arrays.stream(journal.disks())
             .boxed()
             .map(disk ->
-                calls
-                    .send(
-                        disk,
-                        new ReplicaRequest.DeleteJournal(disk, token),
-                        null,
-                        ChunkReply.JournalDeleted.class)
-                    .thenAccept(answer -> answer.ifPresent(_ -> left.remove(disk))))
+                deletions
+                    .delete(disk, journal.id())
+                    .thenApply(deleted -> deleted && left.remove(disk)))
             .toArray(CompletableFuture<?>[]::new);
-    return CompletableFuture.allOf(deletions)
+    return CompletableFuture.allOf(replies)
         .thenCompose(_ -> metadata.propose(new JournalLogCommand.ForgetJournal(journal.id())))
         .thenApply(_ -> left);
   }

@@ -31,6 +31,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.LongFunction;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -44,9 +45,10 @@ record JournalPlacement(
 
   /**
    * Picks m+1 disks of one placement group, so any failure that loses the journal would lose a
-   * chunk too. Prefers SSDs, if they are spread well enough.
+   * chunk too. Prefers SSDs, if they are spread well enough without the {@code late} ones.
    */
-  JournalCommand.OpenJournal place(JournalCommand.OpenJournal m) throws AshlarException {
+  JournalCommand.OpenJournal place(JournalCommand.OpenJournal m, LongPredicate late)
+      throws AshlarException {
     Attr file = metadata.read(txn -> new NamespaceQueries(txn).attr(m.inode()));
     if (file.type() != FileType.FILE) {
       throw new AshlarException(
@@ -67,6 +69,7 @@ record JournalPlacement(
     List<Long> ssds =
         topology.disks().keySet().stream()
             .filter(disk -> view.takesJournals(disk) && !topology.lifecycle().draining(disk))
+            .filter(disk -> !late.test(disk))
             .collect(Collectors.toCollection(ArrayList::new));
     Collections.shuffle(ssds, metadata.world().random());
     long usableSsds = disks.stream().filter(topology::isSsd).count();

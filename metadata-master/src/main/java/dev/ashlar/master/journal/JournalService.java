@@ -78,6 +78,7 @@ public final class JournalService {
   private final long stuckAfterNs;
   private final JournalPlacement placement;
   private final JournalFolder folder;
+  private final JournalDeletions deletions;
   private final BooleanSupplier readOnly;
   private final LongConsumer compareDisk;
 
@@ -107,6 +108,7 @@ public final class JournalService {
     this.compareDisk = compareDisk;
     world = calls.world();
     placement = new JournalPlacement(metadata, calls.view(), chooser, narrower);
+    deletions = new JournalDeletions(calls::deleteJournal, world::nanoTime);
     folder = new JournalFolder(metadata, calls, placement);
     pool = world.pool("master-journal", FOLD_THREADS, MAX_JOURNALS);
   }
@@ -131,7 +133,7 @@ public final class JournalService {
           ErrorCode.NO_SPACE, "The cluster has " + MAX_JOURNALS + " journals already");
     }
     try {
-      return placement.place(command);
+      return placement.place(command, deletions::isLate);
     } catch (AshlarException e) {
       throw new AshlarException(ErrorCode.NO_SPACE, String.valueOf(e.getMessage()), e);
     }
@@ -147,6 +149,7 @@ public final class JournalService {
           .retainAll(journals.stream().map(JournalRow::id).collect(Collectors.toSet()));
     }
     count = journals.size();
+    deletions.retry(placement.view()::takesJournals);
     for (JournalRow journal : journals) {
       if (!isOpen(journal)) {
         delete(journal);
@@ -185,7 +188,7 @@ public final class JournalService {
     }
     var _ =
         folder
-            .delete(journal)
+            .delete(journal, deletions)
             .thenAccept(left -> left.forEach(compareDisk::accept))
             .whenComplete((_, _) -> done.complete(true));
   }
@@ -292,6 +295,19 @@ public final class JournalService {
         .flatMap(state -> Optional.ofNullable(state.stuck).stream())
         .limit(MAX_HEALTH_REASONS)
         .map(e -> HealthReason.error("JOURNAL_STUCK", String.valueOf(e.getMessage()), REMEDY))
+        .toList();
+  }
+
+  /** Names the SSDs that have hung for so long that their server would be suspect. */
+  public List<HealthReason> hungSsds(Topology topology) {
+    return topology.disks().keySet().stream()
+        .filter(
+            disk -> deletions.waitNs(disk) > stuckAfterNs && placement.view().takesJournals(disk))
+        .map(disk ->
+            HealthReason.warn(
+                "SSD_UNRESPONSIVE",
+                "SSD " + DiskNames.of(topology, disk) + " does not respond, and gets no journals",
+                "Check the device and the kernel's log on its host"))
         .toList();
   }
 

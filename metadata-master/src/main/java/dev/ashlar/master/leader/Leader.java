@@ -200,6 +200,7 @@ public final class Leader {
             timing.suspectAfter());
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
+    health.register(journals::hungSsds);
     MisplacedBlocks misplaced = new MisplacedBlocks();
     reports =
         new BlockReportProcessor(
