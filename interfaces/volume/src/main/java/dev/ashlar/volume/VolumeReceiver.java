@@ -200,6 +200,11 @@ final class VolumeReceiver implements Replica.Receiver {
           base == null
               ? catalog.fs.mknod(file.directory, file.name, Catalog.FILE_MODE, "").inode()
               : replica.volumes().cloneLog(base, file.name);
+      // The volume may have been given another policy since its base was received.
+      String policy = catalog.fs.getattr(old == null ? inode : old.inode()).policy();
+      if (!policy.equals(catalog.fs.getattr(inode).policy())) {
+        var _ = catalog.fs.setPolicy(inode, policy);
+      }
       work =
           attacher.serve(
               name,

@@ -173,6 +173,15 @@ class VolumeReplicationTest {
   }
 
   @Test
+  void aCopyKeepsThePolicyThatItWasGiven() throws IOException {
+    Replica.Point base = source.snapshot("a", true);
+    receive(stream(null, base), false);
+    cluster.run("policy", "set", "/.volumes/" + copyName, "mirror-2").mustSucceed();
+    receive(stream(base, source.snapshot("b", true)), false);
+    assertEquals("mirror-2", volumes.info(copyName).policy());
+  }
+
+  @Test
   void aCopyFollowsWritesAndSizes() throws IOException {
     Replica.Point base = null;
     for (long size : new long[] {SIZE, SIZE / 2 + 512, 2L * SIZE, SIZE}) {
