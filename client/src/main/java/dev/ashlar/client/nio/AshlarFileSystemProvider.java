@@ -209,8 +209,7 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
 
   @Override
   public FileStore getFileStore(Path path) throws IOException {
-    checkAccess(path);
-    return new ClusterFileStore(ClusterPath.from(path).getFileSystem());
+    return ClusterFileStore.of(ClusterPath.from(path));
   }
 
   /** Answers as for the superuser, because the library does not enforce permissions. */

@@ -1,5 +1,6 @@
 package dev.ashlar.client.nio;
 
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -8,12 +9,24 @@ import java.nio.file.attribute.FileAttributeView;
 import java.nio.file.attribute.FileStoreAttributeView;
 import org.jspecify.annotations.Nullable;
 
-/** The cluster's capacity under its default policy. */
+/** The cluster's capacity under its default policy, or under a policy on SSDs. */
 final class ClusterFileStore extends FileStore {
   private final ClusterFileSystem fs;
 
-  ClusterFileStore(ClusterFileSystem fs) {
+  /** Empty for the hard disks. */
+  private final String ssdPolicy;
+
+  ClusterFileStore(ClusterFileSystem fs, String ssdPolicy) {
     this.fs = fs;
+    this.ssdPolicy = ssdPolicy;
+  }
+
+  /** The store of the path's device class. */
+  static ClusterFileStore of(ClusterPath path) throws IOException {
+    ClusterFileSystem fs = path.getFileSystem();
+    long inode = Lookup.attr(path, true).inode();
+    String policy = Errors.call(path, () -> fs.client().admin().space(inode)).policy();
+    return new ClusterFileStore(fs, Policy.parse(policy).ssd() ? policy : "");
   }
 
   @Override
@@ -47,7 +60,7 @@ final class ClusterFileStore extends FileStore {
   }
 
   private MasterReply.Space space() throws IOException {
-    return Errors.call(fs.getPath("/"), fs.client()::statfs);
+    return Errors.call(fs.getPath("/"), () -> fs.client().admin().space(ssdPolicy));
   }
 
   @Override
@@ -76,7 +89,9 @@ final class ClusterFileStore extends FileStore {
 
   @Override
   public boolean equals(@Nullable Object other) {
-    return other instanceof ClusterFileStore store && store.fs == fs;
+    return other instanceof ClusterFileStore store
+        && store.fs == fs
+        && store.ssdPolicy.equals(ssdPolicy);
   }
 
   @Override

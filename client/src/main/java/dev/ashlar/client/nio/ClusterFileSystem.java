@@ -139,7 +139,7 @@ final class ClusterFileSystem extends FileSystem {
 
   @Override
   public Iterable<FileStore> getFileStores() {
-    return List.of(new ClusterFileStore(this));
+    return List.of(new ClusterFileStore(this, ""));
   }
 
   @Override

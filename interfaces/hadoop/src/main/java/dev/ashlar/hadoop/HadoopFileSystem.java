@@ -36,11 +36,13 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FsStatus;
 import org.apache.hadoop.fs.LeaseRecoverable;
 import org.apache.hadoop.fs.Options;
+import org.apache.hadoop.fs.ParentNotDirectoryException;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.RemoteIterator;
 import org.apache.hadoop.fs.XAttrSetFlag;
 import org.apache.hadoop.fs.impl.PathCapabilitiesSupport;
 import org.apache.hadoop.fs.permission.FsPermission;
+import org.apache.hadoop.security.AccessControlException;
 import org.apache.hadoop.security.UserGroupInformation;
 import org.apache.hadoop.util.Progressable;
 import org.apache.hadoop.util.functional.RemoteIterators;
@@ -402,7 +404,15 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
 
   @Override
   public FsStatus getStatus(@Nullable Path path) throws IOException {
-    MasterReply.Space space = read(new Path("/"), (c, _) -> c.fs.statfs());
+    MasterReply.Space space;
+    try {
+      space =
+          read(
+              path == null ? new Path("/") : path,
+              (c, p) -> c.fs.admin().space(c.names.attr(p).inode()));
+    } catch (FileNotFoundException | ParentNotDirectoryException | AccessControlException e) {
+      space = read(new Path("/"), (c, _) -> c.fs.statfs());
+    }
     return new FsStatus(
         space.usableBytes(),
         space.usableBytes() - space.usableFreeBytes(),
