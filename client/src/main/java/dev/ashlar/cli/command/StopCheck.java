@@ -86,13 +86,20 @@ final class StopCheck {
             "data would be unreadable without " + String.join(", ", new TreeSet<>(absent)));
       }
       MonitorReply.Ssds ssds = fs.admin().ssds();
-      long writable =
+      List<ClusterStatus.Disk> remaining =
           status.disks().stream()
-              .filter(disk -> !ssds.contains(disk.id()))
               .filter(disk -> !lost.contains(disk) && disk.state().equals("up"))
-              .count();
-      if (writable <= Math.min(1, Policy.parse(status.policy()).m())) {
+              .toList();
+      long ssdsLeft = remaining.stream().filter(disk -> ssds.contains(disk.id())).count();
+      if (tooFew(remaining.size() - ssdsLeft, Policy.parse(status.policy()))) {
         obstacles.add("too few disks would remain for writing");
+      }
+      if (lost.stream().anyMatch(disk -> ssds.contains(disk.id()) && disk.state().equals("up"))
+          && status.groups().stream()
+              .filter(group -> group.chunks() > 0)
+              .map(group -> Policy.parse(group.policy()))
+              .anyMatch(policy -> policy.ssd() && tooFew(ssdsLeft, policy))) {
+        obstacles.add("too few SSDs would remain for writing");
       }
       if (!obstacles.isEmpty()) {
         throw new FailedException(
@@ -108,6 +115,11 @@ final class StopCheck {
                   + ".");
       return ExitCode.GOOD;
     }
+  }
+
+  /** Whether not even a narrower code fits on this many disks. */
+  private static boolean tooFew(long disks, Policy policy) {
+    return disks <= Math.min(1, policy.m());
   }
 
   /** The addresses of the host. Chunk servers on one machine may use several. */

@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -21,19 +22,21 @@ import java.util.Set;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Derives health reasons from the state of masters, servers, disks and chunks. */
 public final class StatusChecks {
   private static final int NEARLY_FULL_PERCENT = 90;
   private static final int EXAMPLE_FILES = 3;
-  private static final String ADD_CAPACITY = "Add disks or delete files";
 
   private final ClusterStatus status;
+  private final LongPredicate isSsd;
   private final ClusterView view;
   private final int level;
   private final List<HealthReason> reasons = new ArrayList<>();
 
-  private StatusChecks(ClusterStatus status, ClusterView view, int level) {
+  private StatusChecks(ClusterStatus status, ClusterView view, int level, LongPredicate isSsd) {
+    this.isSsd = isSsd;
     this.level = level;
     this.status = status;
     this.view = SpaceReserve.excludedFrom(view);
@@ -50,7 +53,7 @@ public final class StatusChecks {
       int level,
       LongPredicate isSsd,
       Collection<String> ssdPolicies) {
-    StatusChecks checks = new StatusChecks(status, view, level);
+    StatusChecks checks = new StatusChecks(status, view, level, isSsd);
     checks.checkData();
     checks.checkWrites(forPolicy(status, status.policy(), isSsd));
     ssdPolicies.forEach(policy -> checks.checkWrites(forPolicy(status, policy, isSsd)));
@@ -87,8 +90,21 @@ public final class StatusChecks {
     return (int) Math.max(0, reachable - (status.masters().size() / 2 + 1));
   }
 
-  /** Whether files of the default policy could still be written without these disks. */
-  public static boolean canWriteWithout(ClusterStatus status, Set<Long> lost, int level) {
+  /** Whether the default policy and those in use on SSDs could be written without these disks. */
+  public static boolean canWriteWithout(
+      ClusterStatus status, LongPredicate isSsd, Set<Long> lost, int level) {
+    Stream<String> onSsds =
+        status.groups().stream()
+            .filter(group -> group.chunks() > 0)
+            .map(group -> Policies.of(group.policy()))
+            .filter(policy -> policy.ssd() && !NarrowPolicy.isNarrow(policy))
+            .map(Policy::toString)
+            .distinct();
+    return Stream.concat(Stream.of(status.policy()), onSsds)
+        .allMatch(policy -> canWriteWithout(forPolicy(status, policy, isSsd), lost, level));
+  }
+
+  private static boolean canWriteWithout(ClusterStatus status, Set<Long> lost, int level) {
     Set<Long> usable =
         status.disks().stream()
             .filter(disk -> disk.state().equals("up") && !isFull(disk) && !lost.contains(disk.id()))
@@ -164,7 +180,7 @@ public final class StatusChecks {
       error(
           "CLUSTER_FULL",
           "Writes fail: too few disks have free space for policy " + policy,
-          ADD_CAPACITY);
+          addCapacity(policy.ssd()));
     } else {
       error(
           "TOO_FEW_DISKS",
@@ -281,14 +297,20 @@ public final class StatusChecks {
           name(disk) + " is not in service" + cause(disk),
           "Wait if it is still opening; otherwise check the log of " + disk.server());
     } else if (isFull(disk)) {
-      warn("DISK_FULL", name(disk) + " is full", ADD_CAPACITY);
+      warn("DISK_FULL", name(disk) + " is full", addCapacity(isSsd.test(disk.id())));
     } else if (disk.usedBytes()
         > (disk.usedBytes() + disk.freeBytes()) / 100 * NEARLY_FULL_PERCENT) {
       warn(
           "DISK_NEARLY_FULL",
           name(disk) + " is over " + NEARLY_FULL_PERCENT + "% full",
-          ADD_CAPACITY);
+          addCapacity(isSsd.test(disk.id())));
     }
+  }
+
+  static String addCapacity(boolean ssd) {
+    return ssd
+        ? "Add SSDs, delete files, or move data to the hard disks with 'ashlar policy set'"
+        : "Add disks or delete files";
   }
 
   static boolean isFull(Disk disk) {

@@ -26,6 +26,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Checks an operator's request against one read transaction and turns it into a command. Every
@@ -323,9 +325,18 @@ public final class LifecycleActions {
   }
 
   private String writeWarning(Set<Long> disks) {
-    Policy policy = Policies.of(topology.cluster().policy());
+    Stream<String> onSsds =
+        disks.stream().anyMatch(topology::isSsd)
+            ? topology.ofClass(true).bytesByPolicy().keySet().stream()
+            : Stream.empty();
+    return Stream.concat(Stream.of(topology.cluster().policy()), onSsds)
+        .map(policy -> writeWarning(disks, Policies.of(policy)))
+        .collect(Collectors.joining());
+  }
+
+  private String writeWarning(Set<Long> disks, Policy policy) {
     long remaining =
-        topology.ofClass(false).disks().keySet().stream()
+        topology.ofClass(policy.ssd()).disks().keySet().stream()
             .filter(
                 d -> !disks.contains(d) && !topology.inMaintenance(d) && view.disk(d).writable())
             .count();
@@ -335,9 +346,10 @@ public final class LifecycleActions {
             + policy
             + " need "
             + policy.minimumBlocks()
+            + (policy.ssd() ? " SSDs" : " disks")
             + (remaining < 2
-                ? " disks and will fail"
-                : " disks and will use a narrower code (clients of 0.3.0 will fail)")
+                ? " and will fail"
+                : " and will use a narrower code (clients of 0.3.0 will fail)")
             + " while only "
             + remaining
             + " are available";

@@ -175,7 +175,8 @@ public final class MovePlanner {
             + group.policy()
             + " needs "
             + group.members().length
-            + " disks, but only "
+            + (Policies.of(group.policy()).ssd() ? " SSDs" : " disks")
+            + ", but only "
             + remaining
             + " others are in service"
         : "the other disks do not have enough free space";

@@ -85,6 +85,15 @@ final class StatusChecksTest {
   }
 
   @Test
+  void fullSsdsAreNotBlamedOnTheCluster() {
+    cluster("up", "up", "full", "full");
+    ssds = List.of(0xa3L, 0xa4L);
+    ssdPolicies = List.of("mirror-2@ssd");
+    assertEquals("ERROR [CLUSTER_FULL, DISK_FULL, DISK_FULL]", verdict());
+    report().reasons().forEach(r -> assertTrue(r.remedy().startsWith("Add SSDs"), r::remedy));
+  }
+
+  @Test
   void hardwareProblemsCountEvenWithoutDegradedChunks() {
     assertEquals("ERROR [NO_SERVERS]", verdict());
     cluster("up");

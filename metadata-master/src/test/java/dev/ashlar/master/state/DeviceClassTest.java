@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
@@ -14,10 +15,13 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.DecodeException;
@@ -91,6 +95,29 @@ class DeviceClassTest {
     assertEquals(ErrorCode.NO_SPACE, e.code());
     assertEquals(0, topology.space(view, ON_SSDS.toString()).usableFreeBytes());
     assertEquals(6L << 32, topology.space(view).rawFreeBytes());
+  }
+
+  @Test
+  void failingADiskWarnsIfWritesToSsdsWouldStop() throws AshlarException {
+    onSsds(cluster.view()).missingGroups(ON_SSDS, true).forEach(w::apply);
+    long group = cluster.topology().ofClass(true).groups().firstKey();
+    MasterReply.Opened file =
+        StateFixture.opened(
+            w.client(
+                StateFixture.CLIENT,
+                new Command.Create(Attr.ROOT, "f", 0644, 0, 0, true, ON_SSDS.toString())));
+    ChunkPlace p = w.allocate(file, 0, 1, true, group).getFirst();
+    w.commit(
+        file,
+        1,
+        true,
+        new CommittedChunk(0, p.chunk(), p.version(), 1, group, p.groupEpoch(), 7, 0, new int[3]));
+    cluster.health.put(ssds[0], Health.LOST);
+    try (ReadTxn txn = w.store.read()) {
+      String message =
+          new LifecycleActions(txn, cluster.view(), false).failDisk(DiskName.id(ssds[1])).message();
+      assertTrue(message.contains("mirror-3@ssd need 2 SSDs and will fail"), message);
+    }
   }
 
   @Test

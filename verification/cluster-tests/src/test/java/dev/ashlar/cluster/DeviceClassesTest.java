@@ -3,6 +3,7 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
@@ -30,11 +31,16 @@ import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -101,6 +107,11 @@ class DeviceClassesTest {
     assertEquals("rs-2-1@ssd", fs.admin().space(directory).policy());
     assertEquals("rs-2-1", fs.admin().space(Attr.ROOT).policy());
     assertTrue(cluster.run("df").mustSucceed().out().contains("on SSDs rs-2-1@ssd"));
+    try (FileSystem nio =
+        FileSystems.newFileSystem(URI.create("ashlar://" + cluster.address() + "/"), Map.of())) {
+      assertNotEquals(Files.getFileStore(nio.getPath("/")), Files.getFileStore(nio.getPath("/d")));
+    }
+    assertTrue(cluster.run("server", "ok-to-stop").err().contains("too few SSDs"));
     assertTrue(cluster.run("policy", "set", "/d", "rs-2-2@ssd").err().contains("needs 4 SSDs"));
 
     cluster.run("policy", "set", "-r", "/d", "rs-2-1").mustSucceed();

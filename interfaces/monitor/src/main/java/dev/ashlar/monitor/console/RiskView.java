@@ -57,9 +57,7 @@ record RiskView(
         files.values().stream().limit(MAX_FILES).toList(),
         cursor == null && files.size() <= MAX_FILES,
         StatusChecks.canWriteWithout(
-            StatusChecks.forPolicy(status, status.policy(), reader.fs().admin().ssds()::contains),
-            lost,
-            reader.fs().featureLevel()),
+            status, reader.fs().admin().ssds()::contains, lost, reader.fs().featureLevel()),
         masters,
         remaining > status.masters().size() / 2);
   }
