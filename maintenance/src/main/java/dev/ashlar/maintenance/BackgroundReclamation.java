@@ -28,7 +28,9 @@ public final class BackgroundReclamation implements Job {
   public void run() throws AshlarException {
     pause = reclaimer.round();
     var _ =
-        admin.monitor(new MonitorRequest.ReportVolumes(reclaimer.totals()), MasterReply.Done.class);
+        admin.monitor(
+            new MonitorRequest.ReportVolumes(reclaimer.totals(), reclaimer.unallocatedSsdBytes()),
+            MasterReply.Done.class);
   }
 
   @Override

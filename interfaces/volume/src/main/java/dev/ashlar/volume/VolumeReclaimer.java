@@ -72,6 +72,14 @@ public final class VolumeReclaimer {
     return census.totals();
   }
 
+  /** How much the volumes on SSDs can still grow, as of the last round. */
+  public long unallocatedSsdBytes() {
+    return census.entries().stream()
+        .filter(entry -> Policy.parse(entry.file.policy()).ssd())
+        .mapToLong(entry -> entry.sizeBytes - entry.usedBytes)
+        .sum();
+  }
+
   /** The volumes that could not be read or cleaned at the last attempt. */
   public Map<String, Exception> failures() {
     Map<String, Exception> failures = new HashMap<>();

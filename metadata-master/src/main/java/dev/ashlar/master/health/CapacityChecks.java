@@ -1,53 +1,69 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.message.HealthReason;
-import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.HealthReport.Provisioning;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorRequest.ReportVolumes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Warns before a cluster is full, and earlier if thin volumes can fill it. */
+/** Warns before a device class is full, and earlier if its thin volumes can fill it. */
 @NullMarked
-public final class CapacityChecks {
+public record CapacityChecks(
+    MasterReply.Space hardDisks, MasterReply.Space ssds, @Nullable ReportVolumes volumes) {
   private static final int NEARLY_FULL_PERCENT = 80;
   private static final int OVERCOMMITTED_PERCENT = 70;
 
-  private CapacityChecks() {}
-
-  public static List<HealthReason> reasons(
-      MasterReply.Space space, HealthReport.@Nullable Provisioning volumes) {
-    long percent = usedPercent(space);
+  public List<HealthReason> reasons() {
     List<HealthReason> reasons = new ArrayList<>();
-    if (percent >= NEARLY_FULL_PERCENT) {
-      reasons.add(
-          HealthReason.warn(
-              "CLUSTER_NEARLY_FULL",
-              "The cluster is " + percent + "% full",
-              "Add disks, or delete files and snapshots"));
-    }
-    if (percent >= OVERCOMMITTED_PERCENT && volumes != null && volumes.overcommittedBytes() > 0) {
-      reasons.add(
-          HealthReason.warn(
-              "VOLUMES_OVERCOMMITTED",
-              "The cluster is %s%% full, and thin volumes can grow by %s MiB more than is free"
-                  .formatted(percent, Math.ceilDiv(volumes.overcommittedBytes(), 1 << 20)),
-              "Add disks, remove snapshots, or run fstrim in the guests"));
+    for (boolean ssd : List.of(false, true)) {
+      long percent = usedPercent(ssd ? ssds : hardDisks);
+      String fill = (ssd ? "The SSDs are " : "The cluster is ") + percent + "% full";
+      if (percent >= NEARLY_FULL_PERCENT) {
+        reasons.add(
+            ssd
+                ? HealthReason.warn("SSDS_NEARLY_FULL", fill, StatusChecks.addCapacity(true))
+                : HealthReason.warn(
+                    "CLUSTER_NEARLY_FULL", fill, "Add disks, or delete files and snapshots"));
+      }
+      if (percent >= OVERCOMMITTED_PERCENT && overcommittedBytes(ssd) > 0) {
+        reasons.add(
+            HealthReason.warn(
+                "VOLUMES_OVERCOMMITTED",
+                "%s, and thin volumes can grow by %s MiB more than is free"
+                    .formatted(fill, Math.ceilDiv(overcommittedBytes(ssd), 1 << 20)),
+                "Add %s, remove snapshots, or run fstrim in the guests"
+                    .formatted(ssd ? "SSDs" : "disks")));
+      }
     }
     return reasons;
   }
 
-  public static List<HealthReason> ssdReasons(MasterReply.Space space) {
-    long percent = usedPercent(space);
-    return percent < NEARLY_FULL_PERCENT
-        ? List.of()
-        : List.of(
-            HealthReason.warn(
-                "SSDS_NEARLY_FULL",
-                "The SSDs are " + percent + "% full",
-                "Add SSDs, or move data to the hard disks with 'ashlar policy set'"));
+  /** The totals of all volumes. Free space in one class does not help the volumes of the other. */
+  public @Nullable Provisioning provisioning() {
+    if (volumes == null) {
+      return null;
+    }
+    Provisioning all = volumes.totals();
+    return new Provisioning(
+        all.count(),
+        all.sizeBytes(),
+        all.usedBytes(),
+        overcommittedBytes(false) + overcommittedBytes(true));
+  }
+
+  private long overcommittedBytes(boolean ssd) {
+    if (volumes == null) {
+      return 0;
+    }
+    long unallocated = volumes.totals().sizeBytes() - volumes.totals().usedBytes();
+    long onSsds = volumes.unallocatedSsdBytes();
+    return Math.max(
+        0,
+        ssd ? onSsds - ssds.usableFreeBytes() : unallocated - onSsds - hardDisks.usableFreeBytes());
   }
 
   /** Adds what uses the space to the capacity warning, as mounts and NBD report only an errno. */

@@ -73,7 +73,7 @@ public final class HealthMonitor {
   private long loggedNs;
   private boolean allReported;
   private volatile boolean warm;
-  private volatile HealthReport.@Nullable Provisioning volumes;
+  private volatile MonitorRequest.@Nullable ReportVolumes volumes;
 
   HealthMonitor(
       Metadata metadata, LivenessTracker liveness, Timing timing, Supplier<ClusterStatus> status) {
@@ -110,7 +110,7 @@ public final class HealthMonitor {
   }
 
   /** Records the totals of all volumes, whose sizes are not in the metadata. */
-  public MasterReply.Done reportVolumes(HealthReport.Provisioning totals) {
+  public MasterReply.Done reportVolumes(MonitorRequest.ReportVolumes totals) {
     volumes = totals;
     return new MasterReply.Done();
   }
@@ -199,14 +199,15 @@ public final class HealthMonitor {
     }
     reasons.addAll(tolerance.reasons());
     MasterReply.Space space = metadata.read(txn -> Topology.load(txn).space(view));
-    HealthReport.Provisioning counted = volumes;
-    counted = counted == null ? null : counted.withFreeBytes(space.usableFreeBytes());
-    reasons.addAll(CapacityChecks.reasons(space, counted));
-    reasons.addAll(CapacityChecks.ssdReasons(new SpaceQueries(topology, view).ssds().space()));
+    var capacity =
+        new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);
+    reasons.addAll(capacity.reasons());
     CapacityChecks.explain(
         reasons, () -> metadata.read(txn -> SpaceHolders.describe(new Tables(txn))));
     return new HealthReport(
-        condense(reasons), tolerance.figures(StatusChecks.spareMasters(current)), counted);
+        condense(reasons),
+        tolerance.figures(StatusChecks.spareMasters(current)),
+        capacity.provisioning());
   }
 
   /** Puts errors first, and replaces the excess reasons of a code by their count. */

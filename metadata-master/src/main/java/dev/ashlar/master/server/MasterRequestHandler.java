@@ -162,8 +162,7 @@ final class MasterRequestHandler implements RpcHandler {
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
       case MonitorRequest.ReportJob job ->
           pooled(r, () -> new JobService(node.metadata(), leader).report(job));
-      case MonitorRequest.ReportVolumes v ->
-          pooled(r, () -> leader.health().reportVolumes(v.totals()));
+      case MonitorRequest.ReportVolumes v -> pooled(r, () -> leader.health().reportVolumes(v));
       case MonitorRequest.GetTrustedTime _ ->
           pooled(r, () -> new MonitorReply.TrustedTime(leader.clock().trustedMs()));
       case MasterRequest.ReportBad b ->

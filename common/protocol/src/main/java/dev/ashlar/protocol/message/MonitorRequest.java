@@ -54,7 +54,12 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * MasterReply.Done}.
    */
   @Tag(4200)
-  record ReportVolumes(HealthReport.Provisioning totals) implements MonitorRequest {}
+  record ReportVolumes(HealthReport.Provisioning totals, long unallocatedSsdBytes)
+      implements MonitorRequest {
+    public ReportVolumes(HealthReport.Provisioning totals) {
+      this(totals, 0);
+    }
+  }
 
   /** Answered by {@link MonitorReply.Jobs}. */
   @Tag(4201)
