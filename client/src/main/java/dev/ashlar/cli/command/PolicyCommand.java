@@ -3,6 +3,7 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
@@ -16,7 +17,10 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
@@ -55,6 +59,7 @@ public final class PolicyCommand extends ActionCommand {
                 "recursive",
                 false,
                 "re-encode all files below a directory, without following symbolic links"),
+            CommandOptions.flag("force", "move data to SSDs although it seems not to fit"),
             CommandOptions.value(
                 "parallel", "N", "files to re-encode in parallel (default " + PARALLEL + ")")),
         Action.of(
@@ -118,6 +123,9 @@ public final class PolicyCommand extends ActionCommand {
       }
       FeatureLevel.require(
           connection.fs().featureLevel(), FeatureLevel.EXTENTS, "Re-encoding files");
+      if (Policy.parse(policy).ssd() && !in.has("force")) {
+        requireSsdSpace(connection, attr, policy);
+      }
       long done = reencode(in, files, TreeWalk.Node.root(path, attr), policy, parallel);
       in.terminal()
           .out()
@@ -141,6 +149,26 @@ public final class PolicyCommand extends ActionCommand {
       throw new FailedException(
           "Policy %s needs %d %s, but the cluster has %d in service: add %3$s or choose a narrower policy"
               .formatted(policy, policy.width(), kind, disks));
+    }
+  }
+
+  /** A move that fills the SSDs would stop all writers there, including those of these files. */
+  private static void requireSsdSpace(Connection connection, Attr attr, String policy)
+      throws IOException {
+    MasterReply.Space space = connection.fs().admin().space(policy);
+    long bytes = 0;
+    if (attr.isDirectory()) {
+      TreeReply.Totals tree = connection.files().usage(attr.inode()).totals();
+      // All data on the SSDs may belong to this tree.
+      long moved = space.usableBytes() - space.usableFreeBytes();
+      bytes = tree == null ? 0 : tree.allocatedBytes() - moved;
+    } else if (attr.type() == FileType.FILE && !Policy.parse(attr.policy()).ssd()) {
+      bytes = connection.fs().usage(attr.inode()).usage().allocatedBytes();
+    }
+    if (bytes > space.usableFreeBytes()) {
+      throw new FailedException(
+          "This would move %s to the SSDs, which have %s free under %s: add SSDs, or add --force if most of the data is shared by clones"
+              .formatted(Sizes.human(bytes), Sizes.human(space.usableFreeBytes()), policy));
     }
   }
 

@@ -8,7 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.FileRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
@@ -39,6 +41,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -117,6 +120,21 @@ class DeviceClassesTest {
     cluster.run("policy", "set", "-r", "/d", "rs-2-1").mustSucceed();
     assertStoredOnSsds(false, inode);
     assertArrayEquals(content, read(inode));
+  }
+
+  @Test
+  void moveThatCannotFitOnTheSsdsChangesNothing() throws IOException {
+    long directory = fs.mkdir(Attr.ROOT, "large", 0755).inode();
+    try (FileWriter writer = fs.stage(directory, "part", StageOptions.DEFAULT)) {
+      var _ = writer.write(ByteBuffer.allocate(4 << 20));
+      List<FileRange> ranges = Collections.nCopies(150, FileRange.whole(writer.commit()));
+      var _ = fs.compose(ranges, directory, "f", StageOptions.DEFAULT, CommitOptions.DEFAULT);
+    }
+    for (String path : List.of("/large", "/large/f")) {
+      String error = cluster.run("policy", "set", "-r", path, "mirror-3@ssd").err();
+      assertEquals("rs-2-1", fs.lookup(directory, "f").policy());
+      assertTrue(error.contains("--force"), error);
+    }
   }
 
   private static byte[] read(long inode) throws AshlarException {

@@ -40,6 +40,7 @@ import java.util.stream.Stream;
  * cluster is {@linkplain BusyWorkload busy} by default.
  */
 final class InProcessCluster implements AutoCloseable {
+  private static final long SSD_BYTES = 512 << 20;
   private static final Duration LIMIT = Duration.ofSeconds(40);
   private static final Duration BRIEF = Duration.ofSeconds(1);
 
@@ -202,7 +203,11 @@ final class InProcessCluster implements AutoCloseable {
     Path home = dir.resolve("servers").resolve(name);
     List<DiskDir> disks =
         IntStream.rangeClosed(1, disksPerServer + ssdsPerServer)
-            .mapToObj(i -> new DiskDir(home.resolve("disk-" + i), 0, i > disksPerServer))
+            .mapToObj(i ->
+                new DiskDir(
+                    home.resolve("disk-" + i),
+                    i > disksPerServer ? SSD_BYTES : 0,
+                    i > disksPerServer))
             .toList();
     InetSocketAddress bind =
         new InetSocketAddress(InetAddress.getLoopbackAddress(), serverPorts.get(number - 1));
