@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
@@ -59,6 +61,12 @@ record DirectoryStorage(AshlarFileSystem fs) implements Storage {
   public void create(Id volume, long bytes, String policy, @Nullable Id source) throws IOException {
     if (Records.find(fs, path(volume)).isPresent()) {
       return;
+    }
+    if (!policy.isEmpty()
+        && Policy.parse(policy).ssd()
+        && fs.admin().space(policy).usableFreeBytes() == 0) {
+      throw new AshlarException(
+          ErrorCode.NO_SPACE, "The SSDs are too few or too full for policy " + policy);
     }
     deleteUnfinished(volume);
     long unfinished = fs.mkdirs(UNFINISHED, 0700).inode();

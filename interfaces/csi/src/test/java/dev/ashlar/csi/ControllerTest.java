@@ -136,6 +136,9 @@ class ControllerTest {
     fails(Status.Code.INVALID_ARGUMENT, () -> csi.create("w", Driver.capability("ntfs"), MIB, ""));
     fails(Status.Code.OUT_OF_RANGE, () -> csi.create("w", RAW, Long.MAX_VALUE, ""));
     fails(Status.Code.NOT_FOUND, () -> csi.create("w", RAW, MIB, id + "@none"));
+    CreateVolumeRequest onSsds =
+        request("w", SHARED, MIB, "").putParameters("policy", "mirror-2@ssd").build();
+    fails(Status.Code.RESOURCE_EXHAUSTED, () -> csi.call(Rpc.CREATE_VOLUME, onSsds));
     for (String name : List.of("policy", "kind", "other")) {
       fails(
           Status.Code.INVALID_ARGUMENT,
