@@ -49,7 +49,7 @@ final class ChunkFences {
         appender.appendSmall(LogRecord.Type.FENCE, new BlockKey(chunk, 0, 0), epoch, 0, 0, 0);
       }
       index.fence(chunk, epoch);
-      transaction.markChanged();
+      transaction.markFenceRaised();
     }
   }
 

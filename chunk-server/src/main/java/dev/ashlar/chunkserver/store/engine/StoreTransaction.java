@@ -26,6 +26,7 @@ final class StoreTransaction {
   private long indexed;
 
   private boolean changed;
+  private boolean fenceRaised;
 
   /** Whether a row that readers may have cached was changed or removed. */
   private boolean outdated;
@@ -72,6 +73,11 @@ final class StoreTransaction {
     changed = true;
   }
 
+  /** Like {@link #markChanged}, but nothing waits for this change, so it asks for no sync. */
+  void markFenceRaised() {
+    fenceRaised = true;
+  }
+
   void onCommit(Runnable action) {
     afterCommit.add(action);
   }
@@ -99,13 +105,14 @@ final class StoreTransaction {
   /** Makes all changes durable and visible, with one log sync and one index commit. */
   void sync() throws IOException {
     log.sync();
-    if (log.tail() != indexed || changed) {
+    if (log.tail() != indexed || changed || fenceRaised) {
       if (log.tail() > 0) {
         index.position(log.tail());
       }
       index.commit();
       indexed = log.tail();
       changed = false;
+      fenceRaised = false;
     }
     if (outdated) {
       state.rowCache.invalidate(); // must precede retiring the old bytes below

@@ -103,6 +103,20 @@ class FaultTest {
     }
   }
 
+  /** On a hard disk, a sync between two writes of a block would delay its seal. */
+  @Test
+  void unsealedWritesCauseNoSyncs() throws IOException {
+    try (DiskStore store = open(DiskOptions.DEFAULTS)) {
+      byte[] a = random(1, 100);
+      put(store, A, a);
+      int syncs = faults.syncs;
+      for (int chunk = 2; chunk < 200; chunk++) {
+        get(store.write(write(new BlockKey(chunk, 1, 0), 1, 0, 0, 0, a), direct(a)));
+      }
+      assertTrue(faults.syncs - syncs < 4, "Only checkpoints sync: " + (faults.syncs - syncs));
+    }
+  }
+
   @Test
   void aSealIsAnsweredOnlyAfterTheSyncAndOneSyncServesMany() throws IOException {
     try (DiskStore store = open(DiskOptions.DEFAULTS)) {
