@@ -54,6 +54,11 @@ final class HardDiskCase implements AutoCloseable {
    * @param ssd whether each host also has an SSD
    */
   HardDiskCase(Settings settings, boolean ssd) throws IOException, InterruptedException {
+    this(settings, ssd, Math.max(DISK_BYTES, 4 * settings.bytes()));
+  }
+
+  HardDiskCase(Settings settings, boolean ssd, long diskBytes)
+      throws IOException, InterruptedException {
     this.settings = settings;
     cluster =
         HostCluster.start(
@@ -61,7 +66,7 @@ final class HardDiskCase implements AutoCloseable {
             _ -> "127.0.0.1",
             (hosts, host) -> {
               for (int disk = 1; disk <= HostCluster.DISKS_PER_HOST; disk++) {
-                mount(hosts, hosts.disk(host, disk));
+                mount(hosts, hosts.disk(host, disk), diskBytes);
               }
               String option = "--ssd=" + hosts.disk(host, 1).resolveSibling("ssd") + "=" + SSD_SIZE;
               return new HostCluster.Host(List.of(), ssd ? List.of(option) : List.of());
@@ -90,9 +95,8 @@ final class HardDiskCase implements AutoCloseable {
         && Files.exists(Path.of("/dev/loop-control"));
   }
 
-  private void mount(HostCluster hosts, Path point) throws IOException {
+  private void mount(HostCluster hosts, Path point, long bytes) throws IOException {
     Path image = Path.of(Files.createDirectories(point).toRealPath() + ".image");
-    long bytes = Math.max(DISK_BYTES, 4 * settings.bytes());
     hosts.execute(List.of("truncate", "--size=" + bytes, image.toString()));
     // As 'ashlar disk add' formats a disk, and with no initialisation left for later.
     hosts.execute(

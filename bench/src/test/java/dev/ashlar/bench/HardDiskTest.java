@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Counts the work of modelled hard disks. Counts depend far less on the machine than times. */
 final class HardDiskTest {
@@ -36,7 +38,7 @@ final class HardDiskTest {
    * At rs-4-2. The margins allow for hedged reads and timed commits on an overloaded machine, and
    * for index checkpoints.
    */
-  private static final List<Bound> BOUNDS =
+  private static final List<Bound> WITH_SPARES =
       List.of(
           new Bound(VolumeJob.WRITE, 64, 4, 3),
           new Bound(VolumeJob.READ, 64, 4, 3),
@@ -44,9 +46,18 @@ final class HardDiskTest {
           new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 300, 4, 40),
           new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 64, 8, 3));
 
-  @Test
+  /** Zeros are written under load, once a few syncs have shown that they pay. */
+  private static final List<Bound> WITHOUT_SPARES =
+      List.of(
+          new Bound(VolumeJob.WRITE, 64, 9, 3),
+          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 150, 6, 80),
+          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 32, 15, 4.5));
+
+  /** Disks of 4 GiB are too small for spare segments. */
+  @ParameterizedTest
+  @ValueSource(longs = {16, 4})
   @Tag("extended")
-  void volumeJobsStayWithinTheirSeeksAndBytes(@TempDir Path dir) throws Exception {
+  void volumeJobsStayWithinTheirSeeksAndBytes(long diskGib, @TempDir Path dir) throws Exception {
     assumeTrue(
         (HardDiskCase.isSupported() && Fio.isInstalled()) || "true".equals(System.getenv("CI")),
         "needs root, FUSE, loop devices and fio");
@@ -56,8 +67,8 @@ final class HardDiskTest {
         new Settings(
             program, cluster, 1, 3, "rs-4-2", Ports.free(), VOLUME_BYTES, 0, 0, 0, 0, 0, 0);
     List<Executable> checks = new ArrayList<>();
-    try (HardDiskCase disks = new HardDiskCase(settings, /* ssd= */ false)) {
-      for (Bound bound : BOUNDS) {
+    try (HardDiskCase disks = new HardDiskCase(settings, /* ssd= */ false, diskGib << 30)) {
+      for (Bound bound : diskGib == 4 ? WITHOUT_SPARES : WITH_SPARES) {
         Result result =
             disks.run(bound.job(), "--io_size=" + bound.operations() * bound.job().blockBytes());
         System.out.println(result.text());

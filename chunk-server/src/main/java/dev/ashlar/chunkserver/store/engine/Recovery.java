@@ -287,6 +287,9 @@ final class Recovery {
       }
     }
     if (!whole) {
+      if (end < size && !suspect) {
+        segment.file().truncate(end); // or the zeros of a spare would stay for good
+      }
       log.adopt(new Segment(segment.id(), segment.file(), true));
     } else if (last && log.synced() <= LogRecord.align(LogAddress.of(segment.id(), end))) {
       if (end < size) {

@@ -62,7 +62,12 @@ final class SpareSegments {
   long take(Path target) {
     Path largest = files.stream().max(Comparator.comparingLong(SpareSegments::size)).orElseThrow();
     try {
-      return size(largest) == 0 ? 0 : size(Files.move(largest, target));
+      long size = size(largest);
+      if (size > 0) {
+        LinuxFiles.releasePreallocation(largest, size); // of an incomplete spare
+        Files.move(largest, target);
+      }
+      return size;
     } catch (IOException e) {
       LOG.debug("Cannot use {}", largest, e); // creating the segment reports a real fault
       return 0;

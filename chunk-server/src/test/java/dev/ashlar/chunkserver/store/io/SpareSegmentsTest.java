@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.io;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -18,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -48,7 +50,7 @@ final class SpareSegmentsTest {
       file.write(0, ByteBuffer.allocate(1 << 20));
       file.sync();
       assertEquals(SEGMENT, file.size());
-      assertEquals(1 << 20, file.allocated(), 8192.0);
+      assertEquals(1 << 20, (double) file.allocated(), 8192);
 
       file.endWriting();
       assertEquals(1 << 20, file.size());
@@ -85,8 +87,35 @@ final class SpareSegmentsTest {
       assertEquals(5, store.report().blocks());
       assertEquals(List.of(), store.verify(keys));
       assertEquals(
-          2 * 600_000, Files.size(crashed.resolve("log").resolve(SegmentName.of(2))), 20_000.0);
+          2 * 600_000,
+          (double) Files.size(crashed.resolve("log").resolve(SegmentName.of(2))),
+          20_000);
     }
+  }
+
+  @Test
+  void zerosAreRemovedAfterACrashThatLeftAGap() throws IOException {
+    DiskOptions options = DiskOptions.DEFAULTS.withSegment(SEGMENT);
+    Path segment = dir.resolve("log").resolve(SegmentName.of(1));
+    byte[] block = Bytes.random(1, (1 << 20) + 100_000);
+    try (DiskStore store = DiskStore.open(dir.resolve("other"), options)) {
+      Bytes.put(store, new BlockKey(1, 1, 0), new byte[1]);
+      Bytes.put(store, new BlockKey(2, 1, 0), block);
+    }
+    // The disk's cache has stored the second write of the large block, but not its first.
+    byte[] log =
+        Arrays.copyOf(
+            Files.readAllBytes(dir.resolve("other").resolve(dir.relativize(segment))), SEGMENT);
+    String tail = new String(block, block.length - 32, 32, ISO_8859_1);
+    int end = new String(log, ISO_8859_1).indexOf(tail) + 32;
+    Arrays.fill(log, 500, 1 << 19, (byte) 0);
+    Arrays.fill(log, end, SEGMENT, (byte) 0);
+    Files.createDirectory(segment.getParent());
+    Files.write(segment, log);
+    Files.move(dir.resolve("other/disk.identity"), dir.resolve("disk.identity"));
+
+    DiskStore.open(dir, options).close();
+    assertEquals(end, Files.size(segment));
   }
 
   /** Recovery takes zeros at the end of an earlier segment for damage. */
