@@ -18,9 +18,13 @@ final class GroupCommit {
 
   private static final long MAX_GAP_NS = 6_000_000;
 
+  /** The longest wait for an earlier flush, so that the timeouts of an outage do not add up. */
+  private static final long MAX_WAIT_NS = 1_000_000_000;
+
   private static final class Group {
     final long startNs = System.nanoTime();
     final CompletableFuture<Boolean> flushed = new CompletableFuture<>();
+    @Nullable AshlarException failure;
     int writers;
 
     /** The sum of the writers' arrival times, from {@link #startNs}. */
@@ -65,7 +69,10 @@ final class GroupCommit {
     if (leads) {
       lead(group);
     } else if (!group.flushed.join()) { // bounded by the timeout of the leader's flush
-      flush.run(); // reports the failure, unless it is over
+      if (group.failure != null) {
+        throw group.failure;
+      }
+      flush.run(); // the leader's thread has failed, not the device
     }
   }
 
@@ -74,11 +81,12 @@ final class GroupCommit {
       long gapNs = Math.min(flushNs / GAP_DIVISOR, MAX_GAP_NS);
       while (group.writers < size.wanted()) {
         long leftNs =
-            flushingWriters > 0 ? Long.MAX_VALUE : lastEventNs + gapNs - System.nanoTime();
+            (flushingWriters > 0 ? group.startNs + MAX_WAIT_NS : lastEventNs + gapNs)
+                - System.nanoTime();
         if (leftNs <= 0) {
           break;
         }
-        var _ = changed.awaitNanos(leftNs); // a running flush has a timeout, and signals its end
+        var _ = changed.awaitNanos(leftNs);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -93,6 +101,9 @@ final class GroupCommit {
     try {
       flush.run();
       flushed = true;
+    } catch (AshlarException e) {
+      group.failure = Thread.currentThread().isInterrupted() ? null : e;
+      throw e;
     } finally {
       lock.lock();
       try {
