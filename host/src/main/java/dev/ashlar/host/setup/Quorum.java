@@ -72,7 +72,8 @@ record Quorum(Cluster cluster) {
   void retire(ClusterStatus.Master master)
       throws UsageException, IOException, InterruptedException {
     List<Spare> spares = spares();
-    if (spares.isEmpty()) {
+    // An earlier attempt may have added a spare already.
+    if (spares.isEmpty() || cluster.status().masters().size() == MEMBERS + 1) {
       cluster.run("masters", "remove", master.name());
       if (cluster.status().masters().size() < MEMBERS) {
         cluster.warn("Until another host joins, the cluster stops if any master fails");
