@@ -51,6 +51,16 @@ public final class FileHandle implements Closeable {
   }
 
   /**
+   * From now on, uploads large appends while they are written, rather than when a buffer is full.
+   * For a writer that syncs after every few MiB.
+   */
+  public void uploadEarly() {
+    if (file instanceof MutableFile mutable) {
+      mutable.uploadEarly();
+    }
+  }
+
+  /**
    * Syncs the file and gives its lease back, like {@link AshlarFileSystem#release}. Does nothing if
    * the handle is closed already.
    */

@@ -241,6 +241,7 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
         target,
         current -> {
           fs.useReserve(current, reserveAllowed);
+          current.uploadEarly();
           action.run(current);
         });
     changed = target;

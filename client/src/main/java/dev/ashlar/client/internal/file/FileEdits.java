@@ -51,6 +51,7 @@ final class FileEdits {
   private final OverlayReader reader;
   private final UnsyncedWrites unsynced;
   private volatile boolean closed;
+  volatile boolean uploadsEarly;
 
   /** The attributes for which the set-ID bits were last cleared. Guarded by the write lock. */
   private @Nullable Attr unprivileged;
@@ -123,6 +124,8 @@ final class FileEdits {
     unsynced.add(offset, length);
     if (!pending.hasRoom(1)) {
       flushBuffer();
+    } else if (uploadsEarly && unsynced.exceedsEveryJournal()) {
+      Optional.ofNullable(pending.startGrowing()).ifPresent(publisher::uploadInBackground);
     }
   }
 

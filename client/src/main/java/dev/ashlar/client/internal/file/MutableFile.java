@@ -242,6 +242,11 @@ public final class MutableFile implements WritableFile {
     edits.flushBuffer();
   }
 
+  /** See {@code FileHandle#uploadEarly}. */
+  public void uploadEarly() {
+    edits.uploadsEarly = true;
+  }
+
   public void punchHole(long offset, long length) throws AshlarException {
     var _ = punch(offset, length);
   }

@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>The open buffer lies over {@code changes}, which lie over the committed file. A flush whose
- * upload fails stays in memory until it is retried or overwritten. This class does no I/O, and its
+ * upload fails stays in memory until it is retried or overwritten. The upload may begin while the
+ * buffer is still open; any change but an append then closes it. This class does no I/O, and its
  * monitor guards all flushes.
  */
 final class PendingChanges {
@@ -53,7 +54,7 @@ final class PendingChanges {
       return length;
     }
 
-    /** Only for the thread that claimed the upload. */
+    /** Only for the thread that claimed the upload, and not while the buffer is open. */
     void writeTo(ContentWriter writer) throws AshlarException {
       for (WriteBuffer.Run run : buffer.runs().toList()) {
         for (ByteBuffer view : buffer.views(run)) {
@@ -75,6 +76,13 @@ final class PendingChanges {
   /** The changes up to {@code sequence}, to be published together. At most one exists at a time. */
   record Snapshot(long sequence, long size, List<Change> changes, List<Flush> flushes) {}
 
+  /**
+   * Further bytes of a flush whose upload began early.
+   *
+   * @param changed completes when there is more to ask for; null if these are the last bytes
+   */
+  record Appended(List<ByteBuffer> views, @Nullable CompletableFuture<Boolean> changed) {}
+
   private final WriteBackMemory memory;
   private final int bufferBytes;
   private final Consumer<ChunkUpload.Result> discard;
@@ -82,6 +90,11 @@ final class PendingChanges {
   private final Set<Flush> flushes = new LinkedHashSet<>();
   private final Set<Flush> inMemory = new LinkedHashSet<>();
   private WriteBuffer open;
+
+  /** The flush that the open buffer will become, if its upload has begun. It has a single run. */
+  private @Nullable Flush growing;
+
+  private CompletableFuture<Boolean> growingChanged = new CompletableFuture<>();
   private long size;
   private long sequence;
   private long flushedBytes;
@@ -148,9 +161,13 @@ final class PendingChanges {
 
   /** Takes all of {@code source}, or nothing if memory is short. */
   synchronized boolean tryWrite(long offset, ByteBuffer source) {
+    if (growing != null && open.runs().toList().getFirst().end() != offset) {
+      stopGrowing();
+    }
     if (!open.tryWrite(offset, source)) {
       return false;
     }
+    growingChanged.complete(true);
     size = Math.max(size, offset + source.remaining());
     sequence++;
     return true;
@@ -158,6 +175,7 @@ final class PendingChanges {
 
   synchronized void punch(long from, long to) {
     if (from < to) {
+      stopGrowing();
       open.runs().remove(from, to);
       changes.put(new Change(from, to, null, 0, ++sequence));
     }
@@ -174,13 +192,48 @@ final class PendingChanges {
     size = committedSize;
   }
 
+  /**
+   * Returns the flush for an early upload, or null if one has begun or the buffer is unsuitable.
+   */
+  synchronized @Nullable Flush startGrowing() {
+    if (growing != null || open.runs().size() != 1) {
+      return null;
+    }
+    growing = new Flush(open);
+    return growing;
+  }
+
+  synchronized boolean isGrowing(Flush flush) {
+    return flush == growing;
+  }
+
+  /** Closes the buffer if its upload has begun. */
+  synchronized void stopGrowing() {
+    if (growing != null) {
+      var _ = closeBuffer();
+    }
+  }
+
+  /** The bytes after the first {@code sent}. Only for the thread that claimed the upload. */
+  synchronized Appended appended(Flush flush, long sent) {
+    WriteBuffer.Run run = flush.buffer.runs().toList().getFirst();
+    List<ByteBuffer> views = flush.buffer.views(run.slice(run.offset() + sent, run.end()));
+    if (flush != growing) {
+      return new Appended(views, null);
+    }
+    growingChanged = new CompletableFuture<>();
+    return new Appended(views, growingChanged);
+  }
+
   /** Turns the open buffer into a flush. Returns null if it was empty. */
   synchronized @Nullable Flush closeBuffer() {
     if (open.runs().size() == 0) {
       open.release();
       return null;
     }
-    Flush flush = new Flush(open);
+    Flush flush = growing != null ? growing : new Flush(open);
+    growing = null;
+    growingChanged.complete(true);
     List<Change> merged = new ArrayList<>();
     for (WriteBuffer.Run run : open.runs().toList()) {
       long start =
@@ -206,7 +259,7 @@ final class PendingChanges {
   }
 
   synchronized boolean needsUpload(Flush flush) {
-    return inMemory.contains(flush);
+    return inMemory.contains(flush) || flush == growing;
   }
 
   /** Returns true if the caller must now upload the flush and call {@link #uploadEnded}. */
@@ -411,6 +464,7 @@ final class PendingChanges {
 
   /** Drops all changes. Memory in use by an upload or a snapshot is released when that ends. */
   synchronized void clear() {
+    stopGrowing();
     open.release();
     changes.clear();
   }

@@ -15,6 +15,7 @@ import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.client.internal.stripe.ChunkAllocator;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
+import dev.ashlar.client.internal.stripe.ContentWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -51,6 +52,9 @@ final class Publisher implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Publisher.class);
 
   private static final int MAX_REWRITES = 3;
+
+  /** An early upload holds shared memory, so it waits only this long for the rest of its buffer. */
+  private static final long MAX_GROWTH_NS = 200_000_000;
 
   private record Commit(
       PendingChanges.Snapshot snapshot,
@@ -155,10 +159,37 @@ final class Publisher implements AutoCloseable {
     }
     ChunkUpload.Result result = null;
     try {
-      result = ChunkUpload.run(services, name, allocator, policy(), flush.length(), flush::writeTo);
+      result =
+          pending.isGrowing(flush)
+              ? ChunkUpload.run(
+                  services,
+                  name,
+                  allocator,
+                  policy(),
+                  LargeFsyncs.MAX_BYTES,
+                  writer -> follow(flush, writer))
+              : ChunkUpload.run(
+                  services, name, allocator, policy(), flush.length(), flush::writeTo);
       return true;
     } finally {
       pending.uploadEnded(flush, result);
+    }
+  }
+
+  /** Uploads a buffer as it grows. */
+  private void follow(PendingChanges.Flush flush, ContentWriter writer) throws AshlarException {
+    long endNs = services.world().nanoTime() + MAX_GROWTH_NS;
+    while (true) {
+      PendingChanges.Appended next = pending.appended(flush, writer.size());
+      for (ByteBuffer view : next.views()) {
+        writer.write(view);
+      }
+      if (next.changed() == null) {
+        return;
+      }
+      if (!Waits.await(services.world(), next.changed(), endNs - services.world().nanoTime())) {
+        pending.stopGrowing();
+      }
     }
   }
 

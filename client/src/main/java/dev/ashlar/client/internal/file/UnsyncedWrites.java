@@ -22,7 +22,7 @@ final class UnsyncedWrites {
 
   void add(long offset, int length) {
     bytes += length;
-    needsCommit |= bytes > LargeFsyncs.MAX_BYTES || ranges.size() == MAX_RANGES;
+    needsCommit |= exceedsEveryJournal() || ranges.size() == MAX_RANGES;
     if (!needsCommit) {
       long start =
           !ranges.isEmpty() && ranges.getLast().end() == offset
@@ -40,6 +40,10 @@ final class UnsyncedWrites {
   /** Whether only a journal on SSDs could take the writes. */
   boolean isLarge() {
     return !needsCommit && bytes > LargeFsyncs.MIN_BYTES;
+  }
+
+  boolean exceedsEveryJournal() {
+    return bytes > LargeFsyncs.MAX_BYTES;
   }
 
   /** The sequence number of the last change that is not tracked here. */

@@ -24,13 +24,15 @@ final class OutageTracker {
   /** Records a request. Before the first reply, silence counts too: the host may be dead. */
   void sending(String master) {
     if (!everAnswered) {
-      outage.compareAndSet(null, new Outage(world.nanoTime() + HANDSHAKE_NS, "no answer from " + master + " yet"));
+      outage.compareAndSet(
+          null, new Outage(world.nanoTime() + HANDSHAKE_NS, "no answer from " + master + " yet"));
     }
   }
 
   void failed(String reason) {
     long now = world.nanoTime();
-    outage.updateAndGet(old -> new Outage(old == null || old.sinceNs - now > 0 ? now : old.sinceNs, reason));
+    outage.updateAndGet(
+        old -> new Outage(old == null || old.sinceNs - now > 0 ? now : old.sinceNs, reason));
   }
 
   void answered() {

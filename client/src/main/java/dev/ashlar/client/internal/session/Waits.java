@@ -22,11 +22,20 @@ public final class Waits {
 
   /** Waits for work on another thread, whose own requests all have deadlines. */
   public static void await(World world, CompletableFuture<?> done) throws AshlarException {
+    var _ = await(world, done, Long.MAX_VALUE);
+  }
+
+  /** Returns false after the timeout. */
+  public static boolean await(World world, CompletableFuture<?> done, long timeoutNs)
+      throws AshlarException {
     try {
-      var _ = world.await(done, Long.MAX_VALUE);
+      var _ = world.await(done, Math.max(0, timeoutNs));
+      return true;
+    } catch (TimeoutException e) {
+      return false;
     } catch (InterruptedException e) {
       throw interrupted(e);
-    } catch (ExecutionException | TimeoutException e) {
+    } catch (ExecutionException e) {
       throw Transport.asAshlar(e.getCause() == null ? e : e.getCause());
     }
   }
