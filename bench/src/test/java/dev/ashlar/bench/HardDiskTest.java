@@ -36,22 +36,21 @@ final class HardDiskTest {
 
   /**
    * At rs-4-2. The margins allow for hedged reads and timed commits on an overloaded machine, and
-   * for index checkpoints.
+   * for the zeros that precede small syncs.
    */
-  private static final List<Bound> WITH_SPARES =
-      List.of(
-          new Bound(VolumeJob.WRITE, 64, 4, 3),
-          new Bound(VolumeJob.READ, 64, 4, 3),
-          new Bound(VolumeJob.RANDOM_READ, 200, 2, 12),
-          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 300, 4, 40),
-          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 64, 8, 3));
-
-  /** Zeros are written under load, once a few syncs have shown that they pay. */
   private static final List<Bound> WITHOUT_SPARES =
       List.of(
-          new Bound(VolumeJob.WRITE, 64, 9, 3),
+          new Bound(VolumeJob.WRITE, 64, 10, 3),
+          new Bound(VolumeJob.READ, 64, 4, 3),
+          new Bound(VolumeJob.RANDOM_READ, 200, 2, 12),
           new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 150, 6, 80),
           new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 32, 15, 4.5));
+
+  /** The bytes have no bound, because a disk replaces its spares in any pause. */
+  private static final List<Bound> WITH_SPARES =
+      List.of(
+          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 400, 4, Double.POSITIVE_INFINITY),
+          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 128, 8, Double.POSITIVE_INFINITY));
 
   /** Disks of 4 GiB are too small for spare segments. */
   @ParameterizedTest

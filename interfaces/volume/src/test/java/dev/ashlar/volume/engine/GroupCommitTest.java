@@ -12,6 +12,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntToLongFunction;
 import org.junit.jupiter.api.Test;
@@ -34,7 +35,7 @@ final class GroupCommitTest {
   private static void await(BooleanSupplier condition) {
     while (!condition.getAsBoolean()) {
       assertFalse(Thread.interrupted(), "The test timed out");
-      Thread.yield();
+      LockSupport.parkNanos(1_000_000);
     }
   }
 
