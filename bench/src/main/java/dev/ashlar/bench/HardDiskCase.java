@@ -72,7 +72,6 @@ final class HardDiskCase implements AutoCloseable {
               return new HostCluster.Host(List.of(), ssd ? List.of(option) : List.of());
             });
     try {
-      awaitIdleDisks();
       cluster.run("volume", "create", VOLUME, Long.toString(settings.bytes()));
       gateway = new BenchGateway(settings, cluster);
     } catch (IOException | InterruptedException e) {
@@ -130,6 +129,7 @@ final class HardDiskCase implements AutoCloseable {
   }
 
   void run(Consumer<Result> out) throws IOException, InterruptedException {
+    awaitIdleDisks();
     gateway.fio("fill", VOLUME, VolumeJob.WRITE.options());
     for (int i = 0; i < settings.repeat(); i++) {
       for (VolumeJob job : VolumeJob.values()) {
@@ -179,7 +179,7 @@ final class HardDiskCase implements AutoCloseable {
         .with("busy-%", (after.busyNs() - before.busyNs()) / 1e7 / seconds / disks.size());
   }
 
-  private Counters counters() {
+  Counters counters() {
     return disks.values().stream().map(DiskModel::counters).reduce(Counters.ZERO, Counters::plus);
   }
 

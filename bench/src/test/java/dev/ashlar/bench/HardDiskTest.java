@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.ashlar.bench.DiskModel.Counters;
 import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.testing.Ports;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -18,10 +19,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Counts the work of modelled hard disks. Counts depend far less on the machine than times. */
 final class HardDiskTest {
@@ -38,36 +38,55 @@ final class HardDiskTest {
    * At rs-4-2. The margins allow for hedged reads and timed commits on an overloaded machine, and
    * for the zeros that precede small syncs.
    */
-  private static final List<Bound> WITHOUT_SPARES =
+  private static final List<Bound> BOUNDS =
       List.of(
           new Bound(VolumeJob.WRITE, 64, 10, 3),
           new Bound(VolumeJob.READ, 64, 4, 3),
           new Bound(VolumeJob.RANDOM_READ, 200, 2, 12),
-          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 150, 6, 80),
-          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 32, 15, 4.5));
+          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 300, 5, 80),
+          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 64, 13, 4.5));
 
-  /** The bytes have no bound, because a disk replaces its spares in any pause. */
-  private static final List<Bound> WITH_SPARES =
-      List.of(
-          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 400, 4, Double.POSITIVE_INFINITY),
-          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 128, 8, Double.POSITIVE_INFINITY));
-
-  /** Disks of 4 GiB are too small for spare segments. */
-  @ParameterizedTest
-  @ValueSource(longs = {16, 4})
-  @Tag("extended")
-  void volumeJobsStayWithinTheirSeeksAndBytes(long diskGib, @TempDir Path dir) throws Exception {
+  private static Settings settings(Path dir) throws IOException {
     assumeTrue(
         (HardDiskCase.isSupported() && Fio.isInstalled()) || "true".equals(System.getenv("CI")),
         "needs root, FUSE, loop devices and fio");
     String program = JavaProcess.writeScript(dir.resolve("ashlar")).toString();
-    Path cluster = dir.resolve("cluster");
-    Settings settings =
-        new Settings(
-            program, cluster, 1, 3, "rs-4-2", Ports.free(), VOLUME_BYTES, 0, 0, 0, 0, 0, 0);
+    return new Settings(
+        program,
+        dir.resolve("cluster"),
+        1,
+        3,
+        "rs-4-2",
+        Ports.free(),
+        VOLUME_BYTES,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
+  }
+
+  @Test
+  @Tag("extended")
+  @Timeout(300)
+  void idleHardDisksAreRecognizedAndWriteSpares(@TempDir Path dir) throws Exception {
+    try (HardDiskCase disks = new HardDiskCase(settings(dir), /* ssd= */ false)) {
+      while (disks.counters().writtenBytes() < 300L * MIB) {
+        Thread.sleep(100);
+      }
+      assertTrue(disks.counters().seeks() < 3_000, "The zeros are written sequentially");
+    }
+  }
+
+  /** Disks of 4 GiB have no spare segments, which is the worse case. */
+  @Test
+  @Tag("extended")
+  void volumeJobsStayWithinTheirSeeksAndBytes(@TempDir Path dir) throws Exception {
+    Settings settings = settings(dir);
     List<Executable> checks = new ArrayList<>();
-    try (HardDiskCase disks = new HardDiskCase(settings, /* ssd= */ false, diskGib << 30)) {
-      for (Bound bound : diskGib == 4 ? WITHOUT_SPARES : WITH_SPARES) {
+    try (HardDiskCase disks = new HardDiskCase(settings, /* ssd= */ false, 4L << 30)) {
+      for (Bound bound : BOUNDS) {
         Result result =
             disks.run(bound.job(), "--io_size=" + bound.operations() * bound.job().blockBytes());
         System.out.println(result.text());
@@ -78,7 +97,7 @@ final class HardDiskTest {
       }
     }
     assertAll(checks);
-    assertFalse(Files.exists(cluster));
+    assertFalse(Files.exists(settings.dir()));
   }
 
   @Test
