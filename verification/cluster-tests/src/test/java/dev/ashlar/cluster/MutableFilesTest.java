@@ -493,11 +493,11 @@ class MutableFilesTest {
   }
 
   @Test
-  void earlyUploadBeginsBeforeTheBufferIsFull() throws Exception {
+  void earlyUploadBeginsAndEndsWithoutAnFsync() throws Exception {
     CompletableFuture<Boolean> sent = new CompletableFuture<>();
     FileHandle handle = create("early", "", new byte[0]);
     client.intercept((request, forward) -> {
-      if (request instanceof ChunkRequest.WriteBlock) {
+      if (request instanceof ChunkRequest.WriteBlock write && write.seal()) {
         sent.complete(true);
       }
       return forward.get();
@@ -507,6 +507,19 @@ class MutableFilesTest {
     overwrite(handle, model, 0, 3 * MIB);
     assertTrue(sent.get(60, TimeUnit.SECONDS));
     overwrite(handle, model, 3 * MIB, MIB / 2);
+    fs.fsync(handle);
+    assertArrayEquals(model, committed(handle.inode()));
+  }
+
+  @Test
+  void earlyUploadIncludesAnAppendAfterAHoleAtTheEnd() throws IOException {
+    FileHandle handle = create("early", "", new byte[0]);
+    handle.uploadEarly();
+    byte[] model = new byte[2 * MIB];
+    overwrite(handle, model, 0, 2 * MIB);
+    fs.punchHole(handle, MIB, MIB);
+    overwrite(handle, model, 0, KIB);
+    overwrite(handle, model, MIB, MIB);
     fs.fsync(handle);
     assertArrayEquals(model, committed(handle.inode()));
   }

@@ -53,6 +53,9 @@ final class FileEdits {
   private volatile boolean closed;
   volatile boolean uploadsEarly;
 
+  /** The sync after which an early upload timed out. Further ones would only make small chunks. */
+  private volatile long slowSince = -1;
+
   /** The attributes for which the set-ID bits were last cleared. Guarded by the write lock. */
   private @Nullable Attr unprivileged;
 
@@ -124,8 +127,21 @@ final class FileEdits {
     unsynced.add(offset, length);
     if (!pending.hasRoom(1)) {
       flushBuffer();
-    } else if (uploadsEarly && unsynced.exceedsEveryJournal()) {
-      Optional.ofNullable(pending.startGrowing()).ifPresent(publisher::uploadInBackground);
+    } else if (uploadsEarly && unsynced.exceedsEveryJournal() && unsynced.since() != slowSince) {
+      uploadEarly(unsynced.since());
+    }
+  }
+
+  private void uploadEarly(long since) {
+    PendingChanges.Flush flush = pending.startGrowing();
+    if (flush != null) {
+      publisher.uploadEarly(
+          flush,
+          () -> {
+            if (mutate(() -> pending.stopGrowing(flush))) {
+              slowSince = since;
+            }
+          });
     }
   }
 

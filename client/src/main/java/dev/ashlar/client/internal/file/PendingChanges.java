@@ -161,7 +161,7 @@ final class PendingChanges {
 
   /** Takes all of {@code source}, or nothing if memory is short. */
   synchronized boolean tryWrite(long offset, ByteBuffer source) {
-    if (growing != null && open.runs().toList().getFirst().end() != offset) {
+    if (growing != null && firstRun(open).end() != offset) {
       stopGrowing();
     }
     if (!open.tryWrite(offset, source)) {
@@ -175,7 +175,9 @@ final class PendingChanges {
 
   synchronized void punch(long from, long to) {
     if (from < to) {
-      stopGrowing();
+      if (!open.runs().within(from, to).isEmpty()) {
+        stopGrowing();
+      }
       open.runs().remove(from, to);
       changes.put(new Change(from, to, null, 0, ++sequence));
     }
@@ -196,19 +198,24 @@ final class PendingChanges {
    * Returns the flush for an early upload, or null if one has begun or the buffer is unsuitable.
    */
   synchronized @Nullable Flush startGrowing() {
-    if (growing != null || open.runs().size() != 1) {
+    if (growing != null || open.runs().size() != 1 || firstRun(open).length() != open.usedBytes()) {
       return null;
     }
     growing = new Flush(open);
     return growing;
   }
 
-  synchronized boolean isGrowing(Flush flush) {
-    return flush == growing;
+  private static WriteBuffer.Run firstRun(WriteBuffer buffer) {
+    return buffer.runs().toList().getFirst();
+  }
+
+  /** Closes the buffer of this flush. Returns false if it was closed already. */
+  synchronized boolean stopGrowing(Flush flush) {
+    return flush == growing && closeBuffer() != null;
   }
 
   /** Closes the buffer if its upload has begun. */
-  synchronized void stopGrowing() {
+  private void stopGrowing() {
     if (growing != null) {
       var _ = closeBuffer();
     }
@@ -216,7 +223,7 @@ final class PendingChanges {
 
   /** The bytes after the first {@code sent}. Only for the thread that claimed the upload. */
   synchronized Appended appended(Flush flush, long sent) {
-    WriteBuffer.Run run = flush.buffer.runs().toList().getFirst();
+    WriteBuffer.Run run = firstRun(flush.buffer);
     List<ByteBuffer> views = flush.buffer.views(run.slice(run.offset() + sent, run.end()));
     if (flush != growing) {
       return new Appended(views, null);

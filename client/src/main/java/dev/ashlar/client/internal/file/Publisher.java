@@ -131,6 +131,19 @@ final class Publisher implements AutoCloseable {
 
   /** Starts an upload. If it fails, {@link #upload} repeats it and reports the error. */
   void uploadInBackground(PendingChanges.Flush flush) {
+    startUpload(flush, flush.length(), flush::writeTo);
+  }
+
+  /**
+   * Like {@link #uploadInBackground}, for a buffer that is still open.
+   *
+   * @param tooSlow must close the buffer, if it is still open
+   */
+  void uploadEarly(PendingChanges.Flush flush, Runnable tooSlow) {
+    startUpload(flush, LargeFsyncs.MAX_BYTES, writer -> follow(flush, writer, tooSlow));
+  }
+
+  private void startUpload(PendingChanges.Flush flush, long length, ChunkUpload.Source source) {
     var _ =
         services
             .world()
@@ -138,7 +151,7 @@ final class Publisher implements AutoCloseable {
                 "ashlar-client-upload",
                 () -> {
                   try {
-                    var _ = tryUpload(flush);
+                    var _ = tryUpload(flush, length, source);
                   } catch (AshlarException e) {
                     LOG.debug(
                         "Write-back of {} failed and will be retried: {}", name, e.getMessage());
@@ -148,28 +161,19 @@ final class Publisher implements AutoCloseable {
 
   /** Returns once the flush is durable or no longer needed. */
   void upload(PendingChanges.Flush flush) throws AshlarException {
-    while (pending.needsUpload(flush) && !tryUpload(flush)) {
+    while (pending.needsUpload(flush) && !tryUpload(flush, flush.length(), flush::writeTo)) {
       Waits.await(services.world(), pending.runningUpload(flush));
     }
   }
 
-  private boolean tryUpload(PendingChanges.Flush flush) throws AshlarException {
+  private boolean tryUpload(PendingChanges.Flush flush, long length, ChunkUpload.Source source)
+      throws AshlarException {
     if (!pending.claimUpload(flush)) {
       return false;
     }
     ChunkUpload.Result result = null;
     try {
-      result =
-          pending.isGrowing(flush)
-              ? ChunkUpload.run(
-                  services,
-                  name,
-                  allocator,
-                  policy(),
-                  LargeFsyncs.MAX_BYTES,
-                  writer -> follow(flush, writer))
-              : ChunkUpload.run(
-                  services, name, allocator, policy(), flush.length(), flush::writeTo);
+      result = ChunkUpload.run(services, name, allocator, policy(), length, source);
       return true;
     } finally {
       pending.uploadEnded(flush, result);
@@ -177,7 +181,8 @@ final class Publisher implements AutoCloseable {
   }
 
   /** Uploads a buffer as it grows. */
-  private void follow(PendingChanges.Flush flush, ContentWriter writer) throws AshlarException {
+  private void follow(PendingChanges.Flush flush, ContentWriter writer, Runnable tooSlow)
+      throws AshlarException {
     long endNs = services.world().nanoTime() + MAX_GROWTH_NS;
     while (true) {
       PendingChanges.Appended next = pending.appended(flush, writer.size());
@@ -188,7 +193,7 @@ final class Publisher implements AutoCloseable {
         return;
       }
       if (!Waits.await(services.world(), next.changed(), endNs - services.world().nanoTime())) {
-        pending.stopGrowing();
+        tooSlow.run();
       }
     }
   }
