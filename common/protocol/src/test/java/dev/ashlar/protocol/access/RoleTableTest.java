@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -146,6 +147,9 @@ class RoleTableTest {
     List<Message> samples = new ArrayList<>();
     RandomRecords.members(Message.class)
         .forEach(type -> samples.add((Message) random.record(type)));
+    // A query needs the privilege of the request that it wraps.
+    samples.replaceAll(
+        m -> m instanceof NodeRequest.Query ? new NodeRequest.Query(1, List.of(), null) : m);
     samples.add(new SecurityRequest.CheckAccess(1, SecurityRequest.CheckAccess.READ));
     for (int i = 0; i < 30; i++) { // the privilege of some commands depends on their fields
       RandomRecords.members(Command.class)
