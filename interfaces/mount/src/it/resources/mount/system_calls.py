@@ -311,6 +311,8 @@ class NfsServer(Case):
     def test_handles_outlive_the_mount(self):
         (self.a / "directory").mkdir()
         self.here.write_text("text")
+        for path in self.here, self.a:  # a handle names no directory whose write-back it could recall
+            os.fsync(self.open(path, os.O_RDONLY))
 
         def handle(path):
             buffer = ctypes.create_string_buffer(struct.pack("I", 128), 136)
