@@ -411,6 +411,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
               path == null ? new Path("/") : path,
               (c, p) -> c.fs.admin().space(c.names.attr(p).inode()));
     } catch (FileNotFoundException | ParentNotDirectoryException | AccessControlException e) {
+      // Callers ask before they create a path, so this is no error.
       space = read(new Path("/"), (c, _) -> c.fs.statfs());
     }
     return new FsStatus(

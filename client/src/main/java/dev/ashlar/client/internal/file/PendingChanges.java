@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The open buffer lies over {@code changes}, which lie over the committed file. A flush whose
  * upload fails stays in memory until it is retried or overwritten. The upload may begin while the
- * buffer is still open; any change but an append then closes it. This class does no I/O, and its
- * monitor guards all flushes.
+ * buffer is still open; any write but an append, or a hole in it, then closes it. This class does
+ * no I/O, and its monitor guards all flushes.
  */
 final class PendingChanges {
   /** Bounds the index of the open buffer when writes are tiny. */
