@@ -170,15 +170,18 @@ final class DiskLoop implements Runnable {
       }
       if (idle && !busy) {
         mark();
-        boolean unused = verified && punchRate.idleNs() >= IDLE_MILLIS * 1_000_000;
-        busy = unused && writer.prepareSegments();
+        busy = verified && isUnused() && writer.prepareSegments();
       }
     }
     return busy;
   }
 
+  private boolean isUnused() {
+    return punchRate.idleNs() >= IDLE_MILLIS * 1_000_000;
+  }
+
   private void checkpointIfDue() throws IOException {
-    if (state.checkpointer.due(world.nanoTime())) {
+    if (state.checkpointer.due(world.nanoTime(), !isUnused())) {
       writer.sync();
       state.checkpointer.checkpoint();
     }

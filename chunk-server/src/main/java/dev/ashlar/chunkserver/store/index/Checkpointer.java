@@ -19,6 +19,9 @@ public final class Checkpointer {
 
   public static final long INTERVAL_NS = 5_000_000_000L;
 
+  /** A checkpoint stalls a hard disk for several seeks, and with it every stripe on that disk. */
+  public static final long BUSY_INTERVAL_NS = 60_000_000_000L;
+
   /** Less than this, such as the mark that follows a checkpoint, is not worth another one. */
   private static final int MIN_TAIL_BYTES = 4096;
 
@@ -43,7 +46,7 @@ public final class Checkpointer {
   }
 
   /** Due after one segment's worth of log, a full index buffer, or the interval. */
-  public boolean due(long nowNs) {
+  public boolean due(long nowNs, boolean busy) {
     int segmentBytes = log.segmentBytes();
     long tailBytes =
         (long) (LogAddress.segment(log.tail()) - LogAddress.segment(position)) * segmentBytes
@@ -56,7 +59,7 @@ public final class Checkpointer {
       waiting = true;
       waitingSinceNs = nowNs;
     }
-    return nowNs - waitingSinceNs >= INTERVAL_NS
+    return nowNs - waitingSinceNs >= (busy ? BUSY_INTERVAL_NS : INTERVAL_NS)
         || (!postponed && (tailBytes >= segmentBytes || index.bufferFull()));
   }
 

@@ -156,8 +156,10 @@ class CheckpointTest {
     assertNotNull(durable.committed().get(IndexKeys.block(key(1, 1))));
 
     durable.afterCommit(_ -> {});
-    assertFalse(state.checkpointer.due(0));
-    assertTrue(state.checkpointer.due(Checkpointer.INTERVAL_NS));
+    assertFalse(state.checkpointer.due(0, false));
+    assertFalse(state.checkpointer.due(Checkpointer.INTERVAL_NS, true));
+    assertTrue(state.checkpointer.due(Checkpointer.BUSY_INTERVAL_NS, true));
+    assertTrue(state.checkpointer.due(Checkpointer.INTERVAL_NS, false));
     state.checkpointer.checkpoint();
     assertNull(durable.committed().get(IndexKeys.block(key(1, 1))));
     assertTrue(new BlockIndex(durable).digestMatches());
