@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -60,7 +61,8 @@ final class SpareSegments {
 
   /** Renames a spare, and returns its size; 0 if there is none. */
   long take(Path target) {
-    Path largest = files.stream().max(Comparator.comparingLong(SpareSegments::size)).orElseThrow();
+    // Newest first: the host of a virtual disk may still cache those zeros, and never write them.
+    Path largest = Collections.max(files.reversed(), Comparator.comparingLong(SpareSegments::size));
     try {
       long size = size(largest);
       if (size > 0) {
