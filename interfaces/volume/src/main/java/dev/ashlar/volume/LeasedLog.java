@@ -184,6 +184,11 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
 
   @Override
   public void writeAhead(long offset, List<ByteBuffer> batches) {
+    writeAhead(offset, offset, batches);
+  }
+
+  @Override
+  public void writeAhead(long receivedBytes, long offset, List<ByteBuffer> batches) {
     if (!appendLock.tryLock()) {
       return;
     }
@@ -191,9 +196,10 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
       // The lock also keeps these batches from being committed, and their buffers from being
       // reused.
       FileHandle current = handle;
-      if (current.size() == offset) {
+      if (current.size() == receivedBytes) {
+        current.startUpload(); // ends the chunk of the earlier data
         for (ByteBuffer batch : batches) {
-          append(current, current.size(), batch);
+          append(current, Math.max(offset, current.size()), batch);
         }
         current.startUpload();
       }

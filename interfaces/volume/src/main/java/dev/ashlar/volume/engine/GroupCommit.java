@@ -92,6 +92,7 @@ final class GroupCommit {
       Thread.currentThread().interrupt();
     }
     open = null;
+    size.closed();
     flushingWriters += group.writers;
   }
 

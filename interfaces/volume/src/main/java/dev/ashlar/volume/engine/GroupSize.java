@@ -1,5 +1,9 @@
 package dev.ashlar.volume.engine;
 
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
 /**
  * Decides how many of the concurrent writers share a commit. One group of all writers is best where
  * every commit costs seeks. Two groups that take turns are best where one can use the network or
@@ -9,9 +13,14 @@ package dev.ashlar.volume.engine;
 final class GroupSize {
   static final int COMMITS_PER_PERIOD = 8;
   private static final int MIN_PERIODS_BETWEEN_TRIALS = 2;
-  private static final int MAX_PERIODS_BETWEEN_TRIALS = 64;
+  private static final int MAX_PERIODS_BETWEEN_TRIALS = 32;
 
-  // The most concurrent writers since the last commit, and between the two before.
+  /** The slowest commits of a period do not count, so that a stall changes no decision. */
+  private static final int IGNORED_COMMITS = 3;
+
+  private record Commit(int writers, long waitedNs) {}
+
+  // The most concurrent writers while the current group gathered, and the one before it.
   private int peak;
   private int previousPeak;
 
@@ -21,13 +30,10 @@ final class GroupSize {
   /** The periods since the last trial. */
   private int periods;
 
-  /** The lowest mean latency of those periods, so that a stall changes no decision. */
-  private long bestNs = Long.MAX_VALUE;
+  /** The mean latency of the last of them. */
+  private long usualNs;
 
-  // The current period.
-  private int commits;
-  private long writers;
-  private long waitedNs;
+  private final List<Commit> period = new ArrayList<>();
 
   /** Notes the number of writers that wait or commit now. */
   void observe(int concurrent) {
@@ -39,37 +45,42 @@ final class GroupSize {
     return Math.ceilDiv(Math.max(peak, previousPeak), halves ? 2 : 1);
   }
 
+  /** Notes that a group takes no more writers. */
+  void closed() {
+    previousPeak = peak;
+    peak = 0;
+  }
+
   /**
    * Notes a commit.
    *
    * @param totalNs the sum of its writers' latencies
    */
   void committed(int groupSize, long totalNs) {
-    previousPeak = peak;
-    peak = 0;
-    writers += groupSize;
-    waitedNs += totalNs;
-    if (++commits == COMMITS_PER_PERIOD) {
-      endPeriod(waitedNs / writers);
-      commits = 0;
-      writers = 0;
-      waitedNs = 0;
+    period.add(new Commit(groupSize, totalNs));
+    if (period.size() == COMMITS_PER_PERIOD) {
+      period.sort(Comparator.comparingLong(commit -> commit.waitedNs / commit.writers));
+      List<Commit> counted = period.subList(0, COMMITS_PER_PERIOD - IGNORED_COMMITS);
+      endPeriod(
+          counted.stream().mapToLong(Commit::waitedNs).sum()
+              / counted.stream().mapToLong(Commit::writers).sum());
+      period.clear();
     }
   }
 
   private void endPeriod(long meanNs) {
     if (periods++ < periodsBetweenTrials) {
-      bestNs = Math.min(bestNs, meanNs);
+      usualNs = meanNs;
       halves ^= periods == periodsBetweenTrials;
       return;
     }
-    boolean trialWon = meanNs < bestNs;
+    // Two groups cost twice the commits, so they must be clearly quicker.
+    boolean trialWon = halves ? meanNs < usualNs * 7 / 8 : meanNs * 7 / 8 < usualNs;
     halves ^= !trialWon;
     periodsBetweenTrials =
         trialWon
             ? MIN_PERIODS_BETWEEN_TRIALS
             : Math.min(4 * periodsBetweenTrials, MAX_PERIODS_BETWEEN_TRIALS);
     periods = 0;
-    bestNs = Long.MAX_VALUE;
   }
 }

@@ -246,9 +246,10 @@ public final class Volume implements BlockDevice {
         bytes =
             BLOCK_BYTES
                 * state.locked(() -> {
-                  state.tail.keepGroupTogether();
-                  return state.put(
-                      state.map.seek(block), block, rest.remaining() / BLOCK_BYTES, rest);
+                  int count =
+                      state.put(state.map.seek(block), block, rest.remaining() / BLOCK_BYTES, rest);
+                  state.tail.noteWrite(count);
+                  return count;
                 });
       }
       rest.position(rest.position() + bytes);

@@ -30,6 +30,7 @@ public final class LogTail {
   private @Nullable Batch open;
   private long lastFooter = -1;
   private long nextStart;
+  private long groupBlocks;
   private long lastGroupBlocks;
   private long checkpoint;
   private int batchesSinceCheckpoint;
@@ -184,22 +185,27 @@ public final class LogTail {
     return batch;
   }
 
-  /** Notes the size of a group of batches that is about to be committed. */
-  void groupEnded(long blocks) {
-    lastGroupBlocks = blocks;
+  /** Notes blocks that a client has appended, as opposed to the cleaner. */
+  public void noteWrite(int blocks) {
+    groupBlocks += blocks;
   }
 
   /**
-   * Call before appending a client's write. After a large group, it ends the segment early unless
-   * another such group fits, because crossing the end takes two commits. Cleaning must not do that:
-   * it could separate each copy from its checkpoint, and so create garbage without end.
+   * Call when a group of batches is about to be committed. After a large group, it ends the segment
+   * early unless another such group fits, because crossing the end takes two commits. Cleaning must
+   * not cause that: it could separate each copy from its checkpoint, and so create garbage without
+   * end.
    */
-  public void keepGroupTogether() {
-    long blocks = lastGroupBlocks;
-    lastGroupBlocks = 0;
+  void groupEnded() {
+    if (groupBlocks == 0 || open != null) {
+      return;
+    }
+    long blocks = Math.max(groupBlocks, lastGroupBlocks);
+    lastGroupBlocks = groupBlocks;
+    groupBlocks = 0;
     int capacity = Math.min(segmentFill, segments.segmentBlocks());
     long room = capacity - nextStart % segments.segmentBlocks();
-    if (open == null && blocks > batchBlocks && blocks <= capacity / 2 && blocks >= room) {
+    if (blocks > batchBlocks && blocks <= capacity / 2 && blocks + batchBlocks / 2 >= room) {
       startSegmentFrom(nextStart);
     }
   }

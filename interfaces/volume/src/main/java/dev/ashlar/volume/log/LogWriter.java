@@ -17,9 +17,8 @@ import org.jspecify.annotations.Nullable;
  * arrive during a commit share the next one. If that one is large, its upload overlaps the running
  * commit.
  *
- * <p>A batch stays in memory until it is durable, so no failure loses an acknowledged write. A
- * commit never spans segments; the file's chunks therefore do not either, and punching a segment
- * frees whole chunks.
+ * <p>A batch stays in memory until it is durable, so no failure loses an acknowledged write. No
+ * chunk of the file spans segments, so punching a segment frees whole chunks.
  *
  * <p>When the cluster is full, the writer switches to the reserve. Its callers then limit what they
  * append.
@@ -52,6 +51,7 @@ public final class LogWriter {
   private boolean reserveExhausted;
   private long exhaustedSinceNs;
   private boolean usingReserve;
+  private volatile boolean syncing;
   private volatile boolean hasCommitted;
   private volatile long durableEnd;
   private volatile boolean full;
@@ -81,7 +81,7 @@ public final class LogWriter {
     if (durableEnd >= target) {
       return;
     }
-    if (ioLock.isLocked() && file instanceof PipelinedLogFile pipelined && !isFull()) {
+    if (syncing && file instanceof PipelinedLogFile pipelined && !isFull()) {
       writeAhead(pipelined);
     }
     ioLock.lock();
@@ -96,30 +96,34 @@ public final class LogWriter {
 
   /** Uploads a large group while it waits for the commit in progress. */
   private void writeAhead(PipelinedLogFile pipelined) {
-    long start = pipelined.receivedBytes() / BLOCK_BYTES;
+    long received = pipelined.receivedBytes();
     List<ByteBuffer> group = new ArrayList<>();
-    long end = start;
+    long start;
+    long end;
     tailLock.lock();
     try {
       tail.sealIfFull();
-      // A punch must be in the commit of its batch, and a commit must stay within one segment.
-      for (Batch batch = tail.sealedFrom(end);
+      Batch batch = tail.sealedFrom(received / BLOCK_BYTES);
+      start = batch == null ? 0 : batch.start;
+      // A punch must be in the commit of its batch, and a chunk must stay within one segment.
+      for (end = start;
           batch != null
               && batch.start == end
               && batch.punches.isEmpty()
-              && segments.segmentOf(end) == segments.segmentOf(start - 1);
+              && segments.segmentOf(end) == segments.segmentOf(start);
           batch = tail.sealedFrom(end)) {
         group.add(batch.bytes.slice(0, batch.bytes.position()));
         end = batch.end();
       }
-      tail.groupEnded(end - start);
+      if ((end - start) * BLOCK_BYTES < MIN_WRITE_AHEAD_BYTES) {
+        return;
+      }
+      tail.groupEnded();
     } finally {
       tailLock.unlock();
     }
-    if ((end - start) * BLOCK_BYTES >= MIN_WRITE_AHEAD_BYTES) {
-      pipelined.writeAhead(start * BLOCK_BYTES, group);
-      aheadEnd = Math.max(aheadEnd, Math.min(end, pipelined.receivedBytes() / BLOCK_BYTES));
-    }
+    pipelined.writeAhead(received, start * BLOCK_BYTES, group);
+    aheadEnd = Math.max(aheadEnd, Math.min(end, pipelined.receivedBytes() / BLOCK_BYTES));
   }
 
   /** Commits until the tail is within its memory limit. */
@@ -239,9 +243,8 @@ public final class LogWriter {
 
   private long endGroup() {
     tail.seal();
-    long end = tail.end();
-    tail.groupEnded(end - Math.max(Math.max(durableEnd, aheadEnd), segments.segmentOf(end - 1)));
-    return end;
+    tail.groupEnded();
+    return tail.end();
   }
 
   private boolean needsOwnCommit(Batch batch) {
@@ -264,7 +267,12 @@ public final class LogWriter {
   }
 
   private void sync() throws AshlarException {
-    file.sync();
+    syncing = true;
+    try {
+      file.sync();
+    } finally {
+      syncing = false;
+    }
     if (!usingReserve) {
       full = false;
     }

@@ -14,4 +14,10 @@ public interface PipelinedLogFile extends LogFile {
    * commit, and must still be passed to {@link #write}, which also reports failures.
    */
   void writeAhead(long offset, List<ByteBuffer> batches);
+
+  /**
+   * The same for batches that may begin a segment, at or after {@code receivedBytes}. They then
+   * share no chunk with earlier data.
+   */
+  default void writeAhead(long receivedBytes, long offset, List<ByteBuffer> batches) {}
 }

@@ -87,6 +87,7 @@ final class GroupCommitTest {
     for (int i = 0; i < 1_000; i++) {
       size.observe(8);
       int writers = size.wanted();
+      size.closed();
       whole += writers == 8 ? 1 : 0;
       long stall = i % 50 == 7 ? 1_000 : 0;
       size.committed(writers, writers * (latencyOfGroup.applyAsLong(writers) + stall));
@@ -98,6 +99,7 @@ final class GroupCommitTest {
   void groupSizeFollowsTheLowerLatencyDespiteStalls() {
     GroupSize size = new GroupSize();
     assertEquals(970, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
+    assertEquals(970, wholeGroups(size, writers -> writers == 8 ? 50 : 48), 30);
     var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
     assertEquals(30, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
   }
@@ -106,10 +108,23 @@ final class GroupCommitTest {
   void singleWriterWaitsForNoOther() {
     GroupSize size = new GroupSize();
     size.observe(8);
-    size.committed(8, 8);
+    size.closed();
     size.observe(1);
-    size.committed(1, 1);
+    size.closed();
     size.observe(1);
     assertEquals(1, size.wanted());
+  }
+
+  @Test
+  void groupsThatEndTogetherKeepTheirSize() {
+    GroupSize size = new GroupSize();
+    size.observe(4);
+    size.closed();
+    size.observe(8);
+    size.closed();
+    size.committed(4, 4);
+    size.committed(4, 4);
+    size.observe(1);
+    assertEquals(8, size.wanted());
   }
 }

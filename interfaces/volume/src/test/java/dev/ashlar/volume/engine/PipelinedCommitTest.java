@@ -14,6 +14,8 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class PipelinedCommitTest {
   private static final int MIB = 1 << 20;
@@ -26,6 +28,7 @@ final class PipelinedCommitTest {
     final Semaphore gate = new Semaphore(Integer.MAX_VALUE / 2);
     final Semaphore uploaded = new Semaphore(0);
     final AtomicLong received = new AtomicLong();
+    final AtomicLong written = new AtomicLong();
 
     @Override
     public long receivedBytes() {
@@ -34,6 +37,11 @@ final class PipelinedCommitTest {
 
     @Override
     public void writeAhead(long offset, List<ByteBuffer> batches) {
+      writeAhead(offset, offset, batches);
+    }
+
+    @Override
+    public void writeAhead(long receivedBytes, long offset, List<ByteBuffer> batches) {
       received.set(offset + batches.stream().mapToLong(ByteBuffer::remaining).sum());
       uploaded.release();
     }
@@ -41,6 +49,7 @@ final class PipelinedCommitTest {
     @Override
     public void write(long offset, ByteBuffer source) throws AshlarException {
       received.accumulateAndGet(offset + source.remaining(), Math::max);
+      written.addAndGet(source.remaining());
       log.write(offset, source);
     }
 
@@ -48,9 +57,8 @@ final class PipelinedCommitTest {
     public void sync() throws AshlarException {
       syncing.release();
       gate.acquireUninterruptibly();
-      long before = log.size();
       log.sync();
-      commitMib.add((log.size() - before) / MIB);
+      commitMib.add(written.getAndSet(0) / MIB);
     }
 
     @Override
@@ -93,8 +101,23 @@ final class PipelinedCommitTest {
   }
 
   @Test
+  void checkpointBetweenGroupsNeedsNoCommitOfItsOwn() throws Exception {
+    Volume volume = create();
+    volume.write(0, ByteBuffer.allocate(1));
+    file.commitMib.clear();
+    List<Long> sizes = List.of(8L, 8L, 8L, 8L, 8L, 7L, 2L, 8L, 8L);
+    for (long mib : sizes) {
+      volume.write(0, ByteBuffer.allocate((int) mib * MIB));
+      volume.flush();
+      volume.state().change(volume.state()::checkpoint);
+    }
+    assertEquals(sizes, file.commitMib);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
   @Timeout(120)
-  void groupUploadedAheadIsCommittedWithoutLaterWrites() throws Exception {
+  void groupUploadedAheadIsCommittedWithoutLaterWrites(boolean inNewSegment) throws Exception {
     Volume volume = create();
     Callable<Boolean> flush =
         () -> {
@@ -109,6 +132,9 @@ final class PipelinedCommitTest {
       try {
         var _ = threads.submit(flush);
         file.syncing.acquire();
+        if (inNewSegment) {
+          volume.state().change(() -> volume.state().tail.startSegmentFrom(0));
+        }
         volume.write(MIB, ByteBuffer.allocate(4 * MIB));
         var _ = threads.submit(flush);
         file.uploaded.acquire();
