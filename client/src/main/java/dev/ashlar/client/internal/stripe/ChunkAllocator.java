@@ -58,7 +58,9 @@ public final class ChunkAllocator implements AutoCloseable {
   /** Spares beyond the need of one commit, for uploads that start while a commit is in progress. */
   private int extraSpares;
 
+  /** Whether the spares follow the commits, so that a lack of them means overlapping uploads. */
   private boolean refilling;
+
   private boolean useReserve;
   private boolean mayNarrow = true;
   private @Nullable Narrowed narrowed;
@@ -153,7 +155,7 @@ public final class ChunkAllocator implements AutoCloseable {
   /** The spares to request with a commit of {@code used} chunks. */
   public synchronized ExtentCommand.Allocation refill(Policy policy, int used) {
     int count = Math.min(used == 0 ? 0 : used + extraSpares, MAX_SPARES) - spares.size();
-    refilling = count > 0;
+    refilling |= count > 0;
     return count > 0
         ? request(effective(policy), count, new long[0])
         : ExtentCommand.Allocation.NONE;
@@ -174,7 +176,6 @@ public final class ChunkAllocator implements AutoCloseable {
   }
 
   public synchronized void addSpares(ExtentCommand.Allocation request, List<ChunkPlace> places) {
-    refilling = false;
     places.forEach(place -> spares.add(new Spare(place, request, services.world().nanoTime())));
     startCleanup();
   }
@@ -199,6 +200,7 @@ public final class ChunkAllocator implements AutoCloseable {
         && services.world().nanoTime() - spares.getFirst().stagedNs() > SPARE_LIFETIME_NS) {
       discard(spares.remove().place().index());
       extraSpares = 0;
+      refilling = false;
     }
   }
 

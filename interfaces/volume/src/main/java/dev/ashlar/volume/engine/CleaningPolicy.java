@@ -20,6 +20,9 @@ final class CleaningPolicy {
   /** Under load, a checkpoint should free this many times its own size. */
   private static final int CHECKPOINT_PAYOFF = 8;
 
+  /** A large volume collects so many dead segments, because a checkpoint interrupts an upload. */
+  private static final int SEGMENTS_PER_CHECKPOINT = 4;
+
   private final boolean detached;
   private final int segmentFill;
   private final long free;
@@ -84,7 +87,8 @@ final class CleaningPolicy {
   }
 
   boolean shouldCheckpoint(boolean idle) {
-    long minGain = Math.min(checkpointBlocks * CHECKPOINT_PAYOFF, available / 8);
+    long batched = Math.min(target() / 4, (long) SEGMENTS_PER_CHECKPOINT * segmentFill);
+    long minGain = Math.min(Math.max(checkpointBlocks * CHECKPOINT_PAYOFF, batched), available / 8);
     return usage.reclaimable() > (idle && !shouldCopy(true) ? 0 : minGain);
   }
 

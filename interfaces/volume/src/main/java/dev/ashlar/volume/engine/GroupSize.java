@@ -75,7 +75,7 @@ final class GroupSize {
       return;
     }
     // Two groups cost twice the commits, so they must be clearly quicker.
-    boolean trialWon = halves ? meanNs < usualNs * 7 / 8 : meanNs * 7 / 8 < usualNs;
+    boolean trialWon = halves ? meanNs < usualNs * 15 / 16 : meanNs * 15 / 16 < usualNs;
     halves ^= !trialWon;
     periodsBetweenTrials =
         trialWon

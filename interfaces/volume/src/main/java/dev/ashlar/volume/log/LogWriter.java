@@ -256,7 +256,7 @@ public final class LogWriter {
   }
 
   private void write(Batch batch) throws AshlarException {
-    if (writtenEnd > 0 && startsSegment(batch)) {
+    if (writtenEnd > 0 && startsSegment(batch) && batch.start >= aheadEnd) {
       file.endChunk();
     }
     file.write(batch.start * BLOCK_BYTES, batch.bytes.slice(0, batch.bytes.position()));
