@@ -34,6 +34,12 @@ final class Compactor {
   /** The maximum number of records processed in one step. */
   private static final int STEP_RECORDS = 512;
 
+  /** No further record is begun after this time. On a hard disk, each one may cost a seek. */
+  private static final long STEP_NS = 20_000_000;
+
+  /** While a disk with free space is in use, a step is followed by a pause this many times as long. */
+  private static final int PAUSE_FACTOR = 3;
+
   /** The approximate limit on the bytes copied in one step. */
   private static final int STEP_BYTES = 4 << 20;
 
@@ -81,6 +87,7 @@ final class Compactor {
   private @Nullable Segment segment;
   private @Nullable SegmentScanner scan;
   private boolean sweeping;
+  private long pausedUntilNs;
 
   Compactor(StoreState state, StoreWriter writer, World world) {
     this.state = state;
@@ -88,10 +95,15 @@ final class Compactor {
     this.world = world;
     this.mover = new BlockMover(state, writer);
     state.log.segments().forEach(s -> unswept.add(s.id()));
+    pausedUntilNs = world.nanoTime();
+  }
+
+  boolean isScanning() {
+    return scan != null;
   }
 
   /** Does a bounded amount of work. Returns false if there is nothing to do now. */
-  boolean step() throws IOException {
+  boolean step(boolean diskInUse) throws IOException {
     Segment at = segment;
     SegmentScanner records = scan;
     if (at == null || records == null) {
@@ -102,9 +114,14 @@ final class Compactor {
       endScan();
       return false;
     }
+    long startNs = world.nanoTime();
+    if (diskInUse && startNs - pausedUntilNs < 0 && writer.capacity.full(TIGHT_BYTES) == null) {
+      return false;
+    }
     try {
       int copied = 0;
-      for (int i = 0; i < STEP_RECORDS && copied < STEP_BYTES; i++) {
+      long tookNs = 0;
+      for (int i = 0; i < STEP_RECORDS && copied < STEP_BYTES && tookNs < STEP_NS; i++) {
         LogRecord r = next(at, records);
         if (r == null) {
           finish(at, records);
@@ -115,6 +132,8 @@ final class Compactor {
         } else {
           copied += copyIfLive(r, at.id());
         }
+        tookNs = world.nanoTime() - startNs;
+        pausedUntilNs = startNs + (1 + PAUSE_FACTOR) * tookNs;
       }
     } catch (AshlarException e) {
       // Out of descriptors or space. The segment is not at fault and is retried later.

@@ -87,7 +87,7 @@ final class DiskLoop implements Runnable {
         wait =
             more
                 ? 0
-                : writer.reclaimer.hasWork()
+                : writer.reclaimer.hasWork() || compactor.isScanning()
                     ? WAIT_MILLIS
                     : quiescent ? QUIESCENT_MILLIS : IDLE_MILLIS;
       }
@@ -164,7 +164,7 @@ final class DiskLoop implements Runnable {
     boolean busy = verified && writer.reclaim(punchRate, world::nanoTime);
     if (idle || ++sinceStep >= BATCHES_PER_STEP) {
       sinceStep = 0;
-      busy |= verified && compactor.step();
+      busy |= verified && compactor.step(!isUnused());
       if (writer.transaction.unsynced()) {
         writer.sync();
       }

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.engine;
 
+import java.util.stream.LongStream;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -53,7 +54,7 @@ class TombstoneTest {
     writer.delete(List.of(BIG));
     writer.sync();
     do {
-      compactor.step();
+      compactor.step(false);
       writer.sync();
     } while (segmentOf(SMALL) == 1);
     assertEquals(2, segmentOf(SMALL));
@@ -65,7 +66,7 @@ class TombstoneTest {
     writer.delete(List.of(SMALL, SECOND));
     writer.sync();
     while (disk.list().contains(SegmentName.of(2))) {
-      assertTrue(compactor.step());
+      assertTrue(compactor.step(false));
       writer.sync();
       writer.reclaim();
     }
@@ -74,6 +75,32 @@ class TombstoneTest {
     disk = disk.afterKill();
     start(new MemoryStore());
     assertEquals(List.of(THIRD), StoreChecks.rows(state).stream().map(BlockRow::key).toList());
+  }
+
+  @Test
+  void slowDiskCompactsInShortStepsAndLeavesMostOfItsTimeToClients() throws IOException {
+    List<BlockKey> blocks =
+        LongStream.rangeClosed(10, 40).mapToObj(id -> new BlockKey(id, 1, 0)).toList();
+    for (BlockKey block : blocks) {
+      put(block, 3_000);
+    }
+    put(BIG, 90_000);
+    writer.delete(blocks);
+    writer.sync();
+    while (writer.reclaim()) {}
+    TurnWorld world = new TurnWorld();
+    world.tickNs = 8_000_000;
+    compactor = new Compactor(state, writer, world);
+    int steps = 0;
+    int pauses = 0;
+    while (disk.list().contains(SegmentName.of(1))) {
+      boolean worked = compactor.step(true);
+      steps += worked ? 1 : 0;
+      pauses += worked ? 0 : 1;
+      writer.sync();
+      writer.reclaim();
+    }
+    assertTrue(steps > blocks.size() / 2 && pauses > steps, steps + " steps, " + pauses + " pauses");
   }
 
   private int segmentOf(BlockKey key) throws IOException {

@@ -22,6 +22,9 @@ final class TurnWorld implements World {
   /** Written only by the thread that has the turn. */
   private long now;
 
+  /** Passes at each reading of the clock. */
+  long tickNs;
+
   /** Thrown in the disk's thread to simulate a kill. */
   static final class Dead extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -125,6 +128,7 @@ final class TurnWorld implements World {
 
   @Override
   public long nanoTime() {
+    now += tickNs;
     return now;
   }
 

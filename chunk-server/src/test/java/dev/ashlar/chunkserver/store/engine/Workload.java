@@ -67,7 +67,7 @@ final class Workload {
         case 11, 12, 13 -> delete(storeWriter);
         case 14 -> storeWriter.mark();
         case 15 -> storeWriter.reclaim();
-        case 16 -> compactor.step();
+        case 16 -> compactor.step(false);
         default -> sync(storeWriter);
       }
     } catch (AshlarException e) {
