@@ -255,7 +255,11 @@ public final class Rebuild {
         for (long offset = from; offset < to; offset += rangeBytes) {
           batch.add(
               new RangeRead(plan, peers, wait, offset, (int) Math.min(rangeBytes, to - offset)));
-          start.run(batch.getLast());
+        }
+        synchronized (batchSize) { // interleaved batches would cost a seek for each range
+          for (RangeRead range : batch) {
+            start.run(range);
+          }
         }
         for (RangeRead range : batch) {
           finish.run(range);

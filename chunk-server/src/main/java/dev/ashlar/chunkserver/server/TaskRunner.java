@@ -33,6 +33,9 @@ final class TaskRunner {
   /** Rebuilds that may wait per slot, so that a slot need not idle until the next heartbeat. */
   private static final int AHEAD_PER_SLOT = 3;
 
+  /** One disk may take so many slots, so that one block is read while another is synced. */
+  private static final int MIN_SLOTS_PER_DISK = 2;
+
   /** Rebuilds of small blocks that run per slot, so that they share the syncs of a hard disk. */
   private static final int SMALL_PER_SLOT = 4;
 
@@ -133,10 +136,8 @@ final class TaskRunner {
 
   private Lane lane(String name, int limit, int disks) {
     int queue = slots * (SMALL_PER_SLOT + AHEAD_PER_SLOT) + 64;
-    return new Lane(
-        limit,
-        new PerDiskExecutor(world, name, Math.ceilDiv(limit, disks), queue),
-        new ArrayList<>());
+    int threads = Math.ceilDiv(limit, Math.min(disks, Math.ceilDiv(slots, MIN_SLOTS_PER_DISK)));
+    return new Lane(limit, new PerDiskExecutor(world, name, threads, queue), new ArrayList<>());
   }
 
   /** The number of additional rebuilds that this server would accept now. */

@@ -37,7 +37,9 @@ final class Compactor {
   /** No further record is begun after this time. On a hard disk, each one may cost a seek. */
   private static final long STEP_NS = 20_000_000;
 
-  /** While a disk with free space is in use, a step is followed by a pause this many times as long. */
+  /**
+   * While a disk with free space is in use, a step is followed by a pause this many times as long.
+   */
   private static final int PAUSE_FACTOR = 3;
 
   /** The approximate limit on the bytes copied in one step. */

@@ -1,6 +1,5 @@
 package dev.ashlar.chunkserver.store.engine;
 
-import java.util.stream.LongStream;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -14,6 +13,7 @@ import dev.ashlar.protocol.BlockKey;
 import java.io.IOException;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -100,7 +100,8 @@ class TombstoneTest {
       writer.sync();
       writer.reclaim();
     }
-    assertTrue(steps > blocks.size() / 2 && pauses > steps, steps + " steps, " + pauses + " pauses");
+    assertTrue(
+        steps > blocks.size() / 2 && pauses > steps, steps + " steps, " + pauses + " pauses");
   }
 
   private int segmentOf(BlockKey key) throws IOException {
