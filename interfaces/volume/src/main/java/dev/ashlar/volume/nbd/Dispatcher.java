@@ -23,7 +23,14 @@ final class Dispatcher {
   /** So many requests in a row must have been quick and alone. */
   private static final int MIN_STREAK = 8;
 
-  private static final long QUICK_NS = 2_000_000;
+  /** A slow request shortens the streak by this much, so that a few of them end no long one. */
+  private static final int SLOW_PENALTY = 8;
+
+  private static final int MAX_STREAK = 64;
+
+  /** Less than the seek of a hard disk, where requests must overlap. */
+  private static final long QUICK_NS = 4_000_000;
+
   private static final long STALL_NS = 10_000_000;
 
   /** One of so many requests gets a virtual thread, which shows if others arrive meanwhile. */
@@ -69,10 +76,11 @@ final class Dispatcher {
 
   /** Notes a request, and returns whether the client seems to send one at a time. */
   private boolean arrived() {
-    boolean serial = unanswered.getAndIncrement() == 0 && answeredNs - arrivedNs < QUICK_NS;
+    boolean alone = unanswered.getAndIncrement() == 0;
+    int change = answeredNs - arrivedNs < QUICK_NS ? 1 : -SLOW_PENALTY;
     arrivedNs = clock.getAsLong();
-    streak = serial ? Math.min(MIN_STREAK, streak + 1) : 0;
-    return streak == MIN_STREAK;
+    streak = alone ? Math.clamp(streak + change, 0, MAX_STREAK) : 0;
+    return streak >= MIN_STREAK;
   }
 
   private static void spawn(Runnable request) {

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntConsumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -17,7 +18,8 @@ import org.junit.jupiter.api.Timeout;
 /** The clock stands still, so every request counts as quick. */
 @Timeout(120)
 class DispatcherTest {
-  private final Dispatcher dispatcher = new Dispatcher(() -> 0);
+  private final AtomicLong clock = new AtomicLong();
+  private final Dispatcher dispatcher = new Dispatcher(clock::get);
   private final Semaphore window = new Semaphore(1);
   private final AtomicInteger sent = new AtomicInteger();
   private final AtomicInteger inline = new AtomicInteger();
@@ -37,6 +39,13 @@ class DispatcherTest {
   @Test
   void serialRequestsRunOnTheThreadThatReceivesThem() throws IOException {
     dispatcher.run(() -> sent.get() == 1_000 ? null : next(_ -> {}));
+    assertTrue(inline.get() > 500, inline + " did");
+  }
+
+  @Test
+  void serialRequestsStayOnThatThreadIfAFewAreSlow() throws IOException {
+    IntConsumer work = number -> clock.addAndGet(number % 12 == 11 ? 50_000_000 : 0);
+    dispatcher.run(() -> sent.get() == 1_000 ? null : next(work));
     assertTrue(inline.get() > 500, inline + " did");
   }
 
