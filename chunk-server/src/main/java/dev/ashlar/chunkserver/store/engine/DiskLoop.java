@@ -34,6 +34,9 @@ final class DiskLoop implements Runnable {
    */
   private static final long WAIT_MILLIS = 50;
 
+  /** Longer than the pauses of a client whose journal is on an SSD, and is striped every 2 s. */
+  private static final long SPARES_IDLE_NS = 3_000_000_000L;
+
   /** Batches between two steps of compaction under load. */
   private static final int BATCHES_PER_STEP = 16;
 
@@ -170,7 +173,7 @@ final class DiskLoop implements Runnable {
       }
       if (idle && !busy) {
         mark();
-        busy = verified && isUnused() && writer.prepareSegments();
+        busy = verified && punchRate.idleNs() >= SPARES_IDLE_NS && writer.prepareSegments();
       }
     }
     return busy;
