@@ -13,10 +13,17 @@ final class LargeFsyncs {
   static final int MAX_BYTES = 2 << 20;
 
   private static final int FIRST_COMMITS = 4;
-  private static final int COMMITS_BETWEEN_TRIALS = 256;
+  private static final int MIN_COMMITS_BETWEEN_TRIALS = 16;
+  private static final int MAX_COMMITS_BETWEEN_TRIALS = 1_024;
+
+  /** So many quick records in a row show that the journal pays. */
+  private static final int PROVEN_RECORDS = 32;
 
   /** The fsyncs to commit before the next one goes to a journal. */
   private int commitsLeft = FIRST_COMMITS;
+
+  private int commitsBetweenTrials = MIN_COMMITS_BETWEEN_TRIALS;
+  private int records;
 
   // Moving averages.
   private long commitNs;
@@ -34,9 +41,11 @@ final class LargeFsyncs {
 
   /** A record must be clearly quicker than a commit, because its data is still to be striped. */
   void appended(long tookNs) {
-    appendNs += (tookNs - appendNs) / 8;
+    appendNs += (Math.min(tookNs, commitNs) - appendNs) / 8; // one stall must not decide
     if (appendNs > commitNs * 2 / 3) {
       avoidJournal();
+    } else if (++records == PROVEN_RECORDS) {
+      commitsBetweenTrials = MIN_COMMITS_BETWEEN_TRIALS;
     }
   }
 
@@ -46,7 +55,9 @@ final class LargeFsyncs {
   }
 
   void avoidJournal() {
-    commitsLeft = COMMITS_BETWEEN_TRIALS;
+    commitsLeft = commitsBetweenTrials;
+    commitsBetweenTrials = Math.min(4 * commitsBetweenTrials, MAX_COMMITS_BETWEEN_TRIALS);
+    records = 0;
     appendNs = 0;
   }
 }

@@ -14,7 +14,8 @@ class LargeFsyncsTest {
         fsyncs.committed(commitMs * 1_000_000);
         continue;
       }
-      fsyncs.appended(appendMs * 1_000_000);
+      boolean stalls = i % 500 >= 495;
+      fsyncs.appended((stalls ? 800 : appendMs) * 1_000_000);
       if (++records % 64 == 0) {
         fsyncs.journalEnded();
       }
@@ -23,7 +24,7 @@ class LargeFsyncsTest {
   }
 
   @Test
-  void hardDisksBehindAFastNetworkUseTheJournal() {
+  void hardDisksBehindAFastNetworkUseTheJournalDespiteStalls() {
     assertTrue(journaled(15, 4) > 950);
   }
 
