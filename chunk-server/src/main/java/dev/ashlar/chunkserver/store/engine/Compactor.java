@@ -38,7 +38,8 @@ final class Compactor {
   private static final long STEP_NS = 20_000_000;
 
   /**
-   * While a disk with free space is in use, a step is followed by a pause this many times as long.
+   * While a disk is in use, a step is followed by a pause this many times as long, or by an equal
+   * one if space is tight.
    */
   private static final int PAUSE_FACTOR = 3;
 
@@ -117,9 +118,10 @@ final class Compactor {
       return false;
     }
     long startNs = world.nanoTime();
-    if (diskInUse && startNs - pausedUntilNs < 0 && writer.capacity.full(TIGHT_BYTES) == null) {
+    if (diskInUse && startNs - pausedUntilNs < 0) {
       return false;
     }
+    int pauseFactor = writer.capacity.full(TIGHT_BYTES) == null ? PAUSE_FACTOR : 1;
     try {
       int copied = 0;
       long tookNs = 0;
@@ -135,7 +137,7 @@ final class Compactor {
           copied += copyIfLive(r, at.id());
         }
         tookNs = world.nanoTime() - startNs;
-        pausedUntilNs = startNs + (1 + PAUSE_FACTOR) * tookNs;
+        pausedUntilNs = startNs + (1 + pauseFactor) * tookNs;
       }
     } catch (AshlarException e) {
       // Out of descriptors or space. The segment is not at fault and is retried later.

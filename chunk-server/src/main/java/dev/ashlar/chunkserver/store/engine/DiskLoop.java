@@ -37,7 +37,7 @@ final class DiskLoop implements Runnable {
   /** Longer than the pauses of a client whose journal is on an SSD, and is striped every 2 s. */
   private static final long SPARES_IDLE_NS = 3_000_000_000L;
 
-  /** Batches between two steps of compaction under load. */
+  /** Batches between two searches for a segment to compact under load. */
   private static final int BATCHES_PER_STEP = 16;
 
   private final Function<Throwable, AshlarException> fail;
@@ -165,7 +165,7 @@ final class DiskLoop implements Runnable {
   private boolean reclaimSpace(boolean idle) throws IOException {
     boolean verified = state.index.verified(); // a damaged index might disown live bytes
     boolean busy = verified && writer.reclaim(punchRate, world::nanoTime);
-    if (idle || ++sinceStep >= BATCHES_PER_STEP) {
+    if (idle || compactor.isScanning() || ++sinceStep >= BATCHES_PER_STEP) {
       sinceStep = 0;
       busy |= verified && compactor.step(!isUnused());
       if (writer.transaction.unsynced()) {

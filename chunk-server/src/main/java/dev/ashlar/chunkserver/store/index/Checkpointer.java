@@ -59,7 +59,7 @@ public final class Checkpointer {
       waiting = true;
       waitingSinceNs = nowNs;
     }
-    return nowNs - waitingSinceNs >= (busy ? BUSY_INTERVAL_NS : INTERVAL_NS)
+    return nowNs - waitingSinceNs >= (busy && !postponed ? BUSY_INTERVAL_NS : INTERVAL_NS)
         || (!postponed && (tailBytes >= segmentBytes || index.bufferFull()));
   }
 

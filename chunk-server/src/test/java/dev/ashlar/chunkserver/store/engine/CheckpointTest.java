@@ -151,15 +151,17 @@ class CheckpointTest {
     });
     writer.delete(List.of(key(1, 1)));
     writer.sync();
+    assertFalse(state.checkpointer.due(0, false));
+    assertTrue(state.checkpointer.due(Checkpointer.INTERVAL_NS, false));
+    assertFalse(state.checkpointer.due(Checkpointer.INTERVAL_NS, true));
+    assertTrue(state.checkpointer.due(Checkpointer.BUSY_INTERVAL_NS, true));
     state.checkpointer.checkpoint();
     assertNull(state.index.row(state.index.committed(), key(1, 1)));
     assertNotNull(durable.committed().get(IndexKeys.block(key(1, 1))));
 
     durable.afterCommit(_ -> {});
     assertFalse(state.checkpointer.due(0, false));
-    assertFalse(state.checkpointer.due(Checkpointer.INTERVAL_NS, true));
-    assertTrue(state.checkpointer.due(Checkpointer.BUSY_INTERVAL_NS, true));
-    assertTrue(state.checkpointer.due(Checkpointer.INTERVAL_NS, false));
+    assertTrue(state.checkpointer.due(Checkpointer.INTERVAL_NS, true));
     state.checkpointer.checkpoint();
     assertNull(durable.committed().get(IndexKeys.block(key(1, 1))));
     assertTrue(new BlockIndex(durable).digestMatches());
