@@ -125,9 +125,13 @@ final class FileEdits {
       }
     }
     unsynced.add(offset, length);
+    // Large journaled fsyncs are a stream too, and the commit that ends the journal waits for them.
+    boolean streams =
+        unsynced.exceedsEveryJournal()
+            || unsynced.isLarge() && pending.bytes() > 2 * LargeFsyncs.MAX_BYTES;
     if (!pending.hasRoom(1)) {
       flushBuffer();
-    } else if (uploadsEarly && unsynced.exceedsEveryJournal() && unsynced.since() != slowSince) {
+    } else if (uploadsEarly && streams && unsynced.since() != slowSince) {
       uploadEarly(unsynced.since());
     }
   }
