@@ -256,6 +256,7 @@ public final class LogWriter {
   }
 
   private void write(Batch batch) throws AshlarException {
+    // An upload ahead has ended the chunk. If it was lost with a lease, no journal is open either.
     if (writtenEnd > 0 && startsSegment(batch) && batch.start >= aheadEnd) {
       file.endChunk();
     }

@@ -16,8 +16,12 @@ public interface PipelinedLogFile extends LogFile {
   void writeAhead(long offset, List<ByteBuffer> batches);
 
   /**
-   * The same for batches that may begin a segment, at or after {@code receivedBytes}. They then
-   * share no chunk with earlier data.
+   * The same for batches that may begin a segment, at or after {@code receivedBytes}. They should
+   * then share no chunk with earlier data.
    */
-  default void writeAhead(long receivedBytes, long offset, List<ByteBuffer> batches) {}
+  default void writeAhead(long receivedBytes, long offset, List<ByteBuffer> batches) {
+    if (receivedBytes == offset) {
+      writeAhead(offset, batches);
+    }
+  }
 }

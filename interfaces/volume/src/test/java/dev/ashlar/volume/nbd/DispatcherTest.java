@@ -15,7 +15,7 @@ import java.util.function.IntConsumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The clock stands still, so every request counts as quick. */
+/** A request counts as quick unless its test advances the clock. */
 @Timeout(120)
 class DispatcherTest {
   private final AtomicLong clock = new AtomicLong();
