@@ -84,7 +84,7 @@ final class HardDiskCase implements AutoCloseable {
   private void awaitIdleDisks() throws InterruptedException {
     for (long before = -1; before < 0 || counters().writtenBytes() - before > IDLE_BYTES; ) {
       before = counters().writtenBytes();
-      Thread.sleep(Duration.ofSeconds(1));
+      Thread.sleep(Duration.ofSeconds(7)); // longer than a disk waits before it starts
     }
   }
 
