@@ -68,6 +68,18 @@ class VolumeFaultsTest {
     fio.mustSucceed();
   }
 
+  /** With so many writers, groups are uploaded while others commit, also into new segments. */
+  @Test
+  void streamOfLargeWritesReadsBack() throws IOException {
+    rig.volume("create stream 96m");
+    rig.gateway("a");
+    rig.sh(
+        """
+        fio --name=verify --ioengine=nbd --uri=$(uri a stream) --rw=write --bs=1m --iodepth=24 \
+          --loops=2 --verify=crc32c --verify_fatal=1
+        """);
+  }
+
   @Test
   void aPausedGatewayIsFencedOnlyFromVolumesThatWereTakenOver() throws IOException {
     rig.volume("create taken 16m");
