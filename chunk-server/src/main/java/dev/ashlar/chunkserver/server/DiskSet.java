@@ -263,6 +263,12 @@ final class DiskSet implements AutoCloseable {
         opening.store.whenComplete((store, cause) -> {
           if (cause == null) {
             serve(opening, store);
+          } else if (cause instanceof EnvironmentException) {
+            LOG.error(
+                "{}: the disk in {} is not served: {}",
+                server,
+                opening.dir.path(),
+                cause.getMessage());
           } else {
             LOG.error("{}: the disk in {} is not served", server, opening.dir.path(), cause);
           }
