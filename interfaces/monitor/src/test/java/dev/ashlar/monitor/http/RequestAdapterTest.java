@@ -88,6 +88,18 @@ class RequestAdapterTest {
   }
 
   @Test
+  void answersClientThatHasClosedItsOutput() throws IOException {
+    try (HttpServer listener = listen(1, LONG, LONG)) {
+      for (int i = 0; i < 50; i++) {
+        try (Socket socket = send(listener, "GET /?name=a HTTP/1.1\r\n\r\n")) {
+          socket.shutdownOutput();
+          assertTrue(new String(socket.getInputStream().readAllBytes(), UTF_8).endsWith("\na\n"));
+        }
+      }
+    }
+  }
+
+  @Test
   void allowsAddressesAndConfiguredNamesOnly() {
     AllowedHosts hosts = new AllowedHosts(List.of("Store.example"));
     for (String host :
