@@ -22,6 +22,8 @@ public final class Checkpointer {
   /** A checkpoint stalls a hard disk for several seeks, and with it every stripe on that disk. */
   public static final long BUSY_INTERVAL_NS = 60_000_000_000L;
 
+  private static final long BUSY_SEGMENTS = 4;
+
   /** Less than this, such as the mark that follows a checkpoint, is not worth another one. */
   private static final int MIN_TAIL_BYTES = 4096;
 
@@ -45,7 +47,7 @@ public final class Checkpointer {
     return waiting;
   }
 
-  /** Due after one segment's worth of log, a full index buffer, or the interval. */
+  /** Due after a segment of log (several if busy), a full index buffer, or the interval. */
   public boolean due(long nowNs, boolean busy) {
     int segmentBytes = log.segmentBytes();
     long tailBytes =
@@ -60,7 +62,8 @@ public final class Checkpointer {
       waitingSinceNs = nowNs;
     }
     return nowNs - waitingSinceNs >= (busy && !postponed ? BUSY_INTERVAL_NS : INTERVAL_NS)
-        || (!postponed && (tailBytes >= segmentBytes || index.bufferFull()));
+        || (!postponed
+            && (tailBytes >= (busy ? BUSY_SEGMENTS : 1) * segmentBytes || index.bufferFull()));
   }
 
   /**

@@ -42,7 +42,7 @@ class CheckpointTest {
   @TempDir Path dir;
 
   @Test
-  void continuousLoadLeavesAtMostOneSegmentToReplay() throws IOException {
+  void continuousLoadLeavesAtMostFourSegmentsToReplay() throws IOException {
     CrashScript script =
         new CrashScript(new CrashIo.Kind(false, true, Long.MAX_VALUE >> 1, SEGMENT), 1);
     try {
@@ -56,7 +56,7 @@ class CheckpointTest {
       BlockIndex index = new BlockIndex(new MemoryStore(last.index()));
       int checkpointed = LogAddress.segment(index.position(index.committed()));
       int active = LogAddress.segment(script.store().state().log.tail());
-      assertTrue(active >= 10 && checkpointed >= active - 1, checkpointed + " of " + active);
+      assertTrue(active >= 10 && checkpointed >= active - 4, checkpointed + " of " + active);
     } finally {
       script.end();
     }
@@ -131,6 +131,22 @@ class CheckpointTest {
     try (DiskStore store = DiskStore.open(dir, OPTIONS)) {
       assertEquals(20, store.report().blocks());
       return store.state().damagedUpTo > 0;
+    }
+  }
+
+  @Test
+  void busyDiskCheckpointsAfterFourSegments() throws IOException {
+    SimDisk disk = new SimDisk(new Random(1));
+    StoreState state =
+        new StoreState(new BlockLog(disk, 99, SEGMENT), new BlockIndex(new MemoryStore()));
+    StoreWriter.recover(state, disk, OPTIONS).sync();
+    state.checkpointer.checkpoint();
+    for (int segments = 1; segments <= 5; segments++) {
+      state.log.roll();
+      if (segments == 3 || segments == 5) {
+        assertTrue(state.checkpointer.due(0, false));
+        assertEquals(segments == 5, state.checkpointer.due(0, true));
+      }
     }
   }
 
