@@ -74,8 +74,9 @@ final class GroupSize {
       halves ^= periods == periodsBetweenTrials;
       return;
     }
-    // Two groups cost twice the commits, so they must be clearly quicker.
-    boolean trialWon = halves ? meanNs < usualNs * 15 / 16 : meanNs * 15 / 16 < usualNs;
+    // Two groups cost twice the commits, yet need no margin: the latency leaves out the time to
+    // receive a group's requests, which favors one group.
+    boolean trialWon = halves ? meanNs < usualNs : meanNs <= usualNs;
     halves ^= !trialWon;
     periodsBetweenTrials =
         trialWon

@@ -99,9 +99,9 @@ final class GroupCommitTest {
   void groupSizeFollowsTheLowerLatencyDespiteStalls() {
     GroupSize size = new GroupSize();
     assertEquals(970, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
-    assertEquals(970, wholeGroups(size, writers -> writers == 8 ? 50 : 48), 30);
-    var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
-    assertEquals(30, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
+    assertEquals(970, wholeGroups(size, _ -> 50), 30);
+    var _ = wholeGroups(size, writers -> writers == 8 ? 105 : 100);
+    assertEquals(30, wholeGroups(size, writers -> writers == 8 ? 105 : 100), 30);
   }
 
   @Test
