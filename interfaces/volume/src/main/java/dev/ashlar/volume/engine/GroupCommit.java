@@ -26,9 +26,6 @@ final class GroupCommit {
     final CompletableFuture<Boolean> flushed = new CompletableFuture<>();
     @Nullable AshlarException failure;
     int writers;
-
-    /** The sum of the writers' arrival times, from {@link #startNs}. */
-    long arrivalsNs;
   }
 
   private final Calls.Action<AshlarException> flush;
@@ -56,7 +53,6 @@ final class GroupCommit {
       group = open == null ? new Group() : open;
       open = group;
       lastEventNs = System.nanoTime();
-      group.arrivalsNs += lastEventNs - group.startNs;
       size.observe(++group.writers + flushingWriters);
       if (leads) {
         gather(group);
@@ -111,8 +107,7 @@ final class GroupCommit {
         lastEventNs = System.nanoTime();
         flushNs += (lastEventNs - startNs - flushNs) / 4;
         flushingWriters -= group.writers;
-        size.committed(
-            group.writers, group.writers * (lastEventNs - group.startNs) - group.arrivalsNs);
+        size.committed(group.writers, lastEventNs);
         changed.signal();
       } finally {
         lock.unlock();

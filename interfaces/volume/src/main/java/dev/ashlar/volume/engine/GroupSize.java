@@ -1,24 +1,21 @@
 package dev.ashlar.volume.engine;
 
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * Decides how many of the concurrent writers share a commit. One group of all writers is best where
  * every commit costs seeks. Two groups that take turns are best where one can use the network or
- * the CPU while the other commits. Occasional trials show which has the lower latency. Not
+ * the CPU while the other commits. Occasional trials show which has the higher throughput. Not
  * thread-safe.
  */
 final class GroupSize {
-  static final int COMMITS_PER_PERIOD = 8;
+  private static final int COMMITS_PER_PERIOD = 12;
   private static final int MIN_PERIODS_BETWEEN_TRIALS = 2;
   private static final int MAX_PERIODS_BETWEEN_TRIALS = 32;
 
-  /** The slowest commits of a period do not count, so that a stall changes no decision. */
-  private static final int IGNORED_COMMITS = 3;
-
-  private record Commit(int writers, long waitedNs) {}
+  private record Commit(int writers, long endNs) {}
 
   // The most concurrent writers while the current group gathered, and the one before it.
   private int peak;
@@ -30,7 +27,7 @@ final class GroupSize {
   /** The periods since the last trial. */
   private int periods;
 
-  /** The mean latency of the last of them. */
+  /** The time per write in the last of them. */
   private long usualNs;
 
   private final List<Commit> period = new ArrayList<>();
@@ -51,32 +48,31 @@ final class GroupSize {
     peak = 0;
   }
 
-  /**
-   * Notes a commit.
-   *
-   * @param totalNs the sum of its writers' latencies
-   */
-  void committed(int groupSize, long totalNs) {
-    period.add(new Commit(groupSize, totalNs));
+  /** Notes the end of a commit. */
+  void committed(int groupSize, long nowNs) {
+    period.add(new Commit(groupSize, nowNs));
     if (period.size() == COMMITS_PER_PERIOD) {
-      period.sort(Comparator.comparingLong(commit -> commit.waitedNs / commit.writers));
-      List<Commit> counted = period.subList(0, COMMITS_PER_PERIOD - IGNORED_COMMITS);
-      endPeriod(
-          counted.stream().mapToLong(Commit::waitedNs).sum()
-              / counted.stream().mapToLong(Commit::writers).sum());
+      // Pairs, because two groups take unequal turns. The median, so that a stall decides nothing.
+      long[] perWriteNs =
+          IntStream.range(2, COMMITS_PER_PERIOD)
+              .mapToLong(i ->
+                  (period.get(i).endNs - period.get(i - 2).endNs)
+                      / (period.get(i).writers + period.get(i - 1).writers))
+              .sorted()
+              .toArray();
+      endPeriod(perWriteNs[(perWriteNs.length - 1) / 2]);
       period.clear();
     }
   }
 
-  private void endPeriod(long meanNs) {
+  private void endPeriod(long medianNs) {
     if (periods++ < periodsBetweenTrials) {
-      usualNs = meanNs;
+      usualNs = medianNs;
       halves ^= periods == periodsBetweenTrials;
       return;
     }
-    // Two groups cost twice the commits, yet need no margin: the latency leaves out the time to
-    // receive a group's requests, which favors one group.
-    boolean trialWon = halves ? meanNs < usualNs : meanNs <= usualNs;
+    // Two groups cost twice the commits, so they must be clearly quicker.
+    boolean trialWon = halves ? medianNs < usualNs * 15 / 16 : medianNs * 15 / 16 < usualNs;
     halves ^= !trialWon;
     periodsBetweenTrials =
         trialWon

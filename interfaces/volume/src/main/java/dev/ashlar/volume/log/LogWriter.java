@@ -42,6 +42,9 @@ public final class LogWriter {
   /** Taken before {@code tailLock}. Fair, so that streaming does not starve a flush. */
   private final ReentrantLock ioLock = new ReentrantLock(true);
 
+  /** Held inside {@code ioLock} while a commit hands its batches to the file. */
+  private final ReentrantLock handover = new ReentrantLock();
+
   private long writtenEnd;
 
   /** The end of the last group that was uploaded ahead of its commit. */
@@ -81,7 +84,7 @@ public final class LogWriter {
     if (durableEnd >= target) {
       return;
     }
-    if (syncing && file instanceof PipelinedLogFile pipelined && !isFull()) {
+    if (file instanceof PipelinedLogFile pipelined && !isFull() && isCommitting()) {
       writeAhead(pipelined);
     }
     ioLock.lock();
@@ -91,6 +94,16 @@ public final class LogWriter {
       }
     } finally {
       ioLock.unlock();
+    }
+  }
+
+  /** Whether a commit is in progress. Waits until the file has received all its batches. */
+  private boolean isCommitting() {
+    handover.lock();
+    try {
+      return syncing;
+    } finally {
+      handover.unlock();
     }
   }
 
@@ -228,16 +241,26 @@ public final class LogWriter {
    * by itself: what followed it would become another small chunk, and joins the next group instead.
    */
   private void commitSome() throws AshlarException {
-    long end = aheadEnd > writtenEnd ? aheadEnd : locked(this::endGroup);
     try {
+      handOver();
+      sync();
+    } catch (AshlarException e) {
+      rewind(e);
+    }
+  }
+
+  private void handOver() throws AshlarException {
+    handover.lock();
+    try {
+      long end = aheadEnd > writtenEnd ? aheadEnd : locked(this::endGroup);
       for (Batch batch = nextBatch();
           batch != null && batch.start < end && !needsOwnCommit(batch);
           batch = nextBatch()) {
         write(batch);
       }
-      sync();
-    } catch (AshlarException e) {
-      rewind(e);
+      syncing = true;
+    } finally {
+      handover.unlock();
     }
   }
 

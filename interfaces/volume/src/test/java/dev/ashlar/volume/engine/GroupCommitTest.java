@@ -82,26 +82,28 @@ final class GroupCommitTest {
   }
 
   /** Returns how many of 1,000 commits of eight writers' stream had all of them. */
-  private static int wholeGroups(GroupSize size, IntToLongFunction latencyOfGroup) {
+  private static int wholeGroups(GroupSize size, IntToLongFunction timePerWrite) {
     int whole = 0;
+    long nowNs = 0;
     for (int i = 0; i < 1_000; i++) {
       size.observe(8);
       int writers = size.wanted();
       size.closed();
       whole += writers == 8 ? 1 : 0;
       long stall = i % 50 == 7 ? 1_000 : 0;
-      size.committed(writers, writers * (latencyOfGroup.applyAsLong(writers) + stall));
+      nowNs += writers * (timePerWrite.applyAsLong(writers) + stall);
+      size.committed(writers, nowNs);
     }
     return whole;
   }
 
   @Test
-  void groupSizeFollowsTheLowerLatencyDespiteStalls() {
+  void groupSizeFollowsTheHigherThroughputDespiteStalls() {
     GroupSize size = new GroupSize();
-    assertEquals(970, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
-    assertEquals(970, wholeGroups(size, _ -> 50), 30);
-    var _ = wholeGroups(size, writers -> writers == 8 ? 105 : 100);
-    assertEquals(30, wholeGroups(size, writers -> writers == 8 ? 105 : 100), 30);
+    assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
+    assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 48), 30);
+    var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
+    assertEquals(40, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
   }
 
   @Test

@@ -1,16 +1,21 @@
 package dev.ashlar.volume.engine;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.testing.Await;
 import dev.ashlar.volume.log.PipelinedLogFile;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -27,6 +32,7 @@ final class PipelinedCommitTest {
     final Semaphore syncing = new Semaphore(0);
     final Semaphore gate = new Semaphore(Integer.MAX_VALUE / 2);
     final Semaphore uploaded = new Semaphore(0);
+    volatile Runnable beforeWrite = () -> {};
     final AtomicLong received = new AtomicLong();
     final AtomicLong written = new AtomicLong();
 
@@ -48,6 +54,7 @@ final class PipelinedCommitTest {
 
     @Override
     public void write(long offset, ByteBuffer source) throws AshlarException {
+      beforeWrite.run();
       received.accumulateAndGet(offset + source.remaining(), Math::max);
       written.addAndGet(source.remaining());
       log.write(offset, source);
@@ -145,5 +152,38 @@ final class PipelinedCommitTest {
     }
     volume.flush();
     assertEquals(List.of(1L, 4L, 2L), file.commitMib);
+  }
+
+  @Test
+  @Timeout(120)
+  void groupThatArrivesWhileACommitHandsOverItsBatchesIsUploadedAhead() throws Exception {
+    Volume volume = create();
+    volume.write(0, ByteBuffer.allocate(MIB));
+    file.gate.drainPermits();
+    FutureTask<Boolean> second =
+        new FutureTask<>(() -> {
+          volume.write(MIB, ByteBuffer.allocate(4 * MIB));
+          volume.flush();
+          return true;
+        });
+    file.beforeWrite =
+        () -> {
+          file.beforeWrite = () -> {};
+          Thread thread = Thread.ofPlatform().start(second);
+          Await.until(
+              "the second flush waits",
+              Duration.ofMinutes(1),
+              () -> thread.getState() == Thread.State.WAITING);
+        };
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      var _ =
+          threads.submit(() -> {
+            volume.flush();
+            return true;
+          });
+      boolean uploaded = file.uploaded.tryAcquire(1, TimeUnit.MINUTES);
+      file.gate.release(100);
+      assertTrue(uploaded && second.get());
+    }
   }
 }
