@@ -4,10 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.testing.Await;
 import dev.ashlar.volume.log.PipelinedLogFile;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -170,10 +168,9 @@ final class PipelinedCommitTest {
         () -> {
           file.beforeWrite = () -> {};
           Thread thread = Thread.ofPlatform().start(second);
-          Await.until(
-              "the second flush waits",
-              Duration.ofMinutes(1),
-              () -> thread.getState() == Thread.State.WAITING);
+          while (thread.getState() != Thread.State.WAITING) {
+            Thread.onSpinWait();
+          }
         };
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       var _ =
