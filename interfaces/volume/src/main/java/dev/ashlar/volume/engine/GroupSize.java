@@ -12,7 +12,7 @@ import java.util.stream.IntStream;
  */
 final class GroupSize {
   private static final int COMMITS_PER_PERIOD = 12;
-  private static final int MIN_PERIODS_BETWEEN_TRIALS = 2;
+  private static final int MIN_PERIODS_BETWEEN_TRIALS = 8;
   private static final int MAX_PERIODS_BETWEEN_TRIALS = 32;
 
   private record Commit(int writers, long endNs) {}
@@ -22,7 +22,7 @@ final class GroupSize {
   private int previousPeak;
 
   private boolean halves;
-  private int periodsBetweenTrials = MIN_PERIODS_BETWEEN_TRIALS;
+  private int periodsBetweenTrials = 1;
 
   /** The periods since the last trial. */
   private int periods;

@@ -83,9 +83,13 @@ final class GroupCommitTest {
 
   /** Returns how many of 1,000 commits of eight writers' stream had all of them. */
   private static int wholeGroups(GroupSize size, IntToLongFunction timePerWrite) {
+    return wholeGroups(size, timePerWrite, 1_000);
+  }
+
+  private static int wholeGroups(GroupSize size, IntToLongFunction timePerWrite, int commits) {
     int whole = 0;
     long nowNs = 0;
-    for (int i = 0; i < 1_000; i++) {
+    for (int i = 0; i < commits; i++) {
       size.observe(8);
       int writers = size.wanted();
       size.closed();
@@ -102,6 +106,10 @@ final class GroupCommitTest {
     GroupSize size = new GroupSize();
     assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
     assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 48), 30);
+    assertEquals(
+        24,
+        wholeGroups(new GroupSize(), writers -> writers == 8 ? 120 : 100, 400),
+        "the first period and one trial");
     var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
     assertEquals(40, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
   }
