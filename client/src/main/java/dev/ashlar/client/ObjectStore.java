@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import java.util.function.BiFunction;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.internal.read.ExtentPage;
@@ -51,6 +52,10 @@ public final class ObjectStore {
     this.root = root;
   }
 
+  public ObjectVersions versions() {
+    return new ObjectVersions(services, this, root);
+  }
+
   /** Looks up an object with up to eight extended attributes. The empty key is the bucket's own. */
   public ObjectReply.Found find(String bucket, String key, List<String> xattrs)
       throws AshlarException {
@@ -66,7 +71,11 @@ public final class ObjectStore {
         masters.query(
             new ObjectRequest.Find(root, bucket, key, xattrs, masters.clientId()),
             ObjectReply.Found.class);
-    ExtentReply.Extents first = found.extents();
+    return opened(key, found);
+ }
+
+ Opened opened(String key, ObjectReply.Found found) throws AshlarException {
+ ExtentReply.Extents first = found.extents();
     return new Opened(
         found,
         first == null
@@ -82,18 +91,23 @@ public final class ObjectStore {
   public List<ObjectReply.Item> list(
       long bucket, String prefix, String delimiter, String after, int limit)
       throws AshlarException {
+    return list((from, wanted) -> new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted), after, limit);
+  }
+
+  List<ObjectReply.Item> list(BiFunction<byte[], Integer, ObjectRequest> request, String after, int limit) throws AshlarException {
     List<ObjectReply.Item> items = new ArrayList<>();
     byte[] from = (after + '\0').getBytes(UTF_8);
     while (from != null && items.size() < limit) {
       int wanted = Math.min(limit - items.size(), ObjectRequest.MAX_ITEMS);
-      ObjectReply.Page page =
-          services
-              .masters()
-              .query(
-                  new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted),
-                  ObjectReply.Page.class);
-      items.addAll(page.items());
-      from = page.next();
+      ObjectReply.Page page = services.masters().query(request.apply(from, wanted), ObjectReply.Page.class);
+      for (ObjectReply.Item item : page.items()) {
+        boolean repeated = item.node() == null && !items.isEmpty() && item.equals(items.getLast());
+        if (!repeated && items.size() < limit) {
+          items.add(item);
+        }
+      }
+
+from = page.next();
     }
     return items;
   }
@@ -119,15 +133,14 @@ public final class ObjectStore {
    * @param expected if not null, fails with EXISTS unless the object still has this version
    */
   public boolean remove(long bucket, String key, @Nullable Attr expected) throws AshlarException {
-    return submitRemove(
-        bucket,
-        key,
-        expected == null
-            ? CommitFiles.Condition.ANY
-            : new CommitFiles.Condition(expected.inode(), expected.version()));
+    return submitRemove(bucket, key, condition(expected));
   }
 
-  /**
+  static CommitFiles.Condition condition(@Nullable Attr expected) {
+    return expected == null ? CommitFiles.Condition.ANY : new CommitFiles.Condition(expected.inode(), expected.version());
+  }
+
+/**
    * Deletes a directory if it is empty and has no snapshots or settings of its own. Fails with
    * EXISTS if it is an object.
    *

@@ -30,7 +30,9 @@ public enum ErrorReason {
   /**
    * NO_SPACE: a hard link would put a file under two quotas of which neither contains the other.
    */
-  CROSSES_QUOTAS;
+  CROSSES_QUOTAS,
+  /** PERMISSION: the change would remove, move or alter a locked S3 object, or weaken its lock. */
+  OBJECT_LOCKED;
 
   /** Whether a failure, or one of its causes, has this reason. */
   public boolean isCauseOf(Throwable failure) {

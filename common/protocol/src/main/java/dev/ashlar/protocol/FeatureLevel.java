@@ -114,6 +114,9 @@ public final class FeatureLevel {
   /** A reader can lease the version of a file that has no writer. */
   public static final int VERSION_LEASES = 5;
 
+  /** Buckets can have versions and object locks, and a replaced object keeps its attributes. */
+  public static final int OBJECT_VERSIONS = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

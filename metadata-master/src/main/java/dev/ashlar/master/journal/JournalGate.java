@@ -114,7 +114,7 @@ public final class JournalGate {
           ExtentRequest.OpenExtents _,
           CommittedRequest.CommittedLookup _,
           CommittedRequest.CommittedListing _,
-          ObjectRequest.Find _,
+          ObjectRequest.Resolve _, ObjectRequest.ListVersions _, ObjectRequest.Find _,
           ObjectRequest.ListObjects _ ->
           true;
       // Only readers wait for a fold. The writer and the compactor send no client id.
@@ -129,11 +129,12 @@ public final class JournalGate {
       case MasterRequest.Resolve _,
           MasterRequest.Lookup _,
           MasterRequest.ReadDir _,
-          ObjectRequest.ListObjects _,
+          ObjectRequest.ListVersions _, ObjectRequest.ListObjects _,
           CommittedRequest _ ->
           OnStuck.PROCEED;
       case ObjectRequest.Find m when m.reader() == 0 -> OnStuck.PROCEED;
-      default -> OnStuck.FAIL;
+      case ObjectRequest.Resolve m -> onStuck(m.find());
+ default -> OnStuck.FAIL;
     };
   }
 
@@ -148,7 +149,8 @@ public final class JournalGate {
           case ExtentReply.Extents m -> Optional.ofNullable(m.attr()).stream();
 
           case ObjectReply.Found m -> Stream.ofNullable(m.object()).map(ObjectReply.Node::attr);
-          case ObjectReply.Page m ->
+          case ObjectReply.Resolved m -> Stream.ofNullable(m.found().object()).map(ObjectReply.Node::attr);
+ case ObjectReply.Page m ->
               m.items().stream()
                   .flatMap(item -> Stream.ofNullable(item.node()))
                   .map(ObjectReply.Node::attr);

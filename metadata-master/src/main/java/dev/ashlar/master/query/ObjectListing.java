@@ -1,5 +1,10 @@
 package dev.ashlar.master.query;
 
+import dev.ashlar.master.state.object.BucketTable;
+import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.TreeMap;
+import dev.ashlar.master.state.object.VersionChain;
+import java.util.NavigableMap;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.master.state.QueryLimits;
@@ -30,6 +35,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Entries are stored in the order of their names, but a directory sorts as its name and a slash:
  * {@code a-b}, {@code a.b}, {@code a/x}. So a directory waits on a stack until a name after it
  * turns up.
+ *
+ * <p>A common prefix is listed at the first object that has it, so directories without objects do
+ * not show. In the tree of old versions, a directory is both a key and the start of longer keys.
  */
 @NullMarked
 final class ObjectListing {
@@ -38,11 +46,19 @@ final class ObjectListing {
 
   private static final int MAX_REPLY_BYTES = 1 << 20;
   private static final int SCAN_ROWS = 128;
+ private static final int PROBE_ROWS = 2;
   private static final List<String> XATTRS = List.of(ObjectCommand.DIGEST);
 
   /** Longer digest attributes are left out of listings. Gateways never write them. */
   private static final int MAX_DIGEST_BYTES = 4096;
 
+  enum Kind {
+    OBJECTS,
+    CURRENT_VERSIONS,
+    OLD_VERSIONS
+  }
+
+  /** The key of a directory ends with a slash, unless it stands for its old versions. */
   private record Child(byte[] key, EntryRow entry) {}
 
   private final Tables t;
@@ -50,24 +66,58 @@ final class ObjectListing {
   private final byte[] prefix;
   private final byte[] delimiter;
   private final List<ObjectReply.Item> items = new ArrayList<>();
+  private final Kind kind;
+  private final boolean versioned;
   private byte[] from;
+
+  /** The last directory that was listed as a common prefix. */
+  private byte[] finished = {0};
   private byte @Nullable [] next;
   private int steps;
   private int replyBytes;
 
-  ObjectListing(Tables t, ObjectRequest.ListObjects request) {
+  ObjectListing(Tables t, ObjectRequest.ListObjects request, Kind kind) {
     QueryLimits.require(request.limit(), ObjectRequest.MAX_ITEMS);
-    this.t = t;
+    this.kind = kind;
+    versioned = BucketTable.of(t, request.bucket()).isVersioned();
+
+this.t = t;
     this.request = request;
     prefix = request.prefix().getBytes(UTF_8);
     delimiter = request.delimiter().getBytes(UTF_8);
     from = Arrays.compareUnsigned(request.from(), prefix) > 0 ? request.from() : prefix;
   }
 
+  /** Merges the current and the old versions, as far as both walks have come. */
+  static ObjectReply.Page versions(Tables t, ObjectRequest.ListObjects request) {
+    NavigableMap<byte[], ObjectReply.Item> merged = new TreeMap<>(Arrays::compareUnsigned);
+    byte[] next = null;
+    for (Kind kind : List.of(Kind.OLD_VERSIONS, Kind.CURRENT_VERSIONS)) {
+      ObjectReply.Page page = new ObjectListing(t, request, kind).page();
+      page.items().forEach(item -> merged.put(position(item), item));
+      if (page.next() != null && (next == null || Arrays.compareUnsigned(page.next(), next) < 0)) {
+        next = page.next();
+      }
+    }
+    return new ObjectReply.Page(List.copyOf((next == null ? merged : merged.headMap(next)).values()), next);
+  }
+
+  private static byte[] position(ObjectReply.Item item) {
+    byte[] key = item.key().getBytes(UTF_8);
+    return item.node() == null ? key : position(key, ObjectVersion.parse(item.node().xattr(ObjectVersion.XATTR)).id());
+  }
+
+  private static byte[] position(byte[] key, long id) {
+    return concat(key, ('\0' + ObjectVersion.format(id)).getBytes(UTF_8));
+  }
+
   ObjectReply.Page page() {
     String top = request.directoryKey();
-    Attr directory = KeyPath.of(t, request.bucket(), top).target();
-    while (directory != null && startsWith(from, prefix)) {
+    KeyPath path = KeyPath.of(t, request.bucket(), top);
+    boolean hidden = versioned ? VersionChain.isReserved(path.names()) : kind == Kind.OLD_VERSIONS;
+    Attr directory = hidden ? null : (kind == Kind.OLD_VERSIONS ? VersionChain.of(t, path).archive() : path).target();
+
+while (directory != null && startsWith(from, prefix)) {
       next = null;
       var _ = enter(directory.inode(), top.getBytes(UTF_8));
       if (next == null || isFull()) {
@@ -84,35 +134,42 @@ final class ObjectListing {
 
   /** Lists a directory and what is below it. Returns false to end the walk. */
   private boolean enter(long directory, byte[] base) {
-    if (base.length > 0 && Arrays.compareUnsigned(base, from) >= 0) {
-      ObjectReply.Node node = node(directory);
-      if (!node.xattrs().isEmpty()) {
-        add(base, node);
-      }
+    if (base.length > 0 && kind != Kind.OLD_VERSIONS && KeyPath.hasDigest(t, directory) && !addCurrent(base, Inodes.existing(t, directory).attr())) {
+      return false;
     }
     byte[] table = Table.ENTRIES.key(directory);
+    byte[] reserved = Table.ENTRIES.key(directory, ObjectVersion.RESERVED);
     byte[] start = start(base);
     Deque<Child> waiting = waitingAt(table, base, start);
-    for (byte[] position = concat(table, start); ; ) {
-      List<Tables.Found<EntryRow>> rows = t.page(EntryRow.class, table, position, SCAN_ROWS);
+    byte[] position = concat(table, start);
+    boolean probes = kind == Kind.OLD_VERSIONS || commonPrefix(base) != null;
+    for (int limit = probes ? PROBE_ROWS : SCAN_ROWS; !startsWith(base, finished); limit = Math.min(4 * limit, SCAN_ROWS)) {
+      List<Tables.Found<EntryRow>> rows = t.page(EntryRow.class, table, position, limit);
       for (Tables.Found<EntryRow> row : rows) {
+        if (versioned && startsWith(row.key(), reserved)) {
+          continue;
+        }
         byte[] key = concat(base, Arrays.copyOfRange(row.key(), table.length, row.key().length));
         while (!waiting.isEmpty() && Arrays.compareUnsigned(waiting.element().key, key) < 0) {
           if (!visit(waiting.pop())) {
             return false;
           }
         }
-        if (row.row().type() == FileType.DIRECTORY) {
-          waiting.push(new Child(concat(key, new byte[] {'/'}), row.row()));
-        } else if (!visit(new Child(key, row.row()))) {
+        boolean isDirectory = row.row().type() == FileType.DIRECTORY;
+        if (isDirectory == (kind == Kind.OLD_VERSIONS) && !visit(new Child(key, row.row()))) {
           return false;
         }
+        if (isDirectory) {
+          waiting.push(new Child(concat(key, new byte[] {'/'}), row.row()));
+        }
       }
-      if (rows.size() < SCAN_ROWS) {
+      if (rows.size() < limit) {
         return waiting.stream().allMatch(this::visit);
       }
-      position = Keys.next(rows.getLast().key());
+      byte[] last = rows.getLast().key();
+      position = versioned && startsWith(last, reserved) ? Keys.after(reserved) : Keys.next(last);
     }
+    return true;
   }
 
   /** The first name to list in a directory, with a slash if {@link #from} lies below that name. */
@@ -121,11 +178,12 @@ final class ObjectListing {
       return new byte[0];
     }
     int slash = endOf(new byte[] {'/'}, from, base.length);
-    int end = Math.min(slash < 0 ? from.length : slash, base.length + Keys.MAX_NAME_BYTES + 1);
-    return Arrays.copyOfRange(from, base.length, end);
+    int nul = endOf(new byte[] {0}, from, base.length);
+    int end = slash >= 0 ? slash : nul >= 0 ? nul - 1 : from.length;
+    return Arrays.copyOfRange(from, base.length, Math.min(end, base.length + Keys.MAX_NAME_BYTES + 1));
   }
 
-  /** The directories whose names sort before {@code start} but whose keys (with a slash) do not. */
+/** The directories whose names sort before {@code start} but whose keys (with a slash) do not. */
   private Deque<Child> waitingAt(byte[] table, byte[] base, byte[] start) {
     Deque<Child> waiting = new ArrayDeque<>();
     for (int length = 1; length < start.length; length++) {
@@ -149,58 +207,115 @@ final class ObjectListing {
     if (!startsWith(key, prefix)) {
       return false;
     }
-    if (Arrays.compareUnsigned(key, from) > 0 && isFull()) {
-      next = key;
+    if (startsWith(key, finished)) {
+      return true;
+    }
+    if (stopsAt(key)) {
       return false;
     }
     steps++;
-    boolean directory = child.entry.type() == FileType.DIRECTORY;
-    if (key.length > ObjectRequest.MAX_KEY_BYTES
-        || FileNames.hasEscapes(FileNames.fromBytes(key))) {
+    if (key.length > ObjectRequest.MAX_KEY_BYTES || FileNames.hasEscapes(FileNames.fromBytes(key))) {
       return true;
     }
-    ObjectReply.Node file = directory ? null : node(child.entry.inode());
-    if (file != null && !KeyPath.isRegularFile(file.attr())) {
-      return true;
+    // A client's marker has a NUL. Where a page ended for lack of steps, the prefix is still due.
+    byte[] common = commonPrefix(key);
+    if (common != null && Arrays.compareUnsigned(common, from) < 0 && endOf(new byte[] {0}, from, 0) > 0) {
+      return skip(common);
     }
-    int cut = delimiter.length == 0 ? -1 : endOf(delimiter, key, prefix.length);
-    if (cut >= 0) {
-      return rollUp(Arrays.copyOf(key, cut), directory && cut == key.length);
+    long inode = child.entry.inode();
+    if (key[key.length - 1] == '/') {
+      return enter(inode, key);
     }
-    if (file != null) {
-      add(key, file);
+    if (kind == Kind.OLD_VERSIONS) {
+      return addOld(key, inode);
     }
-    return !directory || enter(child.entry.inode(), key);
+    Attr file = Inodes.existing(t, inode).attr();
+    return !KeyPath.isRegularFile(file) || addCurrent(key, file);
   }
 
-  /** Lists a common prefix. Unless it is a whole directory, the walk starts again after it. */
-  private boolean rollUp(byte[] common, boolean wholeDirectory) {
-    if (Arrays.compareUnsigned(common, from) >= 0) {
-      add(common, null);
+  /** Ends the page before a position if it is full. Every page makes progress. */
+  private boolean stopsAt(byte[] position) {
+    if (Arrays.compareUnsigned(position, from) > 0 && isFull()) {
+      next = position;
     }
-    if (!wholeDirectory) {
+    return next != null;
+  }
+
+  private byte @Nullable [] commonPrefix(byte[] key) {
+    int cut = delimiter.length == 0 ? -1 : endOf(delimiter, key, prefix.length);
+    return cut < 0 ? null : Arrays.copyOf(key, cut);
+  }
+
+  private boolean rollUp(byte[] common) {
+    add(common, null);
+    return skip(common);
+  }
+
+  /** Leaves out the keys with a prefix. Unless that is a directory, the walk starts again. */
+  private boolean skip(byte[] common) {
+    if (common[common.length - 1] == '/') {
+      finished = common;
+    } else {
       next = concat(common, new byte[] {(byte) 0xff}); // UTF-8 has no such byte
     }
-    return wholeDirectory;
+    return next == null;
   }
 
-  private ObjectReply.Node node(long inode) {
-    ObjectReply.Node node = ObjectQueries.node(t, Inodes.existing(t, inode).attr(), XATTRS);
-    return node.xattrs().stream().anyMatch(xattr -> xattr.value().length > MAX_DIGEST_BYTES)
-        ? new ObjectReply.Node(node.attr(), List.of())
-        : node;
+  private boolean addCurrent(byte[] key, Attr attr) {
+    byte[] common = commonPrefix(key);
+    if (common != null) {
+      return rollUp(common);
+    }
+    ObjectVersion version =
+        kind == Kind.OBJECTS ? null : versioned && !attr.isDirectory() ? VersionChain.currentVersion(t, attr.inode()) : new ObjectVersion(0, true, false, true);
+    if (Arrays.compareUnsigned(version == null ? key : position(key, version.id()), from) >= 0) {
+      add(key, node(attr, version));
+    }
+    return true;
   }
 
-  private void add(byte[] key, ObjectReply.@Nullable Node node) {
+  private boolean addOld(byte[] key, long directory) {
+    byte[] common = commonPrefix(key);
+    if (common != null) {
+      return VersionChain.old(t, directory, 0, SCAN_ROWS).isEmpty() || rollUp(common);
+    }
+    long fromId = firstId(key);
+    List<VersionChain.Entry> old = fromId < 0 ? List.of() : VersionChain.old(t, directory, fromId, Math.max(0, request.limit() - items.size()) + SCAN_ROWS);
+    for (VersionChain.Entry entry : old) {
+      ObjectVersion version = entry.version();
+      if (stopsAt(position(key, version.id()))) {
+        return false;
+      }
+      boolean latest =
+          version.deleteMarker()
+              && entry.equals(old.getFirst())
+              && entry.equals(VersionChain.of(t, KeyPath.of(t, request.bucket(), new String(key, UTF_8))).find(""));
+      add(key, node(entry.attr(), new ObjectVersion(version.id(), version.isNull(), version.deleteMarker(), latest)));
+    }
+    return true;
+  }
+
+  /** The lowest id of a key whose position is not before {@link #from}; negative for none. */
+  private long firstId(byte[] key) {
+    if (Arrays.compareUnsigned(position(key, 0), from) >= 0) {
+      return 0;
+    }
+    int length = position(key, 0).length;
+    long id = from.length < length ? -1 : ObjectVersion.parseId(new String(from, key.length + 1, length - key.length - 1, UTF_8));
+    return id < 0 || from.length == length ? id : id + 1;
+  }
+
+  private ObjectReply.Node node(Attr attr, @Nullable ObjectVersion version) {
+    ObjectReply.Node node = version == null ? ObjectQueries.node(t, attr, XATTRS) : ObjectQueries.node(t, attr, XATTRS, version);
+    return new ObjectReply.Node(attr, node.xattrs().stream().filter(xattr -> xattr.value().length <= MAX_DIGEST_BYTES).toList());
+  }
+
+private void add(byte[] key, ObjectReply.@Nullable Node node) {
     items.add(new ObjectReply.Item(new String(key, UTF_8), node));
-    replyBytes +=
-        key.length
-            + (node == null || node.xattrs().isEmpty()
-                ? 0
-                : node.xattrs().getFirst().value().length);
+    replyBytes += key.length + (node == null ? 0 : node.xattrs().stream().mapToInt(xattr -> xattr.value().length).sum());
   }
 
-  /** The position after the first occurrence of {@code part} from an offset on, or -1. */
+/** The position after the first occurrence of {@code part} from an offset on, or -1. */
   private static int endOf(byte[] part, byte[] text, int offset) {
     for (int end = offset + part.length; end <= text.length; end++) {
       if (Arrays.equals(text, end - part.length, end, part, 0, part.length)) {

@@ -1,5 +1,10 @@
 package dev.ashlar.master.query;
 
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.master.state.object.BucketTable;
+import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.object.AccessKeyTable;
 import dev.ashlar.master.state.object.KeyPath;
 import dev.ashlar.master.state.table.Inodes;
@@ -24,30 +29,49 @@ public record ObjectQueries(Tables t) {
   public MasterReply answer(ObjectRequest request) {
     t.requireLevel(FeatureLevel.OBJECTS, "Object storage");
     return switch (request) {
-      case ObjectRequest.Find m -> find(m);
-      case ObjectRequest.ListObjects m -> new ObjectListing(t, m).page();
+      case ObjectRequest.Find m -> find(m, null, 0).found();
+      case ObjectRequest.Resolve m -> find(m.find(), m.version(), Long.MAX_VALUE);
+      case ObjectRequest.ListObjects m -> new ObjectListing(t, m, ObjectListing.Kind.OBJECTS).page();
+      case ObjectRequest.ListVersions m -> ObjectListing.versions(t, m.range());
       case ObjectRequest.ListAccessKeys _ -> new ObjectReply.AccessKeys(AccessKeyTable.list(t));
       case ObjectRequest.Verify m -> AccessKeyTable.verify(t, m);
     };
   }
 
-  /** Looks up an object. The reply has no extents: the caller adds them. */
-  public ObjectReply.Found find(ObjectRequest.Find m) {
+  /**
+   * Looks up an object. The reply has no extents: the caller adds them.
+   *
+   * @param version as in {@link ObjectRequest.Resolve}; null for a client that knows no versions
+   */
+  public ObjectReply.Resolved find(ObjectRequest.Find m, @Nullable String version, long maxLockMs) {
+    t.requireLevel(FeatureLevel.OBJECTS, "Object storage");
     long bucket = KeyPath.bucket(t, m, _ -> {});
     if (bucket == 0) {
-      return new ObjectReply.Found(0, null, false, "", null);
+      return new ObjectReply.Resolved(new ObjectReply.Found(0, null, false, "", null), BucketSettings.NONE, maxLockMs);
     }
+    BucketSettings settings = BucketTable.of(t, bucket);
     KeyPath path = KeyPath.of(t, bucket, m.key());
-    Attr object = path.object(t);
-    return new ObjectReply.Found(
-        bucket,
-        object == null ? null : node(t, object, m.xattrs()),
-        path.isBlocked(),
-        m.reader() == 0 ? Inodes.policyFor(t, path.deepestDirectory(), "").toString() : "",
-        null);
+    ObjectReply.Node node;
+    if (settings.isVersioned() && VersionChain.isReserved(path.names())) {
+      node = null;
+    } else if (settings.isVersioned() && version != null && !path.wantsDirectory()) {
+      VersionChain.Entry entry = VersionChain.of(t, path).find(version);
+      node = entry == null ? null : node(t, entry.attr(), m.xattrs(), entry.version());
+    } else {
+      Attr object = version == null || VersionChain.namesUnversioned(version) ? path.object(t) : null;
+      node = object == null ? null : node(t, object, m.xattrs());
+    }
+    String policy = m.reader() == 0 ? Inodes.policyFor(t, path.deepestDirectory(), "").toString() : "";
+    return new ObjectReply.Resolved(new ObjectReply.Found(bucket, node, path.isBlocked(), policy, null), settings, maxLockMs);
   }
 
-  static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted) {
+  static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted, ObjectVersion version) {
+    List<CommitFiles.Xattr> xattrs = new ArrayList<>(node(t, attr, wanted).xattrs());
+    xattrs.addFirst(new CommitFiles.Xattr(ObjectVersion.XATTR, version.toBytes()));
+    return new ObjectReply.Node(attr, xattrs);
+  }
+
+static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted) {
     List<CommitFiles.Xattr> xattrs = new ArrayList<>();
     for (String name : wanted.subList(0, Math.min(wanted.size(), MAX_XATTRS))) {
       byte[] value =

@@ -1,5 +1,7 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AccessCommand;
@@ -94,6 +96,12 @@ final class Authorizer {
       leader
           .locks()
           .requireAllowed(m.lockMs(), caller != null); // a schedule runs with a master's rights
+    }
+    if (caller == null && s.command() instanceof ObjectCommand m) {
+      return leader.locks().prepare(m);
+    }
+    if (s.command() instanceof CommitFiles m) {
+      leader.locks().requireAllowed(m);
     }
     if (s.command() instanceof TreeCommand.LockSnapshot m) {
       return new TreeCommand.LockSnapshot(

@@ -167,7 +167,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           PosixCommand.RenameWithWhiteout _,
           PosixCommand.SetLocks _,
           ObjectCommand.PutDirectory _,
-          ObjectCommand.Remove _,
+          ObjectCommand.Remove _, ObjectCommand.Delete _, ObjectCommand.SetVersioning _, ObjectCommand.SetBucketLock _, ObjectCommand.SetRetention _, ObjectCommand.SetLegalHold _,
           ObjectCommand.CreateAccessKey _,
           ObjectCommand.RemoveAccessKey _,
           TreeCommand.CreateSnapshot _,

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.placement.ClusterView;
@@ -64,8 +65,8 @@ record QueryDispatcher(IdentityService identities) {
       case RecoveryRequest.ListChanges _ -> leader.notes().changes();
       case RecoveryRequest.GetProtection _ -> leader.backups().protection();
       case TreeRequest tree -> node.metadata().read(txn -> new TreeQueries(txn, null).answer(tree));
-      case ObjectRequest.Find m when m.reader() != 0 ->
-          leader.content().open(m, leader.view(), leader.tokens());
+      case ObjectRequest.Find m -> find(m, null, leader).found();
+      case ObjectRequest.Resolve m -> find(m.find(), m.version(), leader);
       case ObjectRequest m ->
           node.metadata().read(txn -> new ObjectQueries(new Tables(txn)).answer(m));
       case ScrubRequest.CorrectParity c ->
@@ -194,5 +195,12 @@ record QueryDispatcher(IdentityService identities) {
           throw new AshlarException(
               ErrorCode.INVALID, "A master does not answer " + request.getClass().getSimpleName());
     };
+  }
+
+
+  private static ObjectReply.Resolved find(ObjectRequest.Find m, @Nullable String version, Leader leader)
+      throws AshlarException {
+    long maxLockMs = leader.locks().maxTermMs();
+    return leader.content().open(m, t -> new ObjectQueries(t).find(m, version, maxLockMs), leader::view, leader::tokens);
   }
 }

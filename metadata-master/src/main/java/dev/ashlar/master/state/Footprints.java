@@ -177,6 +177,14 @@ public final class Footprints {
           perFile(
               targets -> targets.key(m.bucket(), m.key()), MAY_DELETE, Event.NONE, WORKS_WHEN_FULL);
 
+      case ObjectCommand.Delete m ->
+          perFile(targets -> targets.key(m.bucket(), m.key()), MAY_DELETE, Event.NONE, WORKS_WHEN_FULL);
+      case ObjectCommand.SetVersioning m -> attributes(m.bucket(), "", NO_WAIT, WORKS_WHEN_FULL);
+      case ObjectCommand.SetBucketLock m ->
+          new Footprint(List.of(m.bucket()), NO_GROWTH, targets -> targets.tree(m.bucket()), NO_REVOCATION, NO_WAIT, Event.NONE, WORKS_WHEN_FULL);
+      case ObjectCommand.SetRetention m -> objectLock(m.inode());
+      case ObjectCommand.SetLegalHold m -> objectLock(m.inode());
+
       // Whole trees.
       case TreeCommand.CreateSnapshot m ->
           tree(m, m.recall(), new JournalWait.Tree(m.directory()), NEEDS_SPACE);
@@ -313,6 +321,10 @@ public final class Footprints {
             && operation.command() != null
             && operation.inode() != 0)
         || (name != null && name.weight() > 0);
+  }
+
+  private static Footprint objectLock(long inode) {
+    return perFile(targets -> targets.inode(inode), NO_WAIT, Event.NONE, WORKS_WHEN_FULL);
   }
 
   private static Footprint protection(TreeCommand m, String snapshot) {

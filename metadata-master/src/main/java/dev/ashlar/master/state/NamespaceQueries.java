@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.protocol.message.ObjectLock;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.master.state.extent.ExtentView;
@@ -161,7 +162,7 @@ public final class NamespaceQueries {
   }
 
   /**
-   * Lists the extended attributes. A file's policy is omitted because it cannot be set this way,
+   * Lists the extended attributes. A file's policy and lock are omitted because they cannot be set this way,
    * which would break tools that copy all listed attributes.
    */
   public List<String> xattrs(long inode) throws AshlarException {
@@ -172,6 +173,7 @@ public final class NamespaceQueries {
         names.add(Attributes.POLICY);
       }
       t.keys(Table.XATTRS.key(inode), Integer.MAX_VALUE).forEach(k -> names.add(Keys.name(k, 1)));
+ names.remove(ObjectLock.XATTR);
       return names;
     });
   }

@@ -51,6 +51,8 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
       case MasterRequest.ListXattrs m -> recalls(targets -> targets.inode(m.inode()));
       case ObjectRequest.Find m -> recalls(targets -> targets.key(m));
       case ObjectRequest.ListObjects m -> recalls(targets -> targets.objects(m));
+      case ObjectRequest.Resolve m -> of(m.find());
+      case ObjectRequest.ListVersions m -> recalls(targets -> targets.tree(m.range().bucket()));
       case TreeRequest.GetTreeUsage m ->
           m.recall() ? recalls(targets -> targets.tree(m.directory())) : NONE;
       case TreeRequest.Compare m -> recalls(targets -> targets.tree(Math.min(m.from(), m.to())));

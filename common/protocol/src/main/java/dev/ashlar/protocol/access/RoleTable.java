@@ -149,7 +149,7 @@ public final class RoleTable {
         Privilege.READ_ALL,
         MasterRequest.GetToken.class,
         ObjectRequest.Find.class,
-        ObjectRequest.ListObjects.class,
+        ObjectRequest.ListObjects.class, ObjectRequest.Resolve.class, ObjectRequest.ListVersions.class,
         MasterRequest.GetLayout.class,
         MasterRequest.Open.class,
         MasterRequest.KeepAlive.class,
@@ -175,7 +175,7 @@ public final class RoleTable {
     require(
         Privilege.WRITE_ALL,
         ObjectCommand.PutDirectory.class,
-        ObjectCommand.Remove.class,
+        ObjectCommand.Remove.class, ObjectCommand.Delete.class, ObjectCommand.SetVersioning.class, ObjectCommand.SetBucketLock.class, ObjectCommand.SetRetention.class, ObjectCommand.SetLegalHold.class,
         MonitorRequest.ReportJob.class,
         ObjectRequest.Verify.class);
     require(

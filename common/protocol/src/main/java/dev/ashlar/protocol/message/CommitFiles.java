@@ -100,7 +100,10 @@ public record CommitFiles(
       String name,
       Condition condition,
       List<Xattr> xattrs) {
-    /** A bit of {@code directoryMode} that makes the directories {@link ObjectCommand#IMPLICIT}. */
+    /**
+     * A bit of {@code directoryMode} that makes the directories {@link ObjectCommand#IMPLICIT}, and
+     * the file an object of the bucket {@code parent}.
+     */
     public static final int IMPLICIT = 1 << 16;
 
     private static final int XATTR_BYTES_PER_UNIT = 256;

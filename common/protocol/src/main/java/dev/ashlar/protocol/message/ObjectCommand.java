@@ -50,4 +50,48 @@ public sealed interface ObjectCommand extends Command.Extension {
   /** Answered by Done. */
   @Tag(3203)
   record RemoveAccessKey(String id) implements ObjectCommand {}
+
+
+  /**
+   * Enables or suspends versioning. CONFLICT if the bucket has object lock. This and the following
+   * commands need feature level 5. Answered by Done.
+   */
+  @Tag(4500)
+  record SetVersioning(long bucket, boolean enabled) implements ObjectCommand {}
+
+  /** Enables object lock for good. CONFLICT unless versioning is enabled. Answered by Done. */
+  @Tag(4501)
+  record SetBucketLock(long bucket, BucketSettings.DefaultRetention retention)
+      implements ObjectCommand {}
+
+  /**
+   * Deletes a version permanently, or the object as {@link Remove} does. A missing one counts as
+   * deleted, unless there is a condition. Answered by {@link ObjectReply.Deleted}.
+   *
+   * @param version empty for the object
+   * @param now leader fills
+   */
+  @Tag(4502)
+  record Delete(
+      long bucket,
+      String key,
+      String version,
+      CommitFiles.Condition condition,
+      boolean bypassGovernance,
+      ClockReading now)
+      implements ObjectCommand {}
+
+  /**
+   * Answered by Done.
+   *
+   * @param now leader fills
+   */
+  @Tag(4503)
+  record SetRetention(
+      long inode, ObjectLock.Mode mode, long untilMs, boolean bypassGovernance, ClockReading now)
+      implements ObjectCommand {}
+
+  /** Answered by Done. */
+  @Tag(4504)
+  record SetLegalHold(long inode, boolean on) implements ObjectCommand {}
 }

@@ -54,4 +54,18 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
 
   @Tag(3223)
   record Verified(AccessKey key, byte[] signingKey) implements ObjectReply {}
+
+
+  /**
+   * @param maxComplianceMs the longest retention in compliance mode that the leader accepts
+   */
+  @Tag(4520)
+  record Resolved(Found found, BucketSettings settings, long maxComplianceMs)
+      implements ObjectReply {}
+
+  /**
+   * @param version the version that was deleted, or the delete marker that was created; or empty
+   */
+  @Tag(4521)
+  record Deleted(String version, boolean deleteMarker) implements ObjectReply {}
 }

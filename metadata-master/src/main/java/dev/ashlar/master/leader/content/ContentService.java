@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.content;
 
+import java.util.function.Supplier;
 import dev.ashlar.master.leader.lease.LeaseMonitor;
 import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -151,15 +152,18 @@ public final class ContentService {
   }
 
   /**
-   * Looks an object up, and opens the same version if it is a file. Errors may be {@link Refusal}s.
+   * Looks an object up, and for a reader opens the same version of its file. Errors may be {@link
+   * Refusal}s.
    */
-  public ObjectReply.Found open(ObjectRequest.Find m, ClusterView view, Tokens tokens)
+  public ObjectReply.Resolved open(
+      ObjectRequest.Find m, Function<Tables, ObjectReply.Resolved> lookup, Supplier<ClusterView> view, Supplier<Tokens> tokens)
       throws AshlarException {
     for (int attempt = 0; attempt < OPEN_ATTEMPTS; attempt++) {
-      ObjectReply.Found found = metadata.read(txn -> new ObjectQueries(new Tables(txn)).find(m));
-      ObjectReply.Node object = found.object();
-      if (object == null || object.attr().isDirectory()) {
-        return found;
+      ObjectReply.Resolved found = metadata.read(txn -> lookup.apply(new Tables(txn)));
+      ObjectReply.Node object = found.found().object();
+      if (m.reader() == 0 || object == null || object.attr().isDirectory()) {
+
+return found;
       }
       try {
         Extents first =
@@ -170,11 +174,9 @@ public final class ContentService {
                     0,
                     Long.MAX_VALUE,
                     FIRST_EXTENTS,
-                    m.reader()),
-                view,
-                tokens);
+                    m.reader()), view.get(), tokens.get());
         if (first.version() == object.attr().version()) {
-          return new ObjectReply.Found(found.bucket(), object, false, "", first);
+          return new ObjectReply.Resolved(new ObjectReply.Found(found.found().bucket(), object, false, "", first), found.settings(), found.maxComplianceMs());
         }
       } catch (Refusal refusal) {
         if (refusal.reply().code() != ErrorCode.NOT_FOUND) {

@@ -1,5 +1,8 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
@@ -62,6 +65,10 @@ public final class FileNamer {
                 + ": has a name already; a commit names only staged files");
       }
       var _ = check(name);
+      ObjectWrite object = ObjectWrite.check(c, name);
+      if (object != null && object.mayLock() && !release) {
+        throw new Refusal(ErrorCode.INVALID, "In a bucket with object lock, a commit must end the lease");
+      }
     } else if (release && !named && !Holds.isHeld(c, file.attr().inode())) {
       throw new Refusal(
           ErrorCode.INVALID,
@@ -77,7 +84,12 @@ public final class FileNamer {
     Parents parents = resolve(name);
     parents.missing.forEach(directory -> Inodes.validName(c, directory));
     Inodes.validName(c, name.name());
-    name.xattrs().forEach(xattr -> Attributes.requireInitial(c, xattr.name(), xattr.value()));
+    ObjectWrite object = ObjectWrite.check(c, name);
+    for (CommitFiles.Xattr xattr : name.xattrs()) {
+      if (object == null || !xattr.name().equals(ObjectLock.XATTR)) {
+        Attributes.requireInitial(c, xattr.name(), xattr.value());
+      }
+    }
     long directory = parents.existing.attr().inode();
     if (!parents.missing.isEmpty() && c.level() >= FeatureLevel.READ_BUDGET) {
       new TreeGuard(c).requireDepth(directory, parents.missing.size());
@@ -89,7 +101,9 @@ public final class FileNamer {
       String missing = parents.missing.isEmpty() ? name.name() : parents.missing.getFirst();
       throw Refusal.noSuchName(Inodes.path(c, directory, missing) + ": no such file or directory");
     }
-    if (parents.missing.isEmpty()) {
+    if (object != null && object.keepsReplaced()) {
+      ProtectionGuard.requireSnapshotsIntact(c, directory, name.name());
+    } else if (parents.missing.isEmpty()) {
       ProtectionGuard.requireChangeable(c, directory, name.name());
     }
     return parents.existing;
@@ -104,11 +118,13 @@ public final class FileNamer {
     if (Quotas.any(c)) {
       Parents parents = resolve(name);
       long directory = parents.existing.attr().inode();
-      EntryRow replaced = parents.missing.isEmpty() ? c.entry(directory, name.name()) : null;
-      if (replaced != null) {
-        new LinkedFiles(c).requireUnlink(directory, name.name());
+      ObjectWrite object = ObjectWrite.check(c, name);
+      boolean frees = parents.missing.isEmpty() && (object == null || !object.keepsReplaced());
+      EntryRow replaced = frees ? c.entry(directory, name.name()) : null;
+      if (replaced != null) { new LinkedFiles(c).requireUnlink(directory, name.name());
       }
-      new Quotas(c).requireNewFile(directory, parents.missing.size(), replaced, file, bytes);
+      int directories = parents.missing.size() + (object == null ? 0 : object.addedDirectories());
+ new Quotas(c).requireNewFile(directory, directories, replaced, file, bytes);
     }
   }
 
@@ -186,6 +202,15 @@ public final class FileNamer {
 
   /** Links a file under a checked name, replacing any file of that name. */
   void link(long inode, Name name) {
+    ObjectWrite object = ObjectWrite.check(c, name);
+    if (object == null) {
+      replace(inode, name);
+    } else {
+      object.link(names, inode, () -> replace(inode, name));
+    }
+  }
+
+  private void replace(long inode, Name name) {
     Attr file = Inodes.existing(c, inode).attr();
     long directory = createParents(name, file.uid(), file.gid());
     EntryRow replaced = c.entry(directory, name.name());
@@ -193,7 +218,7 @@ public final class FileNamer {
       names.remove(directory, name.name(), replaced);
     }
     names.add(directory, name.name(), inode);
-    name.xattrs().forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
+    name.xattrs().stream().filter(xattr -> !xattr.name().equals(ObjectLock.XATTR)).forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
   }
 
   /** Creates the missing directories of a checked name, and returns the last directory. */

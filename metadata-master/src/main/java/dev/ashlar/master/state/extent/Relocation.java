@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.extent;
 
+import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
@@ -238,7 +239,7 @@ public final class Relocation {
     return !extent.isCurrent()
         || c.inode(inode) == null
         || c.entryOf(extent).cloned()
-        || ProtectionRow.isLockedFile(c, c.inode(inode))
+        || ProtectionRow.isLockedFile(c, c.inode(inode)) || ObjectLocks.isLocked(c, inode)
         || extent.born() <= c.newestFrozenVersion(inode);
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.namespace;
 
+import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.access.Tombstones;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.Holds;
@@ -90,7 +91,8 @@ public final class DirectoryEntries {
     touch(parent, -1, directory ? -1 : 0);
     InodeRow row = Inodes.existing(c, entry.inode());
     if (directory) {
-      c.counters().countNames(0, -1);
+      BucketTable.removed(c, entry.inode());
+ c.counters().countNames(0, -1);
       contents.deleteInode(row);
       return;
     }
@@ -109,7 +111,7 @@ public final class DirectoryEntries {
   }
 
   /** Moves an entry to a name that is free. */
-  void move(long parent, String name, EntryRow entry, long newParent, String newName) {
+  public void move(long parent, String name, EntryRow entry, long newParent, String newName) {
     boolean directory = entry.type() == FileType.DIRECTORY;
     c.delete(Table.ENTRIES.key(parent, name));
     touch(parent, -1, directory ? -1 : 0);

@@ -35,6 +35,10 @@ public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDire
     List<String> parts = List.of(key.split("/", -1));
     boolean directory = parts.getLast().isEmpty();
     List<String> names = directory ? parts.subList(0, parts.size() - 1) : parts;
+    return of(t, bucket, names, directory);
+  }
+
+  static KeyPath of(Tables t, long bucket, List<String> names, boolean directory) {
     List<InodeRow> rows = new ArrayList<>(List.of(Inodes.directory(t, bucket)));
     for (String name : names) {
       Attr parent = rows.getLast().attr();
@@ -71,8 +75,17 @@ public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDire
     return attr.type() == FileType.FILE && NodeType.of(attr) == NodeType.FILE;
   }
 
-  static boolean hasDigest(Tables t, long inode) {
+  public static boolean hasDigest(Tables t, long inode) {
     return t.bytes(Inodes.xattrKey(inode, ObjectCommand.DIGEST)) != null;
+  }
+
+  long bucket() {
+    return rows.getFirst().attr().inode();
+  }
+
+  /** The number of names that do not exist. */
+  int missing() {
+    return names.size() + 1 - rows.size();
   }
 
   private boolean isComplete() {

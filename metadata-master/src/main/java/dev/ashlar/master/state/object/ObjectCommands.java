@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
-/** Applies S3 gateways' commands: directory objects, object removal and access keys. */
+/** Applies the commands of S3 gateways. */
 @NullMarked
 public record ObjectCommands(Changes c, DirectoryEntries entries) {
   /** Bounds the work for a directory to which users have added extended attributes. */
@@ -35,7 +35,14 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       case ObjectCommand.PutDirectory m -> {
         return new MasterReply.AttrReply(putDirectory(m));
       }
-      case ObjectCommand.Remove m -> remove(m);
+      case ObjectCommand.Remove m -> new ObjectDeletions(c, entries, this).remove(m);
+      case ObjectCommand.Delete m -> {
+        return new ObjectDeletions(c, entries, this).delete(m);
+      }
+      case ObjectCommand.SetVersioning m -> BucketTable.setVersioning(c, m);
+      case ObjectCommand.SetBucketLock m -> BucketTable.setLock(c, m);
+      case ObjectCommand.SetRetention m -> ObjectLocks.setRetention(c, m);
+      case ObjectCommand.SetLegalHold m -> ObjectLocks.setLegalHold(c, m);
       case ObjectCommand.CreateAccessKey m -> AccessKeyTable.create(c, m);
       case ObjectCommand.RemoveAccessKey m -> AccessKeyTable.remove(c, m.id());
     }
@@ -52,7 +59,8 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
         Stream.concat(name.directories().stream(), Stream.of(name.name()))
             .collect(Collectors.joining("/", "", "/"));
     KeyPath path = live(name.parent(), key);
-    require(name.condition(), path.object(c), key);
+    ObjectWrite.requireUnreserved(BucketTable.of(c, name.parent()), path);
+ require(name.condition(), path.object(c), key);
     name.xattrs().forEach(xattr -> Attributes.requireInitial(c, xattr.name(), xattr.value()));
     Attr existing = path.target();
     long inode;
@@ -79,35 +87,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     return Inodes.existing(c, inode).attr();
   }
 
-  private void remove(ObjectCommand.Remove m) {
-    KeyPath path = live(m.bucket(), m.key());
-    Attr target = path.target();
-    if (target == null || path.names().isEmpty()) {
-      throw missing(m.key());
-    }
-    require(m.condition(), path.object(c), m.key());
-    ProtectionGuard.requireChangeable(
-        c, path.rows().get(path.names().size() - 1).attr().inode(), path.names().getLast());
-    if (!target.isDirectory()) {
-      new LinkedFiles(c).requireUnlink(path.deepestDirectory(), path.names().getLast());
-    } else {
-      unmark(target.inode());
-      if (!isRemovable(target.inode())) {
-        entries.noteAttributes(target.inode());
-        return;
-      }
-    }
-    for (int depth = path.names().size() - 1; depth >= 0; depth--) {
-      long parent = path.rows().get(depth).attr().inode();
-      String name = path.names().get(depth);
-      entries.remove(parent, name, Inodes.entry(c, parent, name));
-      if (!isImplicit(parent) || !isRemovable(parent)) {
-        return;
-      }
-    }
-  }
-
-  private KeyPath live(long bucket, String key) {
+  KeyPath live(long bucket, String key) {
     TreeGuard.requireLive(bucket);
     KeyPath path = KeyPath.of(c, bucket, key);
     int found = path.rows().size() - 1;
@@ -118,7 +98,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
   }
 
   /** Checks a condition. A file with an open journal has changes beyond its version. */
-  private void require(CommitFiles.Condition condition, @Nullable Attr object, String key) {
+  void require(CommitFiles.Condition condition, @Nullable Attr object, String key) {
     if (object == null) {
       if (condition.expectsFile()) {
         throw missing(key);
@@ -130,25 +110,12 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     }
   }
 
-  private static Refusal missing(String key) {
+  static Refusal missing(String key) {
     return Refusal.noSuchName(key + ": no such object");
   }
 
-  private void unmark(long directory) {
+  void unmark(long directory) {
     c.delete(Inodes.xattrKey(directory, ObjectCommand.DIGEST));
     c.keys(Inodes.xattrKey(directory, ObjectCommand.XATTR_PREFIX), MAX_XATTRS).forEach(c::delete);
-  }
-
-  private boolean isImplicit(long directory) {
-    return c.bytes(Inodes.xattrKey(directory, ObjectCommand.IMPLICIT)) != null
-        && !KeyPath.hasDigest(c, directory);
-  }
-
-  /** Whether a directory is empty and has no snapshots, quota, schedule or policy. */
-  private boolean isRemovable(long directory) {
-    Attr attr = Inodes.directory(c, directory).attr();
-    return attr.size() == 0
-        && !SnapshotRow.anyOf(c, directory)
-        && !DirectorySettings.of(c, attr).any();
   }
 }

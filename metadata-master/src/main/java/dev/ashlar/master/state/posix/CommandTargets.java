@@ -1,5 +1,8 @@
 package dev.ashlar.master.state.posix;
 
+import dev.ashlar.master.state.object.BucketTable;
+import dev.ashlar.master.state.object.ObjectWrite;
+import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.object.KeyPath;
@@ -78,6 +81,9 @@ public record CommandTargets(
 
   /** Adds the directories of a name, as far as they exist. */
   public void name(CommitFiles.Name name) {
+    if (ObjectWrite.isMarked(t, name) && BucketTable.of(t, name.parent()).isVersioned()) {
+      ObjectWrite.chain(t, name).archive().rows().forEach(row -> directories.add(row.attr().inode()));
+    }
     directories.add(name.parent());
     for (String child : name.directories()) {
       if (directories.size() > CommitFiles.MAX_NAME_WEIGHT) {
@@ -96,11 +102,11 @@ public record CommandTargets(
     var _ = entry(directories.getLast(), name.name());
   }
 
-  /** Adds the directories along the key of an object. */
+  /** Adds the directories along the key of an object, and those of its old versions. */
   public void key(long bucket, String key) {
-    KeyPath.of(t, bucket, key).rows().stream()
-        .map(InodeRow::attr)
-        .filter(Attr::isDirectory)
+    VersionChain.inodes(t, bucket, key)
+
+.filter(Attr::isDirectory)
         .forEach(attr -> directories.add(attr.inode()));
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.posix;
 
+import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.namespace.PathWalk;
@@ -81,7 +82,7 @@ public final class QueryTargets {
   public void key(ObjectRequest.Find m) {
     long bucket = KeyPath.bucket(t, m, this::inode);
     if (bucket != 0) {
-      KeyPath.of(t, bucket, m.key()).rows().forEach(row -> inode(row.attr().inode()));
+      VersionChain.inodes(t, bucket, m.key()).forEach(attr -> inode(attr.inode()));
     }
   }
 

@@ -158,6 +158,8 @@ public final class Keys {
     SEND_HOLDS(141),
     /** The {@link LockClock}. */
     LOCK_CLOCK(142),
+    /** (directory, bucket) of buckets with object lock at or below it, to the default retention. */
+    LOCK_BUCKETS(160),
     /** (directory) of unfinished transfers, to the id of their marker snapshot. */
     RECEIVES(149),
     /** (directory, volume name or nothing) of snapshot schedules. */

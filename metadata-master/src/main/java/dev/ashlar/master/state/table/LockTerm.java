@@ -3,7 +3,7 @@ package dev.ashlar.master.state.table;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The expiry of a snapshot lock. Its date is set by the cluster's latest wall clock and must be
+ * The expiry of a snapshot lock or an object lock. Its date is set by the cluster's latest wall clock and must be
  * reached by the earliest, so one correct clock keeps the lock from ending early. If all clocks are
  * wrong, the {@link LockClock}'s running time bounds the error to a tenth of the term.
  *
@@ -12,10 +12,25 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 public record LockTerm(long dateMs, long minRunningMs, long maxRunningMs) {
+  /** A clock that has never run starts with the leader's next duties, and loses this at most. */
+  private static final long START_SLACK_MS = 2_000;
+
   public static LockTerm starting(LockClock now, long termMs) {
     long endMs = now.runningMs() + termMs;
     return new LockTerm(
         now.reading().latestMs() + termMs, endMs - termMs / 10, endMs + termMs / 10);
+  }
+
+  /**
+   * A term that ends at a date, by a stored clock that may be old. The clock's age only widens the
+   * bounds.
+   *
+   * @param logTimeMs the time of the command
+   */
+  public static LockTerm until(LockClock stored, long logTimeMs, long dateMs) {
+    long shortestMs = dateMs - Math.max(logTimeMs, stored.reading().latestMs());
+    long longestMs = dateMs - Math.min(logTimeMs, stored.reading().earliestMs());
+    return new LockTerm(dateMs, stored.runningMs() + shortestMs - shortestMs / 10 - START_SLACK_MS, stored.runningMs() + longestMs + longestMs / 10);
   }
 
   public boolean hasEnded(LockClock now) {

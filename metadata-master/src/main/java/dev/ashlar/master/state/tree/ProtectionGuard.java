@@ -1,5 +1,9 @@
 package dev.ashlar.master.state.tree;
 
+import dev.ashlar.master.state.object.BucketTable;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -27,7 +31,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
-/** Enforces the locks and holds of snapshots against every command, including an admin's. */
+/** Enforces the locks and holds of snapshots and objects against every command, even an admin's. */
 @NullMarked
 public final class ProtectionGuard {
   private static final int PAGE = 64;
@@ -74,17 +78,19 @@ public final class ProtectionGuard {
   }
 
   /**
-   * Refuses a command that changes a volume's locked snapshot. Returns false for one that is to be
+   * Refuses a command that changes a locked object or a volume's locked snapshot. Returns false for one that is to be
    * ignored instead: gateways list their clients on every snapshot that they serve, and fail if
    * they cannot.
    */
   public static boolean admits(Tables t, Command command, Footprint footprint) {
     switch (command) {
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
-      case Command.SetXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
+      case Command.SetXattr m when isTagsOfLockedObject(t, m.inode(), m.name()) -> {}
+      case Command.RemoveXattr m when isTagsOfLockedObject(t, m.inode(), m.name()) -> {}
+      case Command.SetXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> { ObjectLocks.requireUnlocked(t, m.inode());
         return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
       }
-      case Command.RemoveXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
+      case Command.RemoveXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> { ObjectLocks.requireUnlocked(t, m.inode());
         return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
       }
       default -> footprint.changed().forEach(inode -> requireUnlocked(t, inode));
@@ -92,8 +98,13 @@ public final class ProtectionGuard {
     return true;
   }
 
-  /** Refuses to change the content, attributes or names of a volume's locked snapshot. */
+  private static boolean isTagsOfLockedObject(Tables t, long inode, String xattr) {
+    return xattr.equals(ObjectCommand.XATTR_PREFIX + "tags") && ObjectLocks.isLocked(t, inode);
+  }
+
+  /** Refuses to change the content, attributes or names of a locked object or volume snapshot. */
   public static void requireUnlocked(Tables t, long inode) {
+    ObjectLocks.requireUnlocked(t, inode);
     InodeRow file = t.inode(inode);
     if (file != null && ProtectionRow.isLockedFile(t, file)) {
       requireRemovable(t, new Target(file.parent(), file.name()));
@@ -139,12 +150,19 @@ public final class ProtectionGuard {
     return false;
   }
 
-  /**
-   * Refuses to create, replace or remove the entry of a valid name, if it is a volume's protected
-   * snapshot or would hide a directory's locked one.
-   */
+  /** Refuses to create, replace or remove the entry of a valid name, if a lock or hold forbids it. */
   public static void requireChangeable(Tables t, long parent, String name) {
-    Target entry = new Target(parent, name);
+    requireSnapshotsIntact(t, parent, name);
+    EntryRow entry = t.level() < FeatureLevel.OBJECT_VERSIONS ? null : t.entry(parent, name);
+    if (entry != null) {
+      ObjectLocks.requireUnlocked(t, entry.inode());
+    }
+  }
+
+  /** Refuses an entry that is a volume's protected snapshot or would hide a directory's locked one. */
+  public static void requireSnapshotsIntact(Tables t, long parent, String name) {
+
+Target entry = new Target(parent, name);
     if (entry.isOfVolume()) {
       requireRemovable(t, entry);
     } else if (name.equals(SnapshotIds.DIRECTORY) && t.entry(parent, name) == null) {
@@ -160,13 +178,14 @@ public final class ProtectionGuard {
   }
 
   /**
-   * Refuses to rename a volume with protected snapshots, or the directory of the volumes. Such
-   * snapshots are found by name, and would be left behind.
+   * Refuses to rename a volume with protected snapshots, the directory of the volumes, or one that
+   * may have locked objects. Such snapshots and objects are found by name.
    */
   public static void requireMovable(Tables t, long parent, String name, EntryRow entry) {
     requireChangeable(t, parent, name);
     boolean directory = entry.type() == FileType.DIRECTORY;
-    if (Quotas.isVolumeDirectory(t, directory ? entry.inode() : parent)) {
+    if (directory) { BucketTable.requireMovable(t, entry.inode()); }
+ if (Quotas.isVolumeDirectory(t, directory ? entry.inode() : parent)) {
       byte[] prefix =
           directory
               ? Table.SNAPSHOT_PROTECTIONS.key(entry.inode())

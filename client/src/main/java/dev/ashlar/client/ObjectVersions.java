@@ -1,0 +1,126 @@
+package dev.ashlar.client;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.protocol.message.ObjectVersion;
+
+/**
+ * The versions and locks of objects. Get this object from {@link ObjectStore#versions}. Below
+ * feature level 5, each object has only the version "null", and the setters fail. Thread-safe.
+ */
+@NullMarked
+public final class ObjectVersions {
+  private final ClientServices services;
+  private final ObjectStore store;
+  private final String root;
+
+  ObjectVersions(ClientServices services, ObjectStore store, String root) {
+    this.services = services;
+    this.store = store;
+    this.root = root;
+  }
+
+  private boolean isSupported() throws AshlarException {
+    return services.level().recentlyAtLeast(FeatureLevel.OBJECT_VERSIONS);
+  }
+
+  /** See {@link ObjectRequest.Resolve}. */
+  public ObjectReply.Resolved find(String bucket, String key, String version, List<String> xattrs) throws AshlarException {
+    return resolve(new ObjectRequest.Find(root, bucket, key, xattrs, 0), version);
+  }
+
+  /** Like {@link #find}, and opens the file that was found. */
+  public ObjectStore.Opened open(String bucket, String key, String version, List<String> xattrs) throws AshlarException {
+    ObjectRequest.Find find = new ObjectRequest.Find(root, bucket, key, xattrs, services.masters().clientId());
+    return store.opened(key, resolve(find, version).found());
+  }
+
+  private ObjectReply.Resolved resolve(ObjectRequest.Find find, String version) throws AshlarException {
+    if (requireSupportFor(version)) {
+      return services.masters().query(new ObjectRequest.Resolve(find, version), ObjectReply.Resolved.class);
+    }
+    return new ObjectReply.Resolved(services.masters().query(find, ObjectReply.Found.class), BucketSettings.NONE, 0);
+  }
+
+  /** Returns whether the cluster has versions, and fails if this one needs them. */
+  private boolean requireSupportFor(String version) throws AshlarException {
+    if (!version.isEmpty() && !version.equals(ObjectVersion.NULL)) {
+      requireSupport();
+    }
+    return isSupported();
+  }
+
+  /** Fails unless the cluster's feature level has versions and locks. */
+  public void requireSupport() throws AshlarException {
+    if (!isSupported()) {
+      FeatureLevel.require(services.level().current(), FeatureLevel.OBJECT_VERSIONS, "Versioning");
+    }
+  }
+
+  /**
+   * Like {@link ObjectStore#list}, with all versions and delete markers, the newest of a key first.
+   *
+   * @param afterId the {@link ObjectVersion#id} of the key {@code after} that was listed last, or
+   *     {@link Long#MAX_VALUE} to start after that key
+   */
+  public List<ObjectReply.Item> list(long bucket, String prefix, String delimiter, String after, long afterId, int limit) throws AshlarException {
+    return isSupported()
+        ? store.list(
+            (from, wanted) -> new ObjectRequest.ListVersions(new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted)),
+            after + '\0' + ObjectVersion.format(afterId),
+            limit)
+        : store.list(bucket, prefix, delimiter, after, limit);
+  }
+
+  /**
+   * See {@link ObjectCommand.Delete}.
+   *
+   * @param expected if not null, fails with EXISTS if the version is another file or has changed,
+   *     and with NOT_FOUND if it is gone
+   */
+  public ObjectReply.Deleted delete(long bucket, String key, String version, @Nullable Attr expected, boolean bypassGovernance) throws AshlarException {
+    if (requireSupportFor(version)) {
+      return services.masters().submit(
+          new ObjectCommand.Delete(bucket, key, version, ObjectStore.condition(expected), bypassGovernance, ClockReading.NONE), ObjectReply.Deleted.class);
+    }
+    if (!store.remove(bucket, key, expected) && expected != null) {
+      throw new AshlarException(ErrorCode.NOT_FOUND, key + ": no such object");
+    }
+    return new ObjectReply.Deleted(version, false);
+  }
+
+  public void setVersioning(long bucket, boolean enabled) throws AshlarException {
+    run(new ObjectCommand.SetVersioning(bucket, enabled));
+  }
+
+  /** Enables object lock, which cannot be undone, and sets the default retention. */
+  public void setBucketLock(long bucket, BucketSettings.DefaultRetention retention) throws AshlarException {
+    run(new ObjectCommand.SetBucketLock(bucket, retention));
+  }
+
+  /** Fails with the reason OBJECT_LOCKED if this would shorten a retention or change its mode. */
+  public void setRetention(long inode, ObjectLock.Mode mode, long untilMs, boolean bypassGovernance) throws AshlarException {
+    run(new ObjectCommand.SetRetention(inode, mode, untilMs, bypassGovernance, ClockReading.NONE));
+  }
+
+  public void setLegalHold(long inode, boolean on) throws AshlarException {
+    run(new ObjectCommand.SetLegalHold(inode, on));
+  }
+
+  private void run(ObjectCommand command) throws AshlarException {
+    requireSupport();
+    services.masters().run(command);
+  }
+}

@@ -1,0 +1,156 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.tree.DirectorySettings;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.master.state.content.FileNamer;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.tree.LinkedFiles;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.object.VersionChain.Entry;
+import dev.ashlar.protocol.message.CommitFiles.Name;
+
+/** Deletes objects and their versions. An object that is a directory has no versions. */
+@NullMarked
+record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objects) {
+  void remove(ObjectCommand.Remove m) {
+    KeyPath path = objects.live(m.bucket(), m.key());
+    if (path.target() == null || path.names().isEmpty()) {
+      throw ObjectCommands.missing(m.key());
+    }
+    var _ = delete(new ObjectCommand.Delete(m.bucket(), m.key(), "", m.condition(), false, ClockReading.NONE));
+  }
+
+  ObjectReply.Deleted delete(ObjectCommand.Delete m) {
+    KeyPath path = objects.live(m.bucket(), m.key());
+    BucketSettings settings = BucketTable.of(c, m.bucket());
+    if (settings.isVersioned() && !path.wantsDirectory()) {
+      ObjectWrite.requireUnreserved(settings, path);
+      path.names().forEach(name -> Inodes.validName(c, name));
+      VersionChain chain = VersionChain.of(c, path);
+      return m.version().isEmpty() ? hide(m, settings, chain) : deleteVersion(m, settings, chain);
+    }
+    boolean named = VersionChain.namesUnversioned(m.version()) && !path.names().isEmpty();
+    objects.require(m.condition(), named ? path.object(c) : null, m.key());
+    Attr target = path.target();
+    if (named && target != null) {
+      deleteUnversioned(path, target);
+    }
+    return new ObjectReply.Deleted(m.version(), false);
+  }
+
+  private void deleteUnversioned(KeyPath path, Attr target) {
+    long parent = path.rows().get(path.names().size() - 1).attr().inode();
+    String name = path.names().getLast();
+    ProtectionGuard.requireChangeable(c, parent, name);
+    if (!target.isDirectory()) {
+      new LinkedFiles(c).requireUnlink(parent, name);
+    } else {
+      objects.unmark(target.inode());
+      if (!isRemovable(target.inode())) {
+        entries.noteAttributes(target.inode());
+        return;
+      }
+    }
+    entries.remove(parent, name, Inodes.entry(c, parent, name));
+    prune(path, path.names().size() - 1);
+  }
+
+  /** Adds a delete marker. */
+  private ObjectReply.Deleted hide(ObjectCommand.Delete m, BucketSettings settings, VersionChain chain) {
+    KeyPath path = chain.path();
+    objects.require(m.condition(), path.target(), m.key());
+    Supersession supersession = new Supersession(c, settings, chain);
+    if (path.target() == null) { // a full quota must not prevent the deletion of an object
+      new Quotas(c).requireNewFile(m.bucket(), supersession.missingDirectories(), null, null, () -> 0);
+    } else {
+      ProtectionGuard.requireSnapshotsIntact(c, path.deepestDirectory(), path.names().getLast());
+    }
+    supersession.run(entries);
+    ObjectVersion marker = supersession.addDeleteMarker(entries);
+    if (path.target() != null) {
+      prune(path, path.names().size() - 1);
+    }
+    return new ObjectReply.Deleted(marker.name(), true);
+  }
+
+  private ObjectReply.Deleted deleteVersion(ObjectCommand.Delete m, BucketSettings settings, VersionChain chain) {
+    Entry entry = chain.find(m.version());
+    objects.require(m.condition(), entry == null ? null : entry.attr(), m.key());
+    if (entry == null) {
+      return new ObjectReply.Deleted(m.version(), false);
+    }
+    boolean latest = entry.equals(chain.find(""));
+    ProtectionGuard.requireSnapshotsIntact(c, entry.directory(), entry.name());
+    ObjectLocks.requireDeletable(c, entry.attr().inode(), m.bypassGovernance(), m.now());
+    new LinkedFiles(c).requireUnlink(entry.directory(), entry.name());
+    entries.remove(entry.directory(), entry.name(), Inodes.entry(c, entry.directory(), entry.name()));
+    Entry next = latest ? chain.newestOld() : null;
+    if (next != null && !next.version().deleteMarker()) {
+      if (settings.lock() == null) {
+        ObjectLocks.requireUnlocked(c, next.attr().inode()); // of a bucket around this one
+      }
+      promote(chain.path(), next);
+    } else if (entry.version().latest()) {
+      prune(chain.path(), chain.path().names().size() - 1);
+    }
+    if (chain.archive().target() != null) {
+      prune(chain.archive(), chain.archive().names().size());
+    }
+    return new ObjectReply.Deleted(m.version(), entry.version().deleteMarker());
+  }
+
+  /** Makes an old version the current one. */
+  private void promote(KeyPath path, Entry old) {
+    List<String> directories = path.names().subList(0, path.names().size() - 1);
+    Name name = new Name(path.bucket(), directories, 0755 | Name.IMPLICIT, path.names().getLast(), CommitFiles.Condition.ABSENT, List.of());
+    KeyPath now = KeyPath.of(c, path.bucket(), path.names(), false);
+    if (now.isBlocked() || now.missing() == 0) {
+      throw new Refusal(ErrorCode.NOT_DIRECTORY,
+          "The previous version cannot become current, because " + Inodes.path(c, now.rows().getLast().attr().inode()) + " is in its way: delete one of them first");
+    }
+    long parent = new FileNamer(c, entries).createParents(name, old.attr().uid(), old.attr().gid());
+    ProtectionGuard.requireChangeable(c, parent, name.name());
+    entries.move(old.directory(), old.name(), Inodes.entry(c, old.directory(), old.name()), parent, name.name());
+    c.put(Inodes.xattrKey(old.attr().inode(), ObjectVersion.XATTR), old.version().toBytes());
+  }
+
+  /** Removes the implicit directories among the first names of a path that have become empty. */
+  private void prune(KeyPath path, int names) {
+    for (int depth = names; depth > 0; depth--) {
+      long directory = path.rows().get(depth).attr().inode();
+      if (!isImplicit(directory) || !isRemovable(directory)) {
+        return;
+      }
+      long parent = path.rows().get(depth - 1).attr().inode();
+      String name = path.names().get(depth - 1);
+      entries.remove(parent, name, Inodes.entry(c, parent, name));
+    }
+  }
+
+  private boolean isImplicit(long directory) {
+    return c.bytes(Inodes.xattrKey(directory, ObjectCommand.IMPLICIT)) != null
+        && !KeyPath.hasDigest(c, directory);
+  }
+
+  /** Whether a directory is empty and has no snapshots, quota, schedule or policy. */
+  private boolean isRemovable(long directory) {
+    Attr attr = Inodes.directory(c, directory).attr();
+    return attr.size() == 0
+        && !SnapshotRow.anyOf(c, directory)
+        && !DirectorySettings.of(c, attr).any();
+  }
+}

@@ -1,0 +1,155 @@
+package dev.ashlar.master.state.object;
+
+import java.nio.ByteBuffer;
+import dev.ashlar.master.state.table.Changes;
+import java.time.temporal.ChronoUnit;
+import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Inodes;
+import java.time.Instant;
+import dev.ashlar.master.state.content.Journals;
+import dev.ashlar.master.state.table.LockClock;
+import dev.ashlar.master.state.table.LockTerm;
+import org.jspecify.annotations.NullMarked;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.TreeGuard;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
+import dev.ashlar.protocol.message.ObjectLock.Mode;
+
+/**
+ * Sets and enforces the locks of objects. A lock is a reserved extended attribute of its file: the
+ * {@link ObjectLock}, and then the two bounds of its {@link LockTerm}. It stays after it has ended.
+ */
+@NullMarked
+public final class ObjectLocks {
+  private record Row(ObjectLock lock, LockTerm term) {
+    boolean isRetained(Tables t) {
+      return lock.mode() != Mode.NONE && !term.hasEnded(LockClock.of(t));
+    }
+  }
+
+  private static final Row NONE = new Row(ObjectLock.NONE, new LockTerm(0, 0, 0));
+
+  private ObjectLocks() {}
+
+  private static Row row(Tables t, long inode) {
+    byte[] value = t.level() < FeatureLevel.OBJECT_VERSIONS ? null : t.bytes(Inodes.xattrKey(inode, ObjectLock.XATTR));
+    if (value == null) {
+      return NONE;
+    }
+    ObjectLock lock = ObjectLock.parse(value);
+    ByteBuffer bounds = ByteBuffer.wrap(value).position(ObjectLock.BYTES);
+    return new Row(lock, new LockTerm(lock.untilMs(), bounds.getLong(), bounds.getLong()));
+  }
+
+  private static void store(Changes c, long inode, ObjectLock lock, LockTerm term) {
+    c.put(
+        Inodes.xattrKey(inode, ObjectLock.XATTR),
+        ByteBuffer.allocate(ObjectLock.BYTES + 2 * Long.BYTES).put(lock.toBytes()).putLong(term.minRunningMs()).putLong(term.maxRunningMs()).array());
+  }
+
+  public static boolean isLocked(Tables t, long inode) {
+    Row row = row(t, inode);
+    return row.lock.legalHold() || row.isRetained(t);
+  }
+
+  /** Refuses to change the content, the attributes or the names of a locked file. */
+  public static void requireUnlocked(Tables t, long inode) {
+    require(t, inode, false);
+  }
+
+  /** Like {@link #requireUnlocked}, by the time of the command. */
+  static void requireDeletable(Changes c, long inode, boolean bypassGovernance, ClockReading now) {
+    advanceClock(c, inode, now);
+    require(c, inode, bypassGovernance);
+  }
+
+  private static void advanceClock(Changes c, long inode, ClockReading now) {
+    if (!now.equals(ClockReading.NONE) && row(c, inode).isRetained(c)) {
+      var _ = LockClock.advance(c, now);
+    }
+  }
+
+  private static void require(Tables t, long inode, boolean bypassGovernance) {
+    Row row = row(t, inode);
+    if (row.lock.legalHold()) {
+      throw locked(t, inode, "has a legal hold: an S3 client must remove that first");
+    }
+    requireNotRetained(t, inode, row, bypassGovernance);
+  }
+
+  private static void requireNotRetained(Tables t, long inode, Row row, boolean bypassGovernance) {
+    boolean governance = row.lock.mode() == Mode.GOVERNANCE;
+    if (row.isRetained(t) && !(governance && bypassGovernance)) {
+      throw locked(t, inode,
+          "is locked until " + Instant.ofEpochMilli(row.term.expectedEndMs(LockClock.of(t))).truncatedTo(ChronoUnit.SECONDS)
+              + (governance ? ": only an S3 request that bypasses governance mode can change that" : " in compliance mode: nobody can change that"));
+    }
+  }
+
+  private static Refusal locked(Tables t, long inode, String problem) {
+    return new Refusal(ErrorCode.PERMISSION, ErrorReason.OBJECT_LOCKED, "", Inodes.path(t, inode) + ": " + problem);
+  }
+
+  static void requireValid(ObjectLock lock) {
+    if (lock.untilMs() < 0 || lock.untilMs() > ObjectLock.MAX_UNTIL_MS) {
+      throw new Refusal(ErrorCode.INVALID, "A retention must end between 1970 and 9999");
+    }
+  }
+
+  static Refusal notEnabled() {
+    return new Refusal(ErrorCode.INVALID, "The bucket has no object lock: enable that first");
+  }
+
+  /** Locks a new object as its commit requests, or else as its bucket does by default. */
+  static void lockNew(Changes c, long inode, ObjectLock requested, DefaultRetention fallback) {
+    LockClock clock = LockClock.of(c);
+    long nowMs = c.nowNs() / 1_000_000;
+    ObjectLock lock =
+        requested.mode() != Mode.NONE || fallback.mode() == Mode.NONE
+            ? requested
+            : new ObjectLock(fallback.mode(), Math.max(nowMs, clock.reading().latestMs()) + fallback.termMs(), requested.legalHold());
+    if (!lock.equals(ObjectLock.NONE)) {
+      store(c, inode, lock, LockTerm.until(clock, nowMs, lock.untilMs()));
+    }
+  }
+
+  static void setRetention(Changes c, ObjectCommand.SetRetention m) {
+    requireLockable(c, m.inode());
+    advanceClock(c, m.inode(), m.now());
+    Row old = row(c, m.inode());
+    ObjectLock lock = new ObjectLock(m.mode(), m.mode() == Mode.NONE ? 0 : m.untilMs(), old.lock.legalHold());
+    requireValid(lock);
+    LockTerm term = LockTerm.until(LockClock.of(c), c.nowNs() / 1_000_000, lock.untilMs());
+    if (lock.mode() == old.lock.mode() && lock.untilMs() >= old.lock.untilMs()) {
+      term = term.extendedTo(old.term);
+    } else {
+      requireNotRetained(c, m.inode(), old, m.bypassGovernance());
+    }
+    store(c, m.inode(), lock, term);
+  }
+
+  static void setLegalHold(Changes c, ObjectCommand.SetLegalHold m) {
+    requireLockable(c, m.inode());
+    Row old = row(c, m.inode());
+    store(c, m.inode(), new ObjectLock(old.lock.mode(), old.lock.untilMs(), m.on()), old.term);
+  }
+
+  /** A writer or a hard link could bypass the lock. */
+  private static void requireLockable(Changes c, long inode) {
+    TreeGuard.requireLive(inode);
+    InodeRow file = Inodes.writableFile(c, inode);
+    if (!BucketTable.hasLockAbove(c, file.parent())) {
+      throw notEnabled();
+    }
+    if (c.lease(inode) != null || c.isBeingEdited(inode) || Journals.openOf(c, inode) != null || file.attr().links() > 1) {
+      throw new Refusal(ErrorCode.CONFLICT, Inodes.path(c, inode) + ": cannot be locked while it is open for writing or has a hard link");
+    }
+  }
+}

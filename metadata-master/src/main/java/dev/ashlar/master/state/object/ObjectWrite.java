@@ -1,0 +1,149 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.protocol.Acl;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.Objects;
+import dev.ashlar.master.state.table.Refusal;
+import java.util.stream.Stream;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables;
+import java.util.TreeMap;
+import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.Command.SetAttr;
+
+/**
+ * What the commit of an S3 gateway adds to naming a file: the file takes over the attributes of the
+ * object that it replaces, and gets its version and its lock. The bucket decides, so released
+ * gateways cannot skip this. {@link #check} changes nothing, and {@link #link} cannot fail after it.
+ */
+@NullMarked
+public final class ObjectWrite {
+  /** Bounds the work of copying extended attributes. */
+  private static final int MAX_XATTRS = 128;
+
+  private final Changes c;
+  private final Name name;
+  private final BucketSettings settings;
+  private final @Nullable Attr replaced;
+  private final @Nullable Supersession supersession;
+
+  private ObjectWrite(Changes c, Name name) {
+    this.c = c;
+    this.name = name;
+    settings = BucketTable.of(c, name.parent());
+    KeyPath path = path(c, name);
+    replaced = path.target();
+    if (replaced != null && xattrKeys(replaced).size() > MAX_XATTRS) {
+      throw new Refusal(ErrorCode.INVALID, Inodes.path(c, replaced.inode()) + ": has more than " + MAX_XATTRS + " extended attributes to keep. Remove some, or delete it first");
+    }
+    ObjectLocks.requireValid(requestedLock(name));
+    if (settings.lock() == null && !requestedLock(name).equals(ObjectLock.NONE)) {
+      throw ObjectLocks.notEnabled();
+    }
+    requireUnreserved(settings, path);
+    supersession = settings.isVersioned() ? new Supersession(c, settings, VersionChain.of(c, path)) : null;
+  }
+
+  /** Returns null unless a gateway commits the name. Its parent must be a directory. */
+  public static @Nullable ObjectWrite check(Changes c, Name name) {
+    Caller caller = c.caller();
+    return isMarked(c, name) && (caller == null || !caller.isRestricted()) ? new ObjectWrite(c, name) : null;
+  }
+
+  public static boolean isMarked(Tables t, Name name) {
+    return t.level() >= FeatureLevel.OBJECT_VERSIONS && (name.directoryMode() & Name.IMPLICIT) != 0;
+  }
+
+  static void requireUnreserved(BucketSettings settings, KeyPath path) {
+    if (settings.isVersioned() && VersionChain.isReserved(path.names())) {
+      throw new Refusal(ErrorCode.INVALID, "In a versioned bucket, no part of a key can start with " + ObjectVersion.RESERVED);
+    }
+  }
+
+  private static KeyPath path(Tables t, Name name) {
+    return KeyPath.of(t, name.parent(), Stream.concat(name.directories().stream(), Stream.of(name.name())).toList(), false);
+  }
+
+  public static VersionChain chain(Tables t, Name name) {
+    return VersionChain.of(t, path(t, name));
+  }
+
+  public static ObjectLock requestedLock(Name name) {
+    return ObjectLock.parse(name.xattrs().stream().filter(xattr -> xattr.name().equals(ObjectLock.XATTR)).findFirst().map(CommitFiles.Xattr::value).orElse(null));
+  }
+
+  /** Whether the replaced file becomes an old version. */
+  public boolean keepsReplaced() {
+    return supersession != null && supersession.keepsCurrent();
+  }
+
+  /** The directories that keeping the replaced file adds. */
+  public int addedDirectories() {
+    return supersession != null && supersession.keepsCurrent() ? supersession.missingDirectories() : 0;
+  }
+
+  /** Whether the new file may be locked at once, and so must not keep a writer. */
+  public boolean mayLock() {
+    return settings.lock() != null;
+  }
+
+  /** Runs the step that replaces any file at the name with the new one, and what belongs to it. */
+  public void link(DirectoryEntries entries, long inode, Runnable plainLink) {
+    Map<String, byte[]> kept = replaced == null ? Map.of() : keptXattrs(replaced);
+    if (supersession != null) {
+      supersession.run(entries);
+    }
+    plainLink.run();
+    if (replaced != null) {
+      InodeRow row = Inodes.existing(c, inode);
+      int mask = SetAttr.MODE | SetAttr.UID | SetAttr.GID;
+      c.putAttr(row, Attrs.set(row.attr(), new SetAttr(inode, mask, replaced.mode() & 0777, replaced.uid(), replaced.gid(), 0, 0), c.nowNs()));
+      c.delete(Inodes.xattrKey(inode, Acl.ACCESS)); // inherited from the directory
+      kept.forEach((xattr, value) -> c.put(Inodes.xattrKey(inode, xattr), value));
+    }
+    if (supersession != null) {
+      supersession.stamp(inode);
+    }
+    if (settings.lock() != null) {
+      ObjectLocks.lockNew(c, inode, requestedLock(name), settings.lock());
+    }
+  }
+
+  private List<byte[]> xattrKeys(Attr file) {
+    return c.keys(Table.XATTRS.key(file.inode()), MAX_XATTRS + 1);
+  }
+
+  /** All but those that belong to the old content, or that the commit sets. */
+  private Map<String, byte[]> keptXattrs(Attr file) {
+    Map<String, byte[]> kept = new TreeMap<>();
+    for (byte[] key : xattrKeys(file)) {
+      String xattr = Keys.name(key, 1);
+      if (!xattr.startsWith(ObjectCommand.XATTR_PREFIX)
+          && !xattr.equals(ObjectLock.XATTR)
+          && !xattr.equals(Attrs.CAPABILITY)
+          && name.xattrs().stream().noneMatch(given -> given.name().equals(xattr))) {
+        kept.put(xattr, Objects.requireNonNull(c.bytes(key)));
+        c.spend(1);
+      }
+    }
+    return kept;
+  }
+}

@@ -1,0 +1,146 @@
+package dev.ashlar.master.state.object;
+
+import java.util.ArrayList;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.protocol.SnapshotIds;
+import java.util.stream.Stream;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+/**
+ * The versions of one key. The current one is the file at the key. Old ones and delete markers are
+ * the files {@code .s3-versions/KEY/.s3-version-ID} of the bucket, which sort newest first. Mounts
+ * can change all of these unless they are locked, so nothing here assumes that they are consistent.
+ *
+ * @param path of the key
+ * @param archive of the directory with the old versions
+ */
+@NullMarked
+public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
+  /** The start of the name of an old version. */
+  static final String FILE_PREFIX = ObjectVersion.RESERVED + "-";
+
+  /** The extended attribute of the archive's directory that has the id of its null version. */
+  static final String NULL_ID = "user.s3-null-version";
+
+  /** Bounds the search for the newest version among files that a mount has put there. */
+  private static final int MAX_STRAYS = 8;
+
+  /** A version, and the directory entry that holds it. */
+  public record Entry(long directory, String name, Attr attr, ObjectVersion version) {}
+
+  public static VersionChain of(Tables t, KeyPath path) {
+    List<String> names = new ArrayList<>(path.names());
+    boolean inSnapshot = path.rows().size() > 2 && SnapshotIds.isFrozen(path.rows().get(2).attr().inode()) && names.getFirst().equals(SnapshotIds.DIRECTORY);
+    names.add(inSnapshot ? 2 : 0, ObjectVersion.DIRECTORY);
+    return new VersionChain(t, path, KeyPath.of(t, path.bucket(), names, true));
+  }
+
+  /** The inodes on the way to a key, and to its old versions. */
+  public static Stream<Attr> inodes(Tables t, long bucket, String key) {
+    KeyPath path = KeyPath.of(t, bucket, key);
+    List<InodeRow> old = BucketTable.of(t, bucket).isVersioned() ? of(t, path).archive.rows() : List.of();
+    return Stream.concat(path.rows().stream(), old.stream()).map(InodeRow::attr);
+  }
+
+  public static boolean isReserved(List<String> names) {
+    return names.stream().anyMatch(name -> name.startsWith(ObjectVersion.RESERVED));
+  }
+
+  /** Whether a version id names an object that has no versions. */
+  public static boolean namesUnversioned(String version) {
+    return version.isEmpty() || version.equals(ObjectVersion.NULL);
+  }
+
+  static String fileName(long id) {
+    return FILE_PREFIX + ObjectVersion.format(id);
+  }
+
+  private static ObjectVersion stored(Tables t, long inode) {
+    return ObjectVersion.parse(t.bytes(Inodes.xattrKey(inode, ObjectVersion.XATTR)));
+  }
+
+  /** The version of the file at a key. */
+  public static ObjectVersion currentVersion(Tables t, long inode) {
+    ObjectVersion version = stored(t, inode);
+    return new ObjectVersion(version.id(), version.isNull(), false, true);
+  }
+
+  @Nullable Entry current() {
+    Attr file = path.target();
+    return file == null ? null : new Entry(path.deepestDirectory(), path.names().getLast(), file, currentVersion(t, file.inode()));
+  }
+
+  /** Reads the old versions in a directory, from an id on. It may skip files that are none. */
+  public static List<Entry> old(Tables t, long directory, long fromId, int limit) {
+    List<Entry> found = new ArrayList<>();
+    for (Tables.Found<EntryRow> row :
+        t.page(EntryRow.class, Table.ENTRIES.key(directory, FILE_PREFIX), Table.ENTRIES.key(directory, fileName(fromId)), limit)) {
+      String name = Keys.name(row.key(), 1);
+      long id = ObjectVersion.parseId(name.substring(FILE_PREFIX.length()));
+      Attr attr = Inodes.existing(t, row.row().inode()).attr();
+      if (id >= 0 && KeyPath.isRegularFile(attr)) {
+        ObjectVersion flags = stored(t, attr.inode());
+        found.add(new Entry(directory, name, attr, new ObjectVersion(id, flags.isNull() && flags.id() == id, flags.deleteMarker(), false)));
+      }
+    }
+    return found;
+  }
+
+  @Nullable Entry newestOld() {
+    Attr directory = archive.target();
+    for (int limit = 1; directory != null && limit <= MAX_STRAYS; limit *= MAX_STRAYS) {
+      List<Entry> first = old(t, directory.inode(), 0, limit);
+      if (!first.isEmpty()) {
+        return first.getFirst();
+      }
+    }
+    return null;
+  }
+
+  private @Nullable Entry old(long id) {
+    Attr directory = archive.target();
+    List<Entry> next = directory == null || id < 0 ? List.of() : old(t, directory.inode(), id, 1);
+    return next.isEmpty() || next.getFirst().version.id() != id ? null : next.getFirst();
+  }
+
+  @Nullable Entry oldNull() {
+    Attr directory = archive.target();
+    byte[] id = directory == null ? null : t.bytes(Inodes.xattrKey(directory.inode(), NULL_ID));
+    Entry entry = id == null ? null : old(ObjectVersion.parseId(new String(id, US_ASCII)));
+    return entry != null && entry.version.isNull() ? entry : null;
+  }
+
+  /** Whether any entry has the name of an old version with this id. */
+  boolean isTaken(long id) {
+    Attr directory = archive.target();
+    return directory != null && t.entry(directory.inode(), fileName(id)) != null;
+  }
+
+  /**
+   * Finds a version. If a mount has given two files the same id, a locked one wins.
+   *
+   * @param version empty for the current version, or else the delete marker that hides the others
+   */
+  public @Nullable Entry find(String version) {
+    Entry current = current();
+    if (version.isEmpty()) {
+      Entry newest = current == null ? newestOld() : null;
+      return newest != null && newest.version.deleteMarker() ? newest : current;
+    }
+    boolean isNull = version.equals(ObjectVersion.NULL);
+    long id = ObjectVersion.parseId(version);
+    Entry old = isNull ? oldNull() : old(id);
+    boolean matches = current != null && (isNull ? current.version.isNull() : current.version.id() == id);
+    return matches && (old == null || !ObjectLocks.isLocked(t, old.attr.inode())) ? current : old;
+  }
+}
