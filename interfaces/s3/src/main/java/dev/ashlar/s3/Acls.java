@@ -8,8 +8,8 @@ import java.util.List;
 /** Every bucket and object has the private ACL, and no other can be set. */
 record Acls(Storage storage) {
   void get(Call call) throws IOException {
-    requireTarget(call.request());
-    call.response()
+    var _ = storage.require(call, List.of());
+ call.response()
         .send(
             Call.addOwner(new XmlWriter("AccessControlPolicy"), "Owner")
                 .start("AccessControlList")
@@ -24,15 +24,11 @@ record Acls(Storage storage) {
 
   /** PutObjectAcl and PutBucketAcl. {@link Routes} has checked the value of x-amz-acl. */
   void put(Call call) throws IOException {
-    requireTarget(call.request());
-    if (call.request().header("x-amz-acl") == null
+    var _ = storage.require(call, List.of());
+ if (call.request().header("x-amz-acl") == null
         || call.body(Call.SMALL_DOCUMENT_BYTES).length > 0) {
       throw Routes.unsupported("An ACL other than the canned one 'private'");
     }
     call.response().send(200);
-  }
-
-  private void requireTarget(Request request) throws IOException {
-    var _ = StoredObject.require(storage.find(request.bucket(), request.key(), List.of()));
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -92,6 +93,10 @@ record Buckets(Storage storage) {
         throw Routes.unsupported(setting.name() + " in CreateBucketConfiguration");
       }
     }
+    boolean locks = "true".equalsIgnoreCase(call.request().header("x-amz-bucket-object-lock-enabled"));
+    if (locks) {
+      storage.versions().requireSupport();
+    }
     try {
       storage.fs().mkdir(storage.fs().mkdirs(storage.root(), 0755).inode(), name, 0755);
     } catch (AshlarException e) {
@@ -103,8 +108,22 @@ record Buckets(Storage storage) {
             "A file or a link has the name of the bucket", e);
       }
     }
+    if (locks && storage.settings(name).lock() == null) {
+      enableLock(storage.bucket(name));
+    }
     call.response().headers().set("Location", "/" + Uris.encode(name));
     call.response().send(200);
+  }
+
+  /** An empty bucket may be that of an earlier attempt, which failed half way. */
+  private void enableLock(long bucket) throws IOException {
+    if (storage.fs().getattr(bucket).size() > 0) {
+      throw S3Error.BUCKET_ALREADY_EXISTS.because("The bucket exists without object lock: use PutObjectLockConfiguration");
+    }
+    Versioning.configure(() -> {
+      storage.versions().setVersioning(bucket, true);
+      storage.versions().setBucketLock(bucket, BucketSettings.DefaultRetention.NONE);
+    });
   }
 
   void head(Call call) throws IOException {
@@ -123,16 +142,15 @@ record Buckets(Storage storage) {
   void delete(Call call) throws IOException {
     String name = call.request().bucket();
     long bucket = storage.bucket(name);
-    if (isConfigured(storage.fs().getattr(bucket))) {
+    EmptyTrees trees = new EmptyTrees(storage);
+ if (trees.isConfigured(storage.fs().getattr(bucket))) {
       throw S3Error.ACCESS_DENIED.because(
           "The bucket has a quota, a storage policy or a snapshot schedule: an administrator can remove it with 'ashlar rm -r'");
     }
     try {
-      if (storage.objects().list(bucket, "", "", "", 1).isEmpty()
-          && hasOnlyDirectories(bucket, "", _ -> {})) {
-        var _ = hasOnlyDirectories(bucket, "", key -> storage.objects().prune(bucket, key));
-      }
-      storage.fs().rmdir(storage.fs().resolve(storage.root()).attr().inode(), name);
+      trees.clear(bucket, bucket, "");
+
+storage.fs().rmdir(storage.fs().resolve(storage.root()).attr().inode(), name);
     } catch (AshlarException e) {
       throw e.code() == ErrorCode.NOT_EMPTY || e.code() == ErrorCode.EXISTS
           ? S3Error.BUCKET_NOT_EMPTY.because(String.valueOf(e.getMessage()), e)
@@ -140,39 +158,5 @@ record Buckets(Storage storage) {
     }
     new Uploads(storage).discardAll(bucket);
     call.response().send(204);
-  }
-
-  /** Whether a bucket has a quota, a policy or a schedule, which access keys may not delete. */
-  private boolean isConfigured(Attr directory) throws IOException {
-    AshlarFileSystem fs = storage.fs();
-    return !directory.policy().isEmpty()
-        || QuotaLimits.own(fs, directory.inode()).isPresent()
-        || fs.snapshots().schedules().stream()
-            .anyMatch(schedule -> schedule.directory() == directory.inode());
-  }
-
-  /**
-   * Whether a tree has no files, snapshots or settings. Visits its directories, the deepest first.
-   */
-  private boolean hasOnlyDirectories(long directory, String prefix, Storage.Task<String> visitor)
-      throws IOException {
-    if (FileNames.toBytes(prefix).length > ObjectRequest.MAX_KEY_BYTES
-        || !storage.fs().snapshots().list(directory).isEmpty()) {
-      return false;
-    }
-    for (String after = ""; after != null; ) {
-      MasterReply.Entries page = storage.fs().readdir(directory, after, 16);
-      for (MasterReply.Entry entry : page.entries()) {
-        String key = prefix + entry.name() + "/";
-        if (!entry.attr().isDirectory()
-            || isConfigured(entry.attr())
-            || !hasOnlyDirectories(entry.attr().inode(), key, visitor)) {
-          return false;
-        }
-        visitor.run(key);
-      }
-      after = page.more() ? page.entries().getLast().name() : null;
-    }
-    return true;
   }
 }

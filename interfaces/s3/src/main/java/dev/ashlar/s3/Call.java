@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.s3.wire.Uris;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.wire.Request;
@@ -76,6 +77,12 @@ final class Call implements AutoCloseable {
       throw S3Error.INVALID_BUCKET_NAME.because(
           "The name of the bucket is invalid: " + S3Names.BUCKET_RULE);
     }
+  }
+
+  /** The URL by which the client reaches a path of this gateway. */
+  String url(String path) {
+    boolean tls = response.exchange().tls() != null || "https".equalsIgnoreCase(request.header("x-forwarded-proto"));
+    return (tls ? "https://" : "http://") + response.exchange().request().headers().get("host", "") + Uris.encodePath(path);
   }
 
   void takeDocumentSlot() throws IOException {

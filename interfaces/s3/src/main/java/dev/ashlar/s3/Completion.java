@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.client.FileRange;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
@@ -40,11 +41,11 @@ record Completion(Storage storage) {
         parse(XmlElement.parse(call.body(Call.LARGE_DOCUMENT_BYTES), "CompleteMultipartUpload"));
     Digest digest;
     try {
-      digest = assembleOrExplain(request, listed);
+      digest = assembleOrExplain(call, listed);
     } catch (S3Exception e) {
       // An earlier or concurrent attempt may have succeeded.
       StoredObject object =
-          StoredObject.of(storage.find(request.bucket(), request.key(), StoredObject.DIGEST_ONLY));
+          StoredObject.of(storage.resolve(request.bucket(), request.key(), "", StoredObject.DIGEST_ONLY).found());
       if (object == null
           || object.digest().upload().isEmpty()
           || !object.digest().upload().equals(request.parameter("uploadId"))
@@ -52,13 +53,17 @@ record Completion(Storage storage) {
         throw e;
       }
       digest = object.digest();
+      ObjectVersion version = StoredObject.version(object.node());
+      if (!version.isNull()) {
+        call.response().headers().set(Versioning.ID_HEADER, version.name());
+      }
     }
     discard(request);
     call.response()
         .send(
             digest.addTo(
                 Multipart.head("CompleteMultipartUploadResult", request)
-                    .add("Location", Uris.encodePath(request.path()))));
+                    .add("Location", call.url(request.path()))));
   }
 
   private static NavigableMap<Integer, XmlElement> parse(XmlElement document) throws S3Exception {
@@ -79,15 +84,19 @@ record Completion(Storage storage) {
   }
 
   /** Retries once if a part was deleted or replaced meanwhile, to report the precise error. */
-  private Digest assembleOrExplain(Request request, NavigableMap<Integer, XmlElement> listed)
+  private Digest assembleOrExplain(Call call, NavigableMap<Integer, XmlElement> listed)
       throws IOException {
     return Calls.recover(
-        () -> assemble(request, listed), () -> assemble(request, listed), ErrorCode.VERSION_GONE);
+        () -> assemble(call, listed), () -> assemble(call, listed), ErrorCode.VERSION_GONE);
   }
 
-  private Digest assemble(Request request, NavigableMap<Integer, XmlElement> listed)
-      throws IOException {
+  private Digest assemble(Call call, NavigableMap<Integer, XmlElement> listed) throws IOException {
+    Request request = call.request();
     Uploads.Upload upload = new Uploads(storage).require(request);
+    String type = request.header(Checksum.TYPE_HEADER);
+    if (type != null && upload.checksumType() != null && !type.equals(upload.checksumType())) {
+      throw S3Error.BAD_DIGEST.because("The upload has the checksum type " + upload.checksumType());
+    }
     List<FileRange> ranges = new ArrayList<>();
     List<Part> parts = new ArrayList<>();
     long size = 0;
@@ -114,7 +123,7 @@ record Completion(Storage storage) {
     }
     Digest digest =
         new Digest(etag(listed.values()), checksum(request, upload, parts), upload.id());
-    new Target(storage, request)
+    new Target(storage, call, upload.lock())
         .compose(ranges, digest, Part.addTo(Metadata.of(upload.node()).toOptions(), parts));
     return digest;
   }

@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileRange;
 import dev.ashlar.client.FileReader;
@@ -30,7 +31,7 @@ record Copies(Storage storage) {
 
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d{1,18})-(\\d{1,18})");
 
-  private record Source(String bucket, String key) {}
+  private record Source(String bucket, String key, String version) {}
 
   void copyObject(Call call) throws IOException {
     Request request = call.request();
@@ -40,16 +41,15 @@ record Copies(Storage storage) {
     Algorithm algorithm = Multipart.algorithm(request);
     Metadata given = Metadata.of(request);
     try (ObjectStore.Opened opened =
-        storage.objects().open(name.bucket, name.key, StoredObject.WITH_PARTS)) {
-      StoredObject source = checked(request, opened);
-      if (name.equals(new Source(request.bucket(), request.key()))
+        storage.versions().open(name.bucket, name.key, name.version, StoredObject.WITH_PARTS)) { StoredObject source = checked(call, name, opened);
+      if (name.equals(new Source(request.bucket(), request.key(), ""))
           && !newHeaders
           && !newTags
           && algorithm == null) {
         throw S3Error.INVALID_REQUEST.because(
             "A copy of an object onto itself must replace its metadata");
       }
-      Target target = new Target(storage, request);
+      Target target = new Target(storage, call);
       Metadata old = Metadata.of(source.node());
       CommitOptions options =
           new Metadata((newHeaders ? given : old).headers(), (newTags ? given : old).tags())
@@ -80,8 +80,7 @@ record Copies(Storage storage) {
     Source name = source(call);
     Uploads.Upload upload = new Uploads(storage).require(request);
     try (ObjectStore.Opened opened =
-        storage.objects().open(name.bucket, name.key, StoredObject.DIGEST_ONLY)) {
-      StoredObject source = checked(request, opened);
+        storage.versions().open(name.bucket, name.key, name.version, StoredObject.DIGEST_ONLY)) { StoredObject source = checked(call, name, opened);
       FileRange range = range(request.header(SOURCE + "-range"), source);
       if (range.length() > Puts.MAX_BYTES) {
         throw S3Error.ENTITY_TOO_LARGE.because("A part can have 5 GiB at most");
@@ -125,20 +124,22 @@ record Copies(Storage storage) {
             .get(SOURCE, "")
             .replaceFirst("^/", "")
             .split("\\?(?=versionId=)", 2);
-    Routes.requireNullVersion(uri.length == 1 ? null : Uris.parseQuery(uri[1]).get("versionId"));
+    String version = Versioning.id(uri.length == 1 ? null : Uris.parseQuery(uri[1]).get("versionId"));
     String[] path = Uris.decode(uri[0]).split("/", 2);
     if (path.length == 1 || path[1].isEmpty()) {
       throw S3Error.INVALID_ARGUMENT.because(SOURCE + " must be BUCKET/KEY");
     }
     call.requireAccess(path[0], false);
     S3Names.requireKey(path[1]);
-    return new Source(path[0], path[1]);
+    return new Source(path[0], path[1], version);
   }
 
-  private static StoredObject checked(Request request, ObjectStore.Opened opened)
-      throws S3Exception {
-    StoredObject source = StoredObject.require(opened.found());
-    if (!new Preconditions(request.headers(), SOURCE + "-").allowsRead(source)) {
+  private static StoredObject checked(Call call, Source name, ObjectStore.Opened opened) throws S3Exception {
+    StoredObject source = Versioning.require(opened.found(), name.version);
+    if (source.node().xattr(ObjectVersion.XATTR) != null) {
+      call.response().headers().set(SOURCE + "-version-id", StoredObject.version(source.node()).name());
+    }
+    if (!new Preconditions(call.request().headers(), SOURCE + "-").allowsRead(source)) {
       throw Preconditions.failed();
     }
     return source;

@@ -1,5 +1,7 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.s3.wire.Request;
@@ -35,49 +37,42 @@ record Deletes(Storage storage) {
         || request.headers().contains("if-unmodified-since")) {
       throw Routes.unsupported("A deletion with If-None-Match or If-Unmodified-Since");
     }
-    delete(
-        request.bucket(),
-        storage.bucket(request.bucket()),
-        request.key(),
-        new Expected(
-            request.header("if-match"),
-            request.header("x-amz-if-match-size"),
-            request.header("x-amz-if-match-last-modified-time")));
+    ObjectReply.Deleted deleted =
+        delete(call, storage.bucket(request.bucket()), request.key(), Versioning.id(request),
+            new Expected(request.header("if-match"), request.header("x-amz-if-match-size"), request.header("x-amz-if-match-last-modified-time")));
+    if (!deleted.version().isEmpty()) {
+      call.response().headers().set(Versioning.ID_HEADER, deleted.version());
+    }
+    if (deleted.deleteMarker()) {
+      call.response().headers().set(Versioning.MARKER_HEADER, true);
+    }
     call.response().send(204);
   }
 
-  /** A key without an object counts as deleted. */
-  private void delete(String bucket, long inode, String key, Expected expected) throws IOException {
-    if (expected.isAnything()) {
-      var _ = storage.objects().remove(inode, key, null);
-      return;
-    }
-    StoredObject object = findExpected(bucket, key, expected);
+  /** A key without an object counts as deleted, unless the request expects one. */
+  private ObjectReply.Deleted delete(Call call, long bucket, String key, String version, Expected expected) throws IOException {
+    Attr object = expected.isAnything() ? null : findExpected(call, key, version, expected);
     try {
-      if (object != null) {
-        var _ = storage.objects().remove(inode, key, object.attr());
-      }
+      return storage.versions().delete(bucket, key, version, object, Locks.bypasses(call));
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.EXISTS) {
+      if (object == null || (e.code() != ErrorCode.EXISTS && e.code() != ErrorCode.NOT_FOUND)) {
         throw e;
       }
-      var _ = findExpected(bucket, key, expected);
+      var _ = findExpected(call, key, version, expected);
       throw Preconditions.conflict(e);
     }
   }
 
-  private @Nullable StoredObject findExpected(String bucket, String key, Expected expected)
-      throws IOException {
-    StoredObject object = StoredObject.of(storage.find(bucket, key, StoredObject.DIGEST_ONLY));
-    if (object != null && !expected.isMetBy(object)) {
+  private Attr findExpected(Call call, String key, String version, Expected expected) throws IOException {
+    StoredObject object = Versioning.require(storage.resolve(call.request().bucket(), key, version, StoredObject.DIGEST_ONLY).found(), version);
+    if (!expected.isMetBy(object)) {
       throw Preconditions.failed();
     }
-    return object;
+    return object.attr();
   }
 
-  void deleteMany(Call call) throws IOException {
-    String bucket = call.request().bucket();
-    long inode = storage.bucket(bucket);
+void deleteMany(Call call) throws IOException {
+    long bucket = storage.bucket(call.request().bucket());
     XmlElement document = call.document("Delete", Call.LARGE_DOCUMENT_BYTES);
     List<XmlElement> objects = document.all("Object");
     if (objects.isEmpty() || objects.size() > Listings.MAX_KEYS) {
@@ -88,21 +83,24 @@ record Deletes(Storage storage) {
       var _ = object.required("Key");
     }
     Map<Integer, S3Exception> failures = new ConcurrentHashMap<>();
-    Storage.inParallel(
-        IntStream.range(0, objects.size()).boxed().toList(),
+    Map<Integer, ObjectReply.Deleted> results = new ConcurrentHashMap<>();
+    Storage.Task<Integer> attempt =
         i -> {
           try {
-            delete(bucket, inode, objects.get(i));
-          } catch (S3Exception e) {
+            results.put(i, delete(call, bucket, objects.get(i)));
+            failures.remove(i);
+
+} catch (S3Exception e) {
             failures.put(i, e);
           } catch (AshlarException e) {
             S3Exception failure = S3Exception.of(e);
             if (failure.error() == S3Error.SERVICE_UNAVAILABLE) {
               throw failure; // each further key would wait as long
             }
-            failures.put(i, failure);
-          }
-        });
+            failures.put(i, failure); } };
+    Storage.inParallel(IntStream.range(0, objects.size()).boxed().toList(), attempt);
+    // The previous version of a key could not become current while another key was in its way.
+    Storage.inParallel(failures.entrySet().stream().filter(failure -> failure.getValue().error() == S3Error.KEY_CONFLICT).map(Map.Entry::getKey).toList(), attempt);
     XmlWriter xml = new XmlWriter("DeleteResult");
     for (int i = 0; i < objects.size(); i++) {
       S3Exception failure = failures.get(i);
@@ -110,6 +108,10 @@ record Deletes(Storage storage) {
         xml.start(failure == null ? "Deleted" : "Error")
             .add("Key", objects.get(i).required("Key"))
             .add("VersionId", objects.get(i).optional("VersionId"));
+        ObjectReply.Deleted deleted = results.get(i);
+        if (deleted != null && deleted.deleteMarker()) {
+          xml.add("DeleteMarker", true).add("DeleteMarkerVersionId", deleted.version());
+        }
         if (failure != null) {
           xml.add("Code", failure.error().code())
               .addDisplayed("Message", String.valueOf(failure.getMessage()));
@@ -120,14 +122,11 @@ record Deletes(Storage storage) {
     call.response().send(xml);
   }
 
-  private void delete(String bucket, long inode, XmlElement object) throws IOException {
+  private ObjectReply.Deleted delete(Call call, long bucket, XmlElement object) throws IOException {
     S3Names.requireKey(object.required("Key"));
-    Routes.requireNullVersion(object.optional("VersionId"));
-    delete(
-        bucket,
-        inode,
-        object.required("Key"),
-        new Expected(
+    return delete(call, bucket, object.required("Key"), Versioning.id(object.optional("VersionId")),
+
+new Expected(
             object.optional("ETag"), object.optional("Size"), object.optional("LastModifiedTime")));
   }
 }

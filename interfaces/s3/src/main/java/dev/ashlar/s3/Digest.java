@@ -39,14 +39,19 @@ record Digest(String etag, @Nullable Checksum checksum, String upload) {
     Attr attr = node.attr();
     Map<String, String> fields = Xattrs.read(node, Xattrs.DIGEST);
     String etag = fields.getOrDefault("etag", "");
-    boolean current =
-        attr.isDirectory()
-            || (Long.toString(attr.size()).equals(fields.get("size"))
-                && Long.toString(attr.modifiedNs()).equals(fields.get("modified")));
-    return current && ETAG.matcher(etag).matches()
+    return isCurrent(attr, fields) && ETAG.matcher(etag).matches()
         ? new Digest(etag, checksum(fields), fields.getOrDefault("upload", ""))
         : new Digest(
             identify(attr, "") + "-1", null, ""); // the dash tells clients that it is no MD5
+  }
+
+  /** Whether a file is still as an S3 client wrote it. */
+  static boolean isCurrent(ObjectReply.Node node) {
+    return isCurrent(node.attr(), Xattrs.read(node, Xattrs.DIGEST));
+  }
+
+  private static boolean isCurrent(Attr attr, Map<String, String> fields) {
+    return attr.isDirectory() || (Long.toString(attr.size()).equals(fields.get("size")) && Long.toString(attr.modifiedNs()).equals(fields.get("modified")));
   }
 
   private static @Nullable Checksum checksum(Map<String, String> fields) {

@@ -31,12 +31,14 @@ record Downloads(Storage storage) {
         request.query().containsKey("partNumber")
             ? StoredObject.WITH_PARTS
             : StoredObject.WITHOUT_PARTS;
+    String version = Versioning.id(request);
     try (ObjectStore.Opened opened =
         request.method().equals("HEAD")
-            ? new ObjectStore.Opened(storage.find(request.bucket(), request.key(), xattrs), null)
-            : storage.objects().open(request.bucket(), request.key(), xattrs)) {
-      StoredObject object = StoredObject.require(opened.found());
-      HttpHeaders headers = response.headers();
+            ? new ObjectStore.Opened(storage.versions().find(request.bucket(), request.key(), version, xattrs).found(), null)
+            : storage.versions().open(request.bucket(), request.key(), version, xattrs)) {
+      StoredObject object = Versioning.require(call, opened.found());
+
+HttpHeaders headers = response.headers();
       describe(request, object, headers);
       if (!new Preconditions(request).allowsRead(object)) {
         response.send(304);
@@ -64,6 +66,7 @@ record Downloads(Storage storage) {
         .set("Accept-Ranges", "bytes")
         .set("Content-Type", "binary/octet-stream");
     metadata.headers().forEach(headers::set);
+ Locks.describe(object.lock(), headers);
     if (!metadata.tags().isEmpty()) {
       headers.setInt("x-amz-tagging-count", metadata.tags().size());
     }
@@ -169,8 +172,11 @@ record Downloads(Storage storage) {
   void attributes(Call call) throws IOException {
     Request request = call.request();
     StoredObject object =
-        StoredObject.require(
-            storage.find(request.bucket(), request.key(), StoredObject.WITH_PARTS));
+        storage.require(call, StoredObject.WITH_PARTS);
+    if (!new Preconditions(request).allowsRead(object)) {
+      call.response().send(304);
+      return;
+    }
     List<String> wanted =
         List.of(
             String.join(",", request.headers().getAll("x-amz-object-attributes"))

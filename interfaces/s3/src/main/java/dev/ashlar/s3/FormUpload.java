@@ -63,11 +63,11 @@ final class FormUpload {
       String redirect =
           Uris.toHeader(
               form.getOrDefault("success_action_redirect", form.getOrDefault("redirect", "")));
-      Digest digest = new Target(storage, request).put(call, metadata);
+      Digest digest = new Target(storage, call).put(call, metadata);
       digest.addTo(response.headers());
       if (redirect.isEmpty()) {
         answer(
-            response, head.path(), request, digest, form.getOrDefault("success_action_status", ""));
+            response, call.url(S3Names.path(head.path()) + "/" + request.key()), request, digest, form.getOrDefault("success_action_status", ""));
       } else {
         response
             .headers()
@@ -138,9 +138,9 @@ final class FormUpload {
   }
 
   private static void answer(
-      Response response, String path, Request request, Digest digest, String status)
+      Response response, String location, Request request, Digest digest, String status)
       throws IOException {
-    String location = Uris.encodePath(S3Names.path(path) + "/" + request.key());
+    
     response.headers().set("Location", location);
     if (status.equals("201")) {
       response.send(

@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.ObjectVersion;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.protocol.message.ObjectReply;
@@ -16,7 +17,7 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** ListObjects, ListObjectsV2 and ListObjectVersions. Each object has the one version "null". */
+/** ListObjects, ListObjectsV2 and ListObjectVersions. */
 record Listings(Storage storage) {
   static final int MAX_KEYS = 1_000;
 
@@ -25,14 +26,23 @@ record Listings(Storage storage) {
    */
   private record Page(List<ObjectReply.Item> items, int limit, @Nullable String next) {}
 
+  @FunctionalInterface
+  private interface Source {
+    List<ObjectReply.Item> list(long bucket, String prefix, String delimiter, int limit) throws IOException;
+  }
+
   void listV1(Call call) throws IOException {
     Request request = call.request();
     UnaryOperator<String> encode = encoding(request);
     Page page = fetch(call, request.parameter("marker"));
-    // Clients do not URL-decode the prefix in version 1 of ListObjects.
+    // Only some clients decode this prefix, so it gets only the escapes that those need.
+    String prefix = request.parameter("prefix");
+    if (!request.parameter("encoding-type").isEmpty()) {
+      prefix = prefix.replace("%", "%25").replace("+", "%2B");
+    }
     XmlWriter xml =
         head("ListBucketResult", request, page)
-            .addDisplayed("Prefix", request.parameter("prefix"))
+            .addDisplayed("Prefix", prefix)
             .add("Marker", encode.apply(request.parameter("marker")))
             .add("NextMarker", page.next == null ? null : encode.apply(page.next));
     send(call, xml, page, "Contents", true);
@@ -60,20 +70,37 @@ record Listings(Storage storage) {
   void listVersions(Call call) throws IOException {
     Request request = call.request();
     UnaryOperator<String> encode = encoding(request);
-    Routes.requireNullVersion(request.parameter("version-id-marker"));
-    Page page = fetch(call, request.parameter("key-marker"));
+    String after = request.parameter("key-marker");
+    long afterId = markerId(request, after);
+    Page page = fetch(call, (bucket, prefix, delimiter, limit) -> storage.versions().list(bucket, prefix, delimiter, after, afterId, limit));
     XmlWriter xml =
         head("ListVersionsResult", request, page)
             .add("Prefix", encode.apply(request.parameter("prefix")))
             .add("KeyMarker", encode.apply(request.parameter("key-marker")))
             .add("VersionIdMarker", request.parameter("version-id-marker"));
     if (page.next != null) {
-      xml.add("NextKeyMarker", encode.apply(page.next)).add("NextVersionIdMarker", "null");
+      // A null version is continued from by its position, since it may be deleted meanwhile.
+      ObjectReply.Node last = page.items.getLast().node();
+      long id = last == null ? 0 : StoredObject.version(last).id();
+      xml.add("NextKeyMarker", encode.apply(page.next)).add("NextVersionIdMarker", id == 0 ? ObjectVersion.NULL : ObjectVersion.format(id));
     }
     send(call, xml, page, "Version", true);
   }
 
+  private long markerId(Request request, String key) throws IOException {
+    String marker = Versioning.id(request.parameter("version-id-marker"));
+    if (!marker.equals(ObjectVersion.NULL)) {
+      return marker.isEmpty() ? Long.MAX_VALUE : ObjectVersion.parseId(marker);
+    }
+    ObjectReply.Node node = storage.resolve(request.bucket(), key, marker, List.of()).found().object();
+    return node == null ? 0 : StoredObject.version(node).id();
+  }
+
   private Page fetch(Call call, String after) throws IOException {
+    return fetch(call, (bucket, prefix, delimiter, limit) -> storage.objects().list(bucket, prefix, delimiter, after, limit));
+  }
+
+  private Page fetch(Call call, Source source) throws IOException {
     Request request = call.request();
     int limit = Math.min(request.count("max-keys", MAX_KEYS), MAX_KEYS);
     long bucket = storage.bucket(request.bucket());
@@ -82,14 +109,7 @@ record Listings(Storage storage) {
     }
     call.takeDocumentSlot();
     List<ObjectReply.Item> items =
-        storage
-            .objects()
-            .list(
-                bucket,
-                request.parameter("prefix"),
-                request.parameter("delimiter"),
-                after,
-                limit + 1);
+        source.list(bucket, request.parameter("prefix"), request.parameter("delimiter"), limit + 1);
     return items.size() > limit
         ? new Page(items.subList(0, limit), limit, items.get(limit - 1).key())
         : new Page(items, limit, null);
@@ -114,15 +134,17 @@ record Listings(Storage storage) {
       ObjectReply.Node node = item.node();
       if (node != null) {
         StoredObject object = new StoredObject(node);
-        xml.start(element).add("Key", encode.apply(item.key()));
+        ObjectVersion version = StoredObject.version(node);
+        xml.start(version.deleteMarker() ? "DeleteMarker" : element).add("Key", encode.apply(item.key()));
         if (element.equals("Version")) {
-          xml.add("VersionId", "null").add("IsLatest", true);
+          xml.add("VersionId", version.name()).add("IsLatest", version.latest());
         }
-        xml.addTime("LastModified", object.modified())
-            .add("ETag", object.digest().quoted())
-            .add("Size", object.size())
-            .add("StorageClass", "STANDARD");
-        (withOwner ? Call.addOwner(xml, "Owner") : xml).end();
+        xml.addTime("LastModified", object.modified());
+        if (!version.deleteMarker()) {
+          xml.add("ETag", object.digest().quoted()).add("Size", object.size()).add("StorageClass", "STANDARD");
+        }
+
+(withOwner ? Call.addOwner(xml, "Owner") : xml).end();
       }
     }
     page.items.stream()

@@ -66,10 +66,16 @@ record Metadata(Map<String, String> headers, Map<String, String> tags) {
         .strip();
   }
 
-  /** Reads the stored metadata, ignoring entries that no PUT could have written. */
+  /**
+   * Reads the stored metadata, ignoring entries that no PUT could have written. Clients keep times
+   * and hashes in the user metadata, so that is ignored too once the file has changed.
+   */
   static Metadata of(ObjectReply.Node node) {
     Map<String, String> headers = Xattrs.read(node, Xattrs.METADATA);
     headers.entrySet().removeIf(header -> !isValid(header.getKey(), header.getValue()));
+    if (!headers.isEmpty() && !Digest.isCurrent(node)) {
+      headers.keySet().removeIf(name -> name.startsWith(USER_PREFIX) || name.equals("content-encoding"));
+    }
     return new Metadata(headers, Xattrs.read(node, Xattrs.TAGS));
   }
 

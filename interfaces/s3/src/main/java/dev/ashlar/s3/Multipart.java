@@ -1,5 +1,7 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectReply;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.CommitOptions;
@@ -35,8 +37,9 @@ record Multipart(Storage storage) {
     Algorithm algorithm = algorithm(request);
     boolean composite = isComposite(algorithm, request.header(Checksum.TYPE_HEADER));
     Metadata metadata = Metadata.of(request);
-    long bucket = Target.findFree(storage, request, List.of()).bucket();
-    String id = new Uploads(storage).create(bucket, request.key(), metadata, algorithm, composite);
+    ObjectReply.Resolved target = Target.findFree(storage, request, List.of());
+    ObjectLock lock = new Locks(storage).requested(request, target);
+    String id = new Uploads(storage).create(target.found().bucket(), request.key(), metadata, lock, algorithm, composite);
     if (algorithm != null) {
       call.response()
           .headers()
@@ -114,7 +117,7 @@ record Multipart(Storage storage) {
     boolean truncated = parts.size() > limit && parts.pollLastEntry() != null && limit > 0;
     XmlWriter xml =
         addOwners(head("ListPartsResult", request).add("UploadId", upload.id()))
-            .add("ChecksumAlgorithm", upload.algorithm())
+            .add("ChecksumAlgorithm", upload.algorithm()).add("ChecksumType", upload.checksumType())
             .add("PartNumberMarker", marker)
             .add("NextPartNumberMarker", parts.isEmpty() ? 0 : parts.lastKey())
             .add("MaxParts", limit)

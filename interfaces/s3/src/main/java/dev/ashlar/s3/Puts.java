@@ -23,7 +23,7 @@ record Puts(Storage storage) {
     Request request = call.request();
     prepare(call, null);
     Metadata metadata = Metadata.of(request);
-    new Target(storage, request).put(call, metadata).addTo(call.response().headers());
+    new Target(storage, call).put(call, metadata).addTo(call.response().headers());
     call.response().send(200);
   }
 

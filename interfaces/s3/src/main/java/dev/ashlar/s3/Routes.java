@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import java.util.regex.Pattern;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -24,8 +25,7 @@ final class Routes {
           "delete",
           "legal-hold",
           "list-type",
-          "location",
-          "restore",
+          "location", "object-lock", "restore",
           "retention",
           "select",
           "tagging",
@@ -39,7 +39,7 @@ final class Routes {
       List.of(
           "x-amz-server-side-encryption",
           "x-amz-copy-source-server-side-encryption",
-          "x-amz-object-lock-",
+          
           "x-amz-grant-",
           "x-amz-website-redirect-location",
           "x-amz-write-offset-bytes",
@@ -51,10 +51,13 @@ final class Routes {
       Map.of(
           "x-amz-acl", Set.of("", "private", "bucket-owner-full-control"),
           "x-amz-storage-class", Set.of("", "standard"),
-          "x-amz-bucket-object-lock-enabled", Set.of("false"),
+          "x-amz-bucket-object-lock-enabled", Set.of("false", "true"),
           "x-amz-object-ownership", Set.of("bucketownerenforced"));
 
-  /** Ignored parameters that SDKs send. Object reads ignore all unknown ones, for browsers. */
+  /** A word without a value. Object reads ignore other unknown parameters, for browsers. */
+  private static final Pattern SUBRESOURCE = Pattern.compile("(?!response-)[a-z][a-zA-Z-]{2,}");
+
+  /** Parameters that any operation may have. */
   private static final Set<String> IGNORED = Set.of("x-id", "versionId");
 
   @FunctionalInterface
@@ -76,15 +79,15 @@ final class Routes {
         S3Names.requireKey(request.key());
       }
       for (String name : request.query().keySet()) {
-        if (parameters != null
-            && !parameters.contains(name)
+        boolean looksLikeSubresource = request.parameter(name).isEmpty() && SUBRESOURCE.matcher(name).matches();
+        if ((parameters == null ? looksLikeSubresource : !parameters.contains(name)) 
             && !SUBRESOURCES.contains(name)
             && !IGNORED.contains(name)
             && !(Authenticator.isAmzName(name) && !request.headers().contains("authorization"))) {
           throw unsupported("The parameter '" + name + "'");
         }
       }
-      requireNullVersion(request.query().get("versionId"));
+      
       requireSupported(request.headers());
       operation.run(call);
     }
@@ -109,12 +112,18 @@ final class Routes {
         "GET /bucket?location",
         "GetBucketLocation",
         call -> buckets.sendEmpty(call, "LocationConstraint"));
-    add(
-        "GET /bucket?versioning",
-        "GetBucketVersioning",
-        call -> buckets.sendEmpty(call, "VersioningConfiguration"));
+    Versioning versioning = new Versioning(storage);
+    add("GET /bucket?versioning", "GetBucketVersioning", versioning::get);
+    add("PUT /bucket?versioning", "PutBucketVersioning", versioning::put);
+    Locks locks = new Locks(storage);
+    add("GET /bucket?object-lock", "GetObjectLockConfiguration", locks::getConfiguration);
+    add("PUT /bucket?object-lock", "PutObjectLockConfiguration", locks::putConfiguration);
+    add("GET /bucket/key?retention", "GetObjectRetention", locks::getRetention);
+    add("PUT /bucket/key?retention", "PutObjectRetention", locks::putRetention);
+    add("GET /bucket/key?legal-hold", "GetObjectLegalHold", locks::getLegalHold);
+    add("PUT /bucket/key?legal-hold", "PutObjectLegalHold", locks::putLegalHold);
 
-    Listings listings = new Listings(storage);
+Listings listings = new Listings(storage);
     add(
         "GET /bucket",
         "ListObjects",
@@ -235,13 +244,9 @@ final class Routes {
     }
   }
 
-  static void requireNullVersion(@Nullable String version) throws S3Exception {
-    if (version != null && !version.isEmpty() && !version.equals("null")) {
-      throw unsupported("Versioning");
-    }
-  }
+  
 
-  static S3Exception unsupported(String feature) {
+static S3Exception unsupported(String feature) {
     return S3Error.NOT_IMPLEMENTED.because(feature + " is not implemented");
   }
 }

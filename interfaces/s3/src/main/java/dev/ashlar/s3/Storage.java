@@ -1,5 +1,8 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.client.ObjectVersions;
+import dev.ashlar.s3.wire.Request;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ObjectStore;
 import dev.ashlar.protocol.AshlarException;
@@ -37,6 +40,27 @@ record Storage(AshlarFileSystem fs, String root, InstantSource clock) {
   /** Fails unless the bucket exists. */
   ObjectReply.Found find(String bucket, String key, List<String> xattrs) throws IOException {
     return requireBucket(objects().find(bucket, key, xattrs));
+  }
+
+  ObjectVersions versions() {
+    return objects().versions();
+  }
+
+  /** Like {@link #find}, for a version or, with the empty text, the latest. */
+  ObjectReply.Resolved resolve(String bucket, String key, String version, List<String> xattrs) throws IOException {
+    ObjectReply.Resolved resolved = versions().find(bucket, key, version, xattrs);
+    var _ = requireBucket(resolved.found());
+    return resolved;
+  }
+
+  /** Looks up the version that a request names. */
+  StoredObject require(Call call, List<String> xattrs) throws IOException {
+    Request request = call.request();
+    return Versioning.require(call, resolve(request.bucket(), request.key(), Versioning.id(request), xattrs).found());
+  }
+
+  BucketSettings settings(String bucket) throws IOException {
+    return resolve(bucket, "", "", List.of()).settings();
   }
 
   long bucket(String name) throws IOException {

@@ -1,5 +1,7 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.S3Error;
@@ -12,18 +14,29 @@ import org.jspecify.annotations.Nullable;
 /** An existing S3 object or upload part: its file's metadata and its {@link Digest}. */
 record StoredObject(ObjectReply.Node node, Digest digest) {
   static final List<String> DIGEST_ONLY = List.of(Xattrs.DIGEST);
-  static final List<String> WITHOUT_PARTS = List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS);
+  static final List<String> WITHOUT_PARTS = List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, ObjectLock.XATTR);
   static final List<String> WITH_PARTS =
       List.of(
-          Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, Xattrs.PART_SIZES, Xattrs.PART_CHECKSUMS);
+          Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, Xattrs.PART_SIZES, Xattrs.PART_CHECKSUMS, ObjectLock.XATTR);
 
   StoredObject(ObjectReply.Node node) {
     this(node, Digest.of(node));
   }
 
-  static @Nullable StoredObject of(ObjectReply.Found found) {
+  /** Returns null if there is no object, or a delete marker. */
+ static @Nullable StoredObject of(ObjectReply.Found found) {
     ObjectReply.Node node = found.object();
-    return node == null ? null : new StoredObject(node);
+    return node == null || version(node).deleteMarker() ? null : new StoredObject(node);
+  }
+
+  /** An object of a bucket without versioning is its latest version, "null". */
+  static ObjectVersion version(ObjectReply.Node node) {
+    byte[] stored = node.xattr(ObjectVersion.XATTR);
+    return stored == null ? new ObjectVersion(0, true, false, true) : ObjectVersion.parse(stored);
+  }
+
+  ObjectLock lock() {
+    return ObjectLock.parse(node.xattr(ObjectLock.XATTR));
   }
 
   static StoredObject require(ObjectReply.Found found) throws S3Exception {

@@ -44,8 +44,7 @@ record Tags(Storage storage) {
   }
 
   private StoredObject find(Call call) throws IOException {
-    return StoredObject.require(
-        storage.find(call.request().bucket(), call.request().key(), List.of(Xattrs.TAGS)));
+    return storage.require(call, List.of(Xattrs.TAGS));
   }
 
   static Map<String, String> parse(XmlElement tagging, int max) throws S3Exception {

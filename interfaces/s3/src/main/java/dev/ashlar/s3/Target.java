@@ -1,5 +1,9 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.BucketSettings;
+import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileRange;
 import dev.ashlar.client.FileWriter;
@@ -32,39 +36,52 @@ final class Target {
   private final Storage storage;
   private final Request request;
   private final Preconditions preconditions;
+  private final Response response;
   private final ObjectReply.Found found;
+  private final boolean versioned;
+  private final ObjectLock lock;
   private final long modifiedNs;
 
-  Target(Storage storage, Request request) throws IOException {
-    this.storage = storage;
-    this.request = request;
-    preconditions = new Preconditions(request);
-    modifiedNs = storage.nowNs();
-    found = check();
+  Target(Storage storage, Call call) throws IOException {
+    this(storage, call, null);
   }
 
-  private ObjectReply.Found check() throws IOException {
-    ObjectReply.Found now =
-        findFree(
-            storage,
-            request,
-            preconditions.restrictsChange() ? StoredObject.DIGEST_ONLY : List.of());
-    preconditions.requireForChange(StoredObject.of(now));
+  /**
+   * @param lock null for that in the headers of the request
+   */
+  Target(Storage storage, Call call, @Nullable ObjectLock lock) throws IOException {
+    this.storage = storage;
+    request = call.request();
+    response = call.response();
+    preconditions = new Preconditions(request);
+    modifiedNs = storage.nowNs();
+    ObjectReply.Resolved resolved = check();
+    found = resolved.found();
+    versioned = resolved.settings().versioning() == BucketSettings.Versioning.ENABLED;
+    this.lock = lock == null ? new Locks(storage).requested(request, resolved) : lock;
+  }
+
+  private ObjectReply.Resolved check() throws IOException {
+    ObjectReply.Resolved now = findFree(storage, request, preconditions.restrictsChange() ? StoredObject.DIGEST_ONLY : List.of());
+    preconditions.requireForChange(StoredObject.of(now.found()));
     return now;
   }
 
-  /** Looks up the key, and fails if it conflicts with an existing file or directory. */
-  static ObjectReply.Found findFree(Storage storage, Request request, List<String> xattrs)
-      throws IOException {
-    ObjectReply.Found found = storage.find(request.bucket(), request.key(), xattrs);
-    if (found.blocked()) {
+  /** Looks up the key, and fails if it conflicts with a file, or a directory that has any. */
+  static ObjectReply.Resolved findFree(Storage storage, Request request, List<String> xattrs) throws IOException {
+    ObjectReply.Resolved now = storage.resolve(request.bucket(), request.key(), "", xattrs);
+    if (now.found().blocked() && !request.key().endsWith("/")) {
+      new EmptyTrees(storage).makeWay(now.found().bucket(), request.key());
+      now = storage.resolve(request.bucket(), request.key(), "", xattrs);
+    }
+    if (now.found().blocked()) {
       throw S3Error.KEY_CONFLICT.because(
           "Objects are files, so a key such as 'a' cannot exist beside 'a/b' or the directory 'a/': delete one, or choose another key");
     }
-    return found;
+    return now;
   }
 
-  Instant modified() {
+Instant modified() {
     return Instant.EPOCH.plusNanos(modifiedNs);
   }
 
@@ -75,7 +92,7 @@ final class Target {
   private StageOptions stageOptions() {
     return StageOptions.DEFAULT
         .withModified(modifiedNs)
-        .withReplace(!preconditions.restrictsChange() || found.object() != null);
+        .withReplace(!preconditions.restrictsChange() || StoredObject.of(found) != null);
   }
 
   /** Stores the payload of a call. */
@@ -128,14 +145,15 @@ final class Target {
   }
 
   private void commit(CommitOptions options, Commit commit) throws IOException {
-    ObjectReply.Node old = found.object();
+    StoredObject old = StoredObject.of(found);
+    CommitOptions all = lock.equals(ObjectLock.NONE) || isDirectory() ? options : options.withXattr(ObjectLock.XATTR, lock.toBytes());
     try {
-      var _ =
-          commit.run(
-              preconditions.restrictsChange() && old != null
-                  ? options.ifUnchanged(old.attr())
-                  : options);
-    } catch (AshlarException e) {
+      Attr file = commit.run(preconditions.restrictsChange() && old != null ? all.ifUnchanged(old.attr()) : all);
+      if (versioned) {
+        response.headers().set(Versioning.ID_HEADER, isDirectory() ? ObjectVersion.NULL : ObjectVersion.format(ObjectVersion.idOf(file)));
+      }
+
+} catch (AshlarException e) {
       if (e.code() != ErrorCode.EXISTS && e.code() != ErrorCode.NOT_FOUND) {
         throw e;
       }

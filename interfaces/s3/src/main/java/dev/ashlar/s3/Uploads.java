@@ -1,5 +1,7 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.s3.wire.Checksum;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -61,6 +63,15 @@ record Uploads(Storage storage) {
       return node.attr().inode();
     }
 
+    ObjectLock lock() {
+      String hex = Xattrs.read(node, Xattrs.DIGEST).getOrDefault("lock", "");
+      return ObjectLock.parse(hex.matches("([0-9a-f]{2})+") ? HexFormat.of().parseHex(hex) : null);
+    }
+
+    @Nullable String checksumType() {
+      return algorithm == null ? null : composite ? Checksum.COMPOSITE : Checksum.FULL_OBJECT;
+    }
+
     StageOptions partOptions(long modifiedNs) {
       return StageOptions.DEFAULT.withPolicy(policy).withModified(modifiedNs);
     }
@@ -74,7 +85,7 @@ record Uploads(Storage storage) {
   }
 
   String create(
-      long bucket, String key, Metadata metadata, @Nullable Algorithm algorithm, boolean composite)
+      long bucket, String key, Metadata metadata, ObjectLock lock, @Nullable Algorithm algorithm, boolean composite)
       throws AshlarException {
     long area = area();
     if (area == 0) {
@@ -91,7 +102,7 @@ record Uploads(Storage storage) {
                 "algorithm",
                 algorithm == null ? "" : algorithm.name(),
                 "composite",
-                Boolean.toString(composite)));
+                Boolean.toString(composite), "lock", HexFormat.of().formatHex(lock.toBytes())));
     storage
         .objects()
         .putDirectory(

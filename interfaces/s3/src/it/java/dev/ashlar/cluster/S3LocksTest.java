@@ -1,0 +1,130 @@
+package dev.ashlar.cluster;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.client.AttrChange;
+import java.time.temporal.ChronoUnit;
+import java.time.Duration;
+import dev.ashlar.protocol.ErrorReason;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.StageOptions;
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import org.junit.jupiter.api.function.Executable;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.model.CommonPrefix;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
+import software.amazon.awssdk.services.s3.model.S3Object;
+import org.junit.jupiter.api.BeforeEach;
+
+class S3LocksTest extends S3Fixture {
+  private final Instant tomorrow = Instant.now().plus(Duration.ofDays(1)).truncatedTo(ChronoUnit.SECONDS);
+
+  @BeforeEach
+  void enableLock() {
+    s3.createBucket(b -> b.bucket(bucket).objectLockEnabledForBucket(true));
+  }
+
+  private String putLocked(String key, String mode, Instant until) {
+    return s3.putObject(b -> b.bucket(bucket).key(key).objectLockMode(mode).objectLockRetainUntilDate(until), RequestBody.fromString("locked")).versionId();
+  }
+
+  private void retain(String mode, Instant until, boolean bypass) {
+    s3.putObjectRetention(b -> b.bucket(bucket).key("k").retention(r -> r.mode(mode).retainUntilDate(until)).bypassGovernanceRetention(bypass));
+  }
+
+  private void deleteWithBypass(String version) {
+    s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(version).bypassGovernanceRetention(true));
+  }
+
+  @Test
+  void fileCommandsCannotChangeALockedVersion() throws IOException {
+    String old = putLocked("d/k", "GOVERNANCE", tomorrow);
+    putLocked("d/k", "COMPLIANCE", tomorrow);
+    put("other", "text");
+    long top = attr("").inode();
+    long root = fs.resolve("/buckets").attr().inode();
+    for (var place : Map.of("d", "k", ".s3-versions/d/k", ".s3-version-" + old).entrySet()) {
+      long directory = attr(place.getKey()).inode();
+      String name = place.getValue();
+      long file = fs.lookup(directory, name).inode();
+      List<Executable> changes =
+          List.of(
+              () -> fs.unlink(directory, name),
+              () -> fs.rename(directory, name, top, "moved", false, false),
+              () -> fs.rename(top, "other", directory, name, false, false),
+              () -> fs.rename(top, "other", directory, name, false, true),
+              () -> fs.rename(top, "d", top, "moved", false, false),
+              () -> fs.rename(top, ".s3-versions", top, "moved", false, false),
+              () -> fs.rename(root, bucket, root, "moved", false, false),
+              () -> fs.rename(Attr.ROOT, "buckets", Attr.ROOT, "moved", false, false),
+              () -> fs.link(file, top, "link"),
+              () -> fs.open(file, OpenMode.WRITE),
+              () -> fs.truncate(file, 0),
+              () -> fs.setattr(file, AttrChange.NONE.mode(0)),
+              () -> fs.setxattr(file, "user.s3.metadata", new byte[0], false, false),
+              () -> fs.removexattr(file, "user.s3.version"),
+              () -> fs.removexattr(file, ObjectLock.XATTR),
+              () -> fs.cloneFile(attr("other").inode(), directory, name, StageOptions.DEFAULT.withReplace(true)),
+              () -> fs.objects("/buckets").remove(directory, name, null));
+      for (int i = 0; i < changes.size(); i++) {
+        assertEquals(ErrorReason.OBJECT_LOCKED, assertThrows(AshlarException.class, changes.get(i), "change " + i).reason(), "change " + i);
+      }
+      assertEquals(List.of("user.s3.digest", "user.s3.metadata", "user.s3.version"), fs.listxattrs(file));
+    }
+    s3.putObjectTagging(b -> b.bucket(bucket).key("d/k").tagging(t -> t.tagSet(tag -> tag.key("a").value("b"))));
+    delete("d/k", delete("d/k", null));
+    assertEquals("locked", get("d/k", null));
+    assertEquals("locked", get("d/k", old));
+  }
+
+  @Test
+  void onlyGovernanceModeCanBeBypassed() {
+    String id = putLocked("k", "GOVERNANCE", tomorrow);
+    fails("AccessDenied", () -> delete("k", id));
+    fails("AccessDenied", () -> retain("GOVERNANCE", tomorrow.minusSeconds(60), false));
+    retain("GOVERNANCE", tomorrow.minusSeconds(60), true);
+    deleteWithBypass(id);
+
+    String strict = putLocked("k", "COMPLIANCE", tomorrow);
+    fails("AccessDenied", () -> deleteWithBypass(strict));
+    fails("AccessDenied", () -> retain("GOVERNANCE", tomorrow, true));
+    retain("COMPLIANCE", tomorrow.plusSeconds(60), false);
+    assertEquals(tomorrow.plusSeconds(60), s3.headObject(b -> b.bucket(bucket).key("k")).objectLockRetainUntilDate());
+    Instant far = tomorrow.plus(Duration.ofDays(4_000));
+    fails("InvalidRequest", () -> retain("COMPLIANCE", far, false));
+    fails("InvalidRequest", () -> putLocked("k", "COMPLIANCE", far));
+    fails("InvalidBucketState", () -> versioning("Suspended"));
+  }
+
+  @Test
+  void legalHoldLastsUntilItIsRemoved() {
+    String id = put("k", "text");
+    s3.putObjectLegalHold(b -> b.bucket(bucket).key("k").legalHold(h -> h.status("ON")));
+    fails("AccessDenied", () -> deleteWithBypass(id));
+    s3.putObjectLegalHold(b -> b.bucket(bucket).key("k").legalHold(h -> h.status("OFF")));
+    delete("k", id);
+    s3.deleteBucket(b -> b.bucket(bucket));
+  }
+
+  @Test
+  void defaultRetentionLocksObjectsOfAnySize() {
+    s3.putObjectLockConfiguration(b -> b.bucket(bucket).objectLockConfiguration(c -> c.objectLockEnabled("Enabled").rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(1)))));
+    for (int size : List.of(0, 100, 3 << 20)) {
+      String id = put("k", "x".repeat(size));
+      fails("AccessDenied", () -> deleteWithBypass(id));
+    }
+    String copy = s3.copyObject(b -> b.sourceBucket(bucket).sourceKey("k").destinationBucket(bucket).destinationKey("copy")).versionId();
+    fails("AccessDenied", () -> delete("copy", copy));
+  }
+}

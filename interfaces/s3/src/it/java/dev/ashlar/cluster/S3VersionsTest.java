@@ -1,0 +1,165 @@
+package dev.ashlar.cluster;
+
+import java.util.ArrayList;
+import java.io.IOException;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import org.junit.jupiter.api.function.Executable;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.model.CommonPrefix;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
+import software.amazon.awssdk.services.s3.model.S3Object;
+
+class S3VersionsTest extends S3Fixture {
+  /** No key is a directory of another, and they straddle the slash and the reserved names. */
+  private static final List<String> KEYS = List.of("-", "a-b", "a.b", "a/x", "a/y/z", "a/y-", "a0", "b/-/c", "b/c-d", "c");
+
+  /** A delete marker has no text. */
+  private record Version(String id, String text) {}
+
+  @Test
+  void randomOperationsMatchAModel() {
+    Random random = new Random(1);
+    SortedMap<String, List<Version>> model = new TreeMap<>();
+    String status = "";
+    for (int step = 0; step < 400; step++) {
+      if (step % 50 == 10) {
+        status = status.equals("Enabled") ? "Suspended" : "Enabled";
+        versioning(status);
+      }
+      String key = KEYS.get(random.nextInt(KEYS.size()));
+      List<Version> versions = model.computeIfAbsent(key, _ -> new ArrayList<>());
+      int action = random.nextInt(10);
+      if (action < 3 && !versions.isEmpty()) {
+        delete(key, versions.remove(random.nextInt(versions.size())).id);
+      } else {
+        String text = action < 5 ? null : "text " + step;
+        String id = text == null ? delete(key, null) : put(key, text);
+        if (!status.equals("Enabled")) {
+          versions.removeIf(version -> version.id.equals("null"));
+        }
+        if (text != null || !status.isEmpty()) {
+          versions.addFirst(new Version(id == null ? "null" : id, text));
+        }
+      }
+      checkReads(key, versions);
+      if (step % 8 == 0) {
+        checkListings(model, List.of("", "a", "a/", "b/").get(random.nextInt(4)), List.of("", "/", "-").get(random.nextInt(3)), List.of(1, 2, 5, 1000).get(random.nextInt(4)));
+      }
+    }
+    fails("BucketNotEmpty", () -> s3.deleteBucket(b -> b.bucket(bucket)));
+    List<ObjectIdentifier> all = new ArrayList<>();
+    model.forEach((key, versions) -> versions.forEach(version -> all.add(ObjectIdentifier.builder().key(key).versionId(version.id).build())));
+    assertEquals(List.of(), s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(all))).errors());
+    s3.deleteBucket(b -> b.bucket(bucket));
+  }
+
+  private void checkReads(String key, List<Version> versions) {
+    if (versions.isEmpty() || versions.getFirst().text == null) {
+      fails("NoSuchKey", () -> get(key, null));
+    } else {
+      assertEquals(versions.getFirst().text, get(key, null));
+    }
+    if (!versions.isEmpty() && versions.getLast().text != null) {
+      assertEquals(versions.getLast().text, get(key, versions.getLast().id));
+    }
+  }
+
+  private void checkListings(SortedMap<String, List<Version>> model, String prefix, String delimiter, int pageSize) {
+    List<String> data = new ArrayList<>();
+    List<String> markers = new ArrayList<>();
+    Set<String> prefixes = new TreeSet<>();
+    Set<String> current = new TreeSet<>();
+    model.forEach((key, versions) -> {
+      int cut = delimiter.isEmpty() ? -1 : key.indexOf(delimiter, prefix.length());
+      for (int i = 0; key.startsWith(prefix) && i < versions.size(); i++) {
+        Version version = versions.get(i);
+        if (cut >= 0) {
+          prefixes.add(key.substring(0, cut + 1));
+        } else {
+          (version.text == null ? markers : data).add(key + " " + version.id + " " + (i == 0));
+        }
+        if (i == 0 && version.text != null) {
+          current.add(cut < 0 ? key : key.substring(0, cut + 1));
+        }
+      }
+    });
+    var pages = s3.listObjectVersionsPaginator(b -> b.bucket(bucket).prefix(prefix).delimiter(delimiter).maxKeys(pageSize)).stream().toList();
+    assertEquals(data, pages.stream().flatMap(page -> page.versions().stream()).map(v -> v.key() + " " + v.versionId() + " " + v.isLatest()).toList());
+    assertEquals(markers, pages.stream().flatMap(page -> page.deleteMarkers().stream()).map(v -> v.key() + " " + v.versionId() + " " + v.isLatest()).toList());
+    assertEquals(List.copyOf(prefixes), pages.stream().flatMap(page -> page.commonPrefixes().stream()).map(CommonPrefix::prefix).toList());
+    assertEquals(
+        List.copyOf(current),
+        s3.listObjectsV2Paginator(b -> b.bucket(bucket).prefix(prefix).delimiter(delimiter).maxKeys(pageSize)).stream()
+            .flatMap(page -> Stream.concat(page.contents().stream().map(S3Object::key), page.commonPrefixes().stream().map(CommonPrefix::prefix)))
+            .sorted()
+            .toList());
+  }
+
+  @Test
+  void copiesUploadsAndLargeObjectsGetVersions() {
+    versioning("Enabled");
+    String large = "x".repeat(3 << 20);
+    String first = put("k", large);
+    String upload = s3.createMultipartUpload(b -> b.bucket(bucket).key("k")).uploadId();
+    String etag = s3.uploadPart(b -> b.bucket(bucket).key("k").uploadId(upload).partNumber(1), RequestBody.fromString("parts")).eTag();
+    var completed = s3.completeMultipartUpload(b -> b.bucket(bucket).key("k").uploadId(upload).multipartUpload(m -> m.parts(CompletedPart.builder().partNumber(1).eTag(etag).build())));
+    assertTrue(completed.location().startsWith("http://127.0.0.1:"), completed.location());
+    var copy = s3.copyObject(b -> b.sourceBucket(bucket).sourceKey("k").sourceVersionId(first).destinationBucket(bucket).destinationKey("k"));
+    assertEquals(first, copy.copySourceVersionId());
+    assertEquals("parts", get("k", completed.versionId()));
+    assertEquals(large, get("k", copy.versionId()));
+    assertEquals(large, get("k", first));
+  }
+
+  @Test
+  void oldVersionsCountInQuotasAndAreInSnapshots() throws IOException {
+    versioning("Enabled");
+    fs.quotas().set(attr("").inode(), 2_500, 0);
+    String first = put("k", "1".repeat(1_000));
+    put("k", "2".repeat(1_000));
+    fails("QuotaExceeded", () -> put("k", "3".repeat(1_000)));
+    fs.snapshots().create(attr("").inode(), "s");
+    delete("k", first);
+    put("k", "3".repeat(1_000));
+    fails("NoSuchVersion", () -> get("k", first));
+    assertEquals("1".repeat(1_000), get(".snapshots/s/k", first));
+  }
+
+  @Test
+  void releasedGatewayCannotSkipVersioning() throws IOException {
+    versioning("Enabled");
+    String id = put("k", "text");
+    assertTrue(fs.objects("/buckets").remove(attr("").inode(), "k", null));
+    fails("NoSuchKey", () -> get("k", null));
+    assertEquals("text", get("k", id));
+    String old = ".s3-versions/k/.s3-version-" + id;
+    fails("NoSuchKey", () -> get(old, null));
+    fails("InvalidRequest", () -> put(old, "other"));
+    fails("InvalidRequest", () -> delete(old, null));
+  }
+
+  @Test
+  void versionIsNotPromotedOverAnotherKey() {
+    versioning("Enabled");
+    put("a", "file");
+    String marker = delete("a", null);
+    String below = put("a/b", "below");
+    fails("KeyConflict", () -> delete("a", marker));
+    delete("a/b", below);
+    delete("a", marker);
+    assertEquals("file", get("a", null));
+  }
+}

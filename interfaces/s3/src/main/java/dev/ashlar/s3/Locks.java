@@ -1,0 +1,182 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
+import java.time.format.DateTimeParseException;
+import java.time.Duration;
+import dev.ashlar.protocol.ErrorCode;
+import io.netty.handler.codec.http.HttpHeaders;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.XmlElement;
+import dev.ashlar.s3.wire.XmlWriter;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
+import dev.ashlar.protocol.message.ObjectLock.Mode;
+
+/** Object lock: the settings of buckets, and the retention and legal hold of versions. */
+record Locks(Storage storage) {
+  private static final String MODE = "x-amz-object-lock-mode";
+  private static final String UNTIL = "x-amz-object-lock-retain-until-date";
+  private static final String LEGAL_HOLD = "x-amz-object-lock-legal-hold";
+  private static final int MAX_YEARS = 100;
+
+  void getConfiguration(Call call) throws IOException {
+    DefaultRetention retention = storage.settings(call.request().bucket()).lock();
+    if (retention == null) {
+      throw S3Error.NO_SUCH_LOCK_CONFIGURATION.because("The bucket has no object lock");
+    }
+    XmlWriter xml = new XmlWriter("ObjectLockConfiguration").add("ObjectLockEnabled", "Enabled");
+    if (retention.mode() != Mode.NONE) {
+      xml.start("Rule").start("DefaultRetention").add("Mode", retention.mode())
+          .add("Days", retention.days() == 0 ? null : retention.days())
+          .add("Years", retention.years() == 0 ? null : retention.years());
+    }
+    call.response().send(xml);
+  }
+
+  void putConfiguration(Call call) throws IOException {
+    XmlElement document = call.document("ObjectLockConfiguration", Call.SMALL_DOCUMENT_BYTES);
+    if (!document.required("ObjectLockEnabled").equals("Enabled")) {
+      throw S3Error.MALFORMED_XML.because("ObjectLockEnabled must be Enabled: object lock cannot be turned off");
+    }
+    List<XmlElement> rules = document.all("Rule");
+    DefaultRetention retention = rules.isEmpty() ? DefaultRetention.NONE : parseRule(rules.getFirst());
+    long bucket = storage.bucket(call.request().bucket());
+    Versioning.configure(() -> storage.versions().setBucketLock(bucket, retention));
+    call.response().send(200);
+  }
+
+  private static DefaultRetention parseRule(XmlElement rule) throws S3Exception {
+    var _ = rule.required("DefaultRetention");
+    XmlElement retention = rule.all("DefaultRetention").getFirst();
+    Mode mode = mode(retention.required("Mode"), S3Error.MALFORMED_XML);
+    String days = retention.optional("Days");
+    if ((days == null) == (retention.optional("Years") == null)) {
+      throw S3Error.MALFORMED_XML.because("DefaultRetention needs either Days or Years");
+    }
+    String text = (days == null ? retention.required("Years") : days).strip();
+    int period = text.matches("\\d{1,9}") ? Integer.parseInt(text) : 0;
+    if (period < 1 || period > MAX_YEARS * (days == null ? 1 : 365)) {
+      throw S3Error.INVALID_RETENTION_PERIOD.because("The default retention must be 1 day to " + MAX_YEARS + " years");
+    }
+    return new DefaultRetention(mode, days == null ? 0 : period, days == null ? period : 0);
+  }
+
+  void getRetention(Call call) throws IOException {
+    ObjectLock lock = find(call).lock();
+    if (lock.mode() == Mode.NONE) {
+      throw S3Error.NO_SUCH_RETENTION.because("The version has no retention");
+    }
+    call.response().send(new XmlWriter("Retention").add("Mode", lock.mode()).addTime("RetainUntilDate", Instant.ofEpochMilli(lock.untilMs())));
+  }
+
+  void putRetention(Call call) throws IOException {
+    XmlElement document = call.document("Retention", Call.SMALL_DOCUMENT_BYTES);
+    long inode = find(call).attr().inode();
+    ObjectLock lock = retention(document.optional("Mode"), document.optional("RetainUntilDate"), S3Error.MALFORMED_XML);
+    change(call, inode, () -> storage.versions().setRetention(inode, lock.mode(), lock.untilMs(), bypasses(call)));
+  }
+
+  void getLegalHold(Call call) throws IOException {
+    call.response().send(new XmlWriter("LegalHold").add("Status", find(call).lock().legalHold() ? "ON" : "OFF"));
+  }
+
+  void putLegalHold(Call call) throws IOException {
+    XmlElement document = call.document("LegalHold", Call.SMALL_DOCUMENT_BYTES);
+    long inode = find(call).attr().inode();
+    boolean on = isOn(document.required("Status"), S3Error.MALFORMED_XML);
+    change(call, inode, () -> storage.versions().setLegalHold(inode, on));
+  }
+
+  private static void change(Call call, long inode, Calls.Action<AshlarException> change) throws IOException {
+    try {
+      change.run();
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.CONFLICT) {
+        throw S3Error.INVALID_REQUEST.because(String.valueOf(e.getMessage()), e);
+      }
+      throw e.isMissing(inode) ? StoredObject.missing() : e;
+    }
+    call.response().send(200);
+  }
+
+  private StoredObject find(Call call) throws IOException {
+    Request request = call.request();
+    ObjectReply.Resolved resolved = storage.resolve(request.bucket(), request.key(), Versioning.id(request), List.of(ObjectLock.XATTR));
+    requireEnabled(resolved);
+    return Versioning.require(call, resolved.found());
+  }
+
+  private static void requireEnabled(ObjectReply.Resolved resolved) throws S3Exception {
+    if (resolved.settings().lock() == null) {
+      throw S3Error.INVALID_REQUEST.because("The bucket has no object lock: enable that first");
+    }
+  }
+
+  static boolean bypasses(Call call) {
+    return "true".equalsIgnoreCase(call.request().header("x-amz-bypass-governance-retention"));
+  }
+
+  /** The lock that the headers of a request want for a new object, if its bucket allows it. */
+  ObjectLock requested(Request request, ObjectReply.Resolved target) throws S3Exception {
+    ObjectLock retention = retention(request.header(MODE), request.header(UNTIL), S3Error.INVALID_ARGUMENT);
+    boolean held = isOn(request.headers().get(LEGAL_HOLD, "OFF"), S3Error.INVALID_ARGUMENT);
+    if (retention.mode() != Mode.NONE || held) {
+      requireEnabled(target);
+    }
+    if (retention.mode() == Mode.COMPLIANCE && retention.untilMs() - storage.clock().millis() > target.maxComplianceMs()) {
+      throw S3Error.INVALID_REQUEST.because(
+          "A retention in compliance mode can last " + Duration.ofMillis(target.maxComplianceMs()).toDays() + " days at most; the masters' setting is --max-lock");
+    }
+    return new ObjectLock(retention.mode(), retention.untilMs(), held);
+  }
+
+  static void describe(ObjectLock lock, HttpHeaders headers) {
+    if (lock.mode() != Mode.NONE) {
+      headers.set(MODE, lock.mode()).set(UNTIL, Instant.ofEpochMilli(lock.untilMs()).toString());
+    }
+    if (lock.legalHold()) {
+      headers.set(LEGAL_HOLD, "ON");
+    }
+  }
+
+  private ObjectLock retention(@Nullable String mode, @Nullable String until, S3Error malformed) throws S3Exception {
+    if (mode == null && until == null) {
+      return ObjectLock.NONE;
+    }
+    if (mode == null || until == null) {
+      throw malformed.because("A retention needs both a mode and a date");
+    }
+    Mode parsed = mode(mode, malformed);
+    try {
+      Instant date = Instant.parse(until.strip());
+      if (!date.isAfter(storage.clock().instant()) || date.isAfter(Instant.ofEpochMilli(ObjectLock.MAX_UNTIL_MS))) {
+        throw S3Error.INVALID_ARGUMENT.because("The date of a retention must be in the future, and before the year 10000");
+      }
+      return new ObjectLock(parsed, date.toEpochMilli(), false);
+    } catch (DateTimeParseException e) {
+      throw malformed.because("The date of a retention must have the form 2030-01-31T12:00:00Z", e);
+    }
+  }
+
+  private static Mode mode(String text, S3Error malformed) throws S3Exception {
+    if (!text.equals("GOVERNANCE") && !text.equals("COMPLIANCE")) {
+      throw malformed.because("The mode of a retention must be GOVERNANCE or COMPLIANCE");
+    }
+    return Mode.valueOf(text);
+  }
+
+  private static boolean isOn(String text, S3Error malformed) throws S3Exception {
+    if (!text.equals("ON") && !text.equals("OFF")) {
+      throw malformed.because("The status of a legal hold must be ON or OFF");
+    }
+    return text.equals("ON");
+  }
+}
