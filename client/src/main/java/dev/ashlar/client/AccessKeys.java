@@ -1,5 +1,9 @@
 package dev.ashlar.client;
 
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import dev.ashlar.protocol.message.KeyLimits;
+import java.util.Map;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
@@ -33,12 +37,18 @@ public final class AccessKeys {
    */
   public Created create(String name, List<String> buckets, boolean readOnly)
       throws AshlarException {
+    return create(name, buckets, readOnly, KeyLimits.NONE);
+  }
+
+  /** Limits need feature level 5. */
+  public Created create(String name, List<String> buckets, boolean readOnly, KeyLimits limits) throws AshlarException {
     requireSupport();
     AccessKey key =
         new AccessKey(
             "AK" + random(ID_CHARACTERS, 18), name, buckets, readOnly, services.world().wallMs());
     String secret = random(SECRET_CHARACTERS, 40);
-    services.masters().run(new ObjectCommand.CreateAccessKey(key, secret));
+    ObjectCommand.CreateAccessKey create = new ObjectCommand.CreateAccessKey(key, secret);
+    services.masters().run(limits.equals(KeyLimits.NONE) ? create : new ObjectCommand.CreateLimitedKey(create, limits));
     return new Created(key, secret);
   }
 
@@ -75,6 +85,26 @@ public final class AccessKeys {
     return services
         .masters()
         .query(new ObjectRequest.Verify(id, scope, text, signature), ObjectReply.Verified.class);
+  }
+
+  /** The limits of the keys that have any, by their ids. */
+  public Map<String, KeyLimits> limits() throws AshlarException {
+    if (!services.level().atLeast(FeatureLevel.OBJECT_VERSIONS)) {
+      return Map.of();
+    }
+    ObjectReply.LimitedKeys all = services.masters().query(new ObjectRequest.ListKeyLimits(), ObjectReply.LimitedKeys.class);
+    return IntStream.range(0, all.ids().size()).boxed().collect(Collectors.toMap(all.ids()::get, all.limits()::get));
+  }
+
+  /** See {@link ObjectRequest.Authenticate}. */
+  public ObjectReply.Authenticated authenticate(String id, String scope, String text, String signature) throws AshlarException {
+    if (services.level().recentlyAtLeast(FeatureLevel.OBJECT_VERSIONS)) {
+      return services.masters().query(new ObjectRequest.Authenticate(new ObjectRequest.Verify(id, scope, text, signature)), ObjectReply.Authenticated.class);
+    }
+    if (scope.isEmpty()) {
+      FeatureLevel.require(services.level().current(), FeatureLevel.OBJECT_VERSIONS, "Signature Version 2");
+    }
+    return new ObjectReply.Authenticated(verify(id, scope, text, signature), KeyLimits.NONE);
   }
 
   /** Fails unless the cluster's feature level has keys and objects. */

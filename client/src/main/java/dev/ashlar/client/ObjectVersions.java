@@ -36,8 +36,8 @@ public final class ObjectVersions {
     return services.level().recentlyAtLeast(FeatureLevel.OBJECT_VERSIONS);
   }
 
-  /** See {@link ObjectRequest.Resolve}. */
-  public ObjectReply.Resolved find(String bucket, String key, String version, List<String> xattrs) throws AshlarException {
+  /** See {@link ObjectRequest.ResolveObject}. */
+  public ObjectReply.ResolvedObject find(String bucket, String key, String version, List<String> xattrs) throws AshlarException {
     return resolve(new ObjectRequest.Find(root, bucket, key, xattrs, 0), version);
   }
 
@@ -47,11 +47,11 @@ public final class ObjectVersions {
     return store.opened(key, resolve(find, version).found());
   }
 
-  private ObjectReply.Resolved resolve(ObjectRequest.Find find, String version) throws AshlarException {
+  private ObjectReply.ResolvedObject resolve(ObjectRequest.Find find, String version) throws AshlarException {
     if (requireSupportFor(version)) {
-      return services.masters().query(new ObjectRequest.Resolve(find, version), ObjectReply.Resolved.class);
+      return services.masters().query(new ObjectRequest.ResolveObject(find, version), ObjectReply.ResolvedObject.class);
     }
-    return new ObjectReply.Resolved(services.masters().query(find, ObjectReply.Found.class), BucketSettings.NONE, 0);
+    return new ObjectReply.ResolvedObject(services.masters().query(find, ObjectReply.Found.class), BucketSettings.NONE, 0);
   }
 
   /** Returns whether the cluster has versions, and fails if this one needs them. */

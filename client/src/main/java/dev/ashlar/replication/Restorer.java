@@ -1,5 +1,7 @@
 package dev.ashlar.replication;
 
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.client.Paths;
@@ -100,7 +102,11 @@ public final class Restorer {
           String.join("/", path) + " is not in the snapshot " + snapshot.name());
     }
     List<MasterReply.Entry> live = follow(fs, snapshot.directory(), path);
-    if (path.isEmpty()) {
+    if (live.size() == path.size()) {
+      requireNoObjectLock(fs, whole, path.isEmpty() ? snapshot.directory() : live.getLast().attr().inode());
+    }
+
+if (path.isEmpty()) {
       new RemovalCheck(fs).requirePart(snapshot.directory(), snapshot.root(), skipped);
     } else if (live.size() == path.size() && live.getLast().attr().isDirectory()) {
       long old = wanted.getLast().attr().inode();
@@ -120,6 +126,13 @@ public final class Restorer {
         // Last, because its marker may be the snapshot that is restored.
         TreeReceiver.forgetInterrupted(fs, snapshot.directory());
       }
+    }
+  }
+
+  /** Refuses before the first change, because the masters would refuse half way. */
+  private static void requireNoObjectLock(AshlarFileSystem fs, String path, long inode) throws AshlarException {
+    if (Calls.recover(() -> fs.getxattr(inode, ObjectLock.XATTR).length >= 0, () -> false, ErrorCode.NO_ATTRIBUTE, ErrorCode.INVALID)) {
+      throw new AshlarException(ErrorCode.PERMISSION, path + " has or may have locked S3 objects, which a restore cannot replace: restore another part of the snapshot, or copy files out of it");
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import dev.ashlar.client.AccessKeys;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.message.Attr;
@@ -31,7 +32,7 @@ abstract class S3Fixture {
   private S3Gateway gateway;
   private int tests;
   AshlarFileSystem fs;
-  S3Client s3;
+  S3Client s3; String endpoint; AccessKeys.Created key;
   String bucket;
 
   @BeforeAll
@@ -40,9 +41,10 @@ abstract class S3Fixture {
     cluster.start();
     fs = cluster.connect();
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
-    gateway = new S3Gateway(fs, new S3Gateway.Settings(address, "/buckets", "", null, Duration.ofHours(1), HttpServer.Limits.DEFAULT), InstantSource.system(), (_, _, _, _) -> {});
-    s3 = S3GatewayTest.connect("127.0.0.1:" + gateway.port(), fs.accessKeys().create("all", List.of(), false));
-  }
+    gateway = new S3Gateway(fs, new S3Gateway.Settings(address, "/buckets", "", null, Duration.ofHours(1), HttpServer.Limits.DEFAULT, true), InstantSource.system(), (_, _, _, _) -> {});
+    endpoint = "127.0.0.1:" + gateway.port();
+    key = fs.accessKeys().create("all", List.of(), false);
+    s3 = S3GatewayTest.connect(endpoint, key); }
 
   @AfterAll
   void stop() {

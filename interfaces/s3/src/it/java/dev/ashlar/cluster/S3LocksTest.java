@@ -1,5 +1,7 @@
 package dev.ashlar.cluster;
 
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.replication.Restorer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.client.AttrChange;
@@ -105,6 +107,15 @@ class S3LocksTest extends S3Fixture {
     fails("InvalidRequest", () -> retain("COMPLIANCE", far, false));
     fails("InvalidRequest", () -> putLocked("k", "COMPLIANCE", far));
     fails("InvalidBucketState", () -> versioning("Suspended"));
+  }
+
+  @Test
+  void restoreIsRefusedBeforeItChangesAnything() throws IOException {
+    var snapshot = fs.snapshots().create(attr("").inode(), "s");
+    put("a", "unlocked");
+    putLocked("k", "COMPLIANCE", tomorrow);
+    assertThrows(AshlarException.class, () -> Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {}));
+    assertEquals("unlocked", get("a", null));
   }
 
   @Test

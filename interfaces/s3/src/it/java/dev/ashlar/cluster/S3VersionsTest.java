@@ -1,5 +1,7 @@
 package dev.ashlar.cluster;
 
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.replication.Restorer;
 import java.util.ArrayList;
 import java.io.IOException;
 import java.util.List;
@@ -136,6 +138,19 @@ class S3VersionsTest extends S3Fixture {
     put("k", "3".repeat(1_000));
     fails("NoSuchVersion", () -> get("k", first));
     assertEquals("1".repeat(1_000), get(".snapshots/s/k", first));
+  }
+
+  @Test
+  void restoreBringsBackOldVersions() throws IOException {
+    versioning("Enabled");
+    String first = put("k", "first");
+    String second = put("k", "second");
+    var snapshot = fs.snapshots().create(attr("").inode(), "s");
+    delete("k", first);
+    put("k", "third");
+    Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
+    assertEquals(List.of(second, first), s3.listObjectVersions(b -> b.bucket(bucket)).versions().stream().map(v -> v.versionId()).toList());
+    assertEquals("first", get("k", first));
   }
 
   @Test

@@ -1,5 +1,8 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.protocol.message.KeyLimits;
+import java.util.regex.Matcher;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
@@ -33,7 +36,7 @@ record Buckets(Storage storage) {
         buckets(
             Listings.fromToken(request.parameter("continuation-token")),
             limit + 1,
-            name -> name.startsWith(request.parameter("prefix")) && call.accessKey().covers(name));
+            name -> name.startsWith(request.parameter("prefix")) && call.access().key().covers(name));
     XmlWriter xml =
         Call.addOwner(new XmlWriter("ListAllMyBucketsResult"), "Owner").start("Buckets");
     // The access time of a directory is that of its creation.
@@ -95,10 +98,17 @@ record Buckets(Storage storage) {
     }
     boolean locks = "true".equalsIgnoreCase(call.request().header("x-amz-bucket-object-lock-enabled"));
     if (locks) {
-      storage.versions().requireSupport();
+      call.access().requireWholeBucket();
+ storage.versions().requireSupport();
     }
-    try {
-      storage.fs().mkdir(storage.fs().mkdirs(storage.root(), 0755).inode(), name, 0755);
+    try { long bucket = storage.fs().mkdir(storage.fs().mkdirs(storage.root(), 0755).inode(), name, 0755).inode();
+      Matcher owner = KeyLimits.OWNER.matcher(call.access().limits().owner());
+      if (owner.matches()) {
+        var _ = storage.fs().setattr(bucket, AttrChange.NONE.uid(Integer.parseInt(owner.group(1))).gid(Integer.parseInt(owner.group(2))));
+      }
+      if (Acls.isPublic(call.request())) {
+        storage.setXattr(bucket, Xattrs.ACL, Acls.PUBLIC);
+      }
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.EXISTS) {
         throw e;

@@ -34,16 +34,16 @@ final class Call implements AutoCloseable {
   record Memory(Slots responses, Slots requests, Slots streams) {}
 
   private final Request request;
-  private final AccessKey key;
+  private final Access access;
   private final Payload payload;
   private final Response response;
   private final Memory memory;
   private @Nullable Slots documentSlot;
   private boolean hasStreamSlot;
 
-  Call(Request request, AccessKey key, Payload payload, Response response, Memory memory) {
+  Call(Request request, Access access, Payload payload, Response response, Memory memory) {
     this.request = request;
-    this.key = key;
+    this.access = access;
     this.payload = payload;
     this.response = response;
     this.memory = memory;
@@ -53,9 +53,7 @@ final class Call implements AutoCloseable {
     return request;
   }
 
-  AccessKey accessKey() {
-    return key;
-  }
+  Access access() { return access; }
 
   Payload payload() {
     return payload;
@@ -65,21 +63,9 @@ final class Call implements AutoCloseable {
     return response;
   }
 
-  void requireAccess(String bucket, boolean writes) throws S3Exception {
-    if (!key.covers(bucket) || (writes && key.readOnly())) {
-      throw S3Error.ACCESS_DENIED.because(
-          "The key '"
-              + key.name()
-              + "' "
-              + (key.covers(bucket) ? "is read-only" : "is for other buckets"));
-    }
-    if (!S3Names.isBucket(bucket)) {
-      throw S3Error.INVALID_BUCKET_NAME.because(
-          "The name of the bucket is invalid: " + S3Names.BUCKET_RULE);
-    }
-  }
+  
 
-  /** The URL by which the client reaches a path of this gateway. */
+/** The URL by which the client reaches a path of this gateway. */
   String url(String path) {
     boolean tls = response.exchange().tls() != null || "https".equalsIgnoreCase(request.header("x-forwarded-proto"));
     return (tls ? "https://" : "http://") + response.exchange().request().headers().get("host", "") + Uris.encodePath(path);

@@ -123,7 +123,7 @@ record Completion(Storage storage) {
     }
     Digest digest =
         new Digest(etag(listed.values()), checksum(request, upload, parts), upload.id());
-    new Target(storage, call, upload.lock())
+    new Target(storage, call, upload)
         .compose(ranges, digest, Part.addTo(Metadata.of(upload.node()).toOptions(), parts));
     return digest;
   }

@@ -129,8 +129,7 @@ record Copies(Storage storage) {
     if (path.length == 1 || path[1].isEmpty()) {
       throw S3Error.INVALID_ARGUMENT.because(SOURCE + " must be BUCKET/KEY");
     }
-    call.requireAccess(path[0], false);
-    S3Names.requireKey(path[1]);
+    call.access().requireBucket(path[0], false); call.access().requireKey(path[1]);
     return new Source(path[0], path[1], version);
   }
 

@@ -123,7 +123,7 @@ void deleteMany(Call call) throws IOException {
   }
 
   private ObjectReply.Deleted delete(Call call, long bucket, XmlElement object) throws IOException {
-    S3Names.requireKey(object.required("Key"));
+    call.access().requireKey(object.required("Key"));
     return delete(call, bucket, object.required("Key"), Versioning.id(object.optional("VersionId")),
 
 new Expected(

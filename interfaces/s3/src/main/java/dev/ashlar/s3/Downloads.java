@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.ObjectStore;
 import dev.ashlar.s3.wire.Checksum;
@@ -36,6 +37,9 @@ record Downloads(Storage storage) {
         request.method().equals("HEAD")
             ? new ObjectStore.Opened(storage.versions().find(request.bucket(), request.key(), version, xattrs).found(), null)
             : storage.versions().open(request.bucket(), request.key(), version, xattrs)) {
+      if (call.access().needsPublicAcl() && !Acls.isPublic(opened.found().object())) {
+        throw Authenticator.anonymous();
+      }
       StoredObject object = Versioning.require(call, opened.found());
 
 HttpHeaders headers = response.headers();

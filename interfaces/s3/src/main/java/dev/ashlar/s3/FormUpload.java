@@ -44,13 +44,10 @@ final class FormUpload {
     try (Call call =
         new Call(
             request,
-            policy.key(),
-            Payload.of(request.headers(), policy, reader),
+            Access.of(policy.key(), storage.clock().instant()), Payload.of(request.headers(), policy, reader),
             response,
             memory)) {
-      call.requireAccess(request.bucket(), true);
-      S3Names.requireKey(request.key());
-      Routes.requireSupported(request.headers());
+      call.access().requireBucket(request.bucket(), true); call.access().requireKey(request.key()); Routes.requireSupported(storage, call);
       var _ = call.payload().limitedTo(Puts.MAX_BYTES).withChecksum(null);
       String tagging = form.get("tagging");
       Metadata metadata =
@@ -120,8 +117,7 @@ final class FormUpload {
   private static Request toPut(String bucket, Map<String, String> form) throws S3Exception {
     Request put =
         new Request(
-            "PUT",
-            "",
+            "PUT", "", "",
             bucket,
             form.getOrDefault("key", ""),
             new TreeMap<>(),

@@ -91,7 +91,7 @@ record Locks(Storage storage) {
   void putLegalHold(Call call) throws IOException {
     XmlElement document = call.document("LegalHold", Call.SMALL_DOCUMENT_BYTES);
     long inode = find(call).attr().inode();
-    boolean on = isOn(document.required("Status"), S3Error.MALFORMED_XML);
+    boolean on = isOn(document.required("Status"), S3Error.MALFORMED_XML); if (!on) { call.access().requireDelete(); }
     change(call, inode, () -> storage.versions().setLegalHold(inode, on));
   }
 
@@ -109,23 +109,22 @@ record Locks(Storage storage) {
 
   private StoredObject find(Call call) throws IOException {
     Request request = call.request();
-    ObjectReply.Resolved resolved = storage.resolve(request.bucket(), request.key(), Versioning.id(request), List.of(ObjectLock.XATTR));
+    ObjectReply.ResolvedObject resolved = storage.resolve(request.bucket(), request.key(), Versioning.id(request), List.of(ObjectLock.XATTR));
     requireEnabled(resolved);
     return Versioning.require(call, resolved.found());
   }
 
-  private static void requireEnabled(ObjectReply.Resolved resolved) throws S3Exception {
+  private static void requireEnabled(ObjectReply.ResolvedObject resolved) throws S3Exception {
     if (resolved.settings().lock() == null) {
       throw S3Error.INVALID_REQUEST.because("The bucket has no object lock: enable that first");
     }
   }
 
-  static boolean bypasses(Call call) {
-    return "true".equalsIgnoreCase(call.request().header("x-amz-bypass-governance-retention"));
+  static boolean bypasses(Call call) { return !call.access().limits().noDelete() && "true".equalsIgnoreCase(call.request().header("x-amz-bypass-governance-retention"));
   }
 
   /** The lock that the headers of a request want for a new object, if its bucket allows it. */
-  ObjectLock requested(Request request, ObjectReply.Resolved target) throws S3Exception {
+  ObjectLock requested(Request request, ObjectReply.ResolvedObject target) throws S3Exception {
     ObjectLock retention = retention(request.header(MODE), request.header(UNTIL), S3Error.INVALID_ARGUMENT);
     boolean held = isOn(request.headers().get(LEGAL_HOLD, "OFF"), S3Error.INVALID_ARGUMENT);
     if (retention.mode() != Mode.NONE || held) {

@@ -37,9 +37,9 @@ record Multipart(Storage storage) {
     Algorithm algorithm = algorithm(request);
     boolean composite = isComposite(algorithm, request.header(Checksum.TYPE_HEADER));
     Metadata metadata = Metadata.of(request);
-    ObjectReply.Resolved target = Target.findFree(storage, request, List.of());
+    ObjectReply.ResolvedObject target = Target.findFree(storage, request, List.of());
     ObjectLock lock = new Locks(storage).requested(request, target);
-    String id = new Uploads(storage).create(target.found().bucket(), request.key(), metadata, lock, algorithm, composite);
+    String id = new Uploads(storage).create(target.found().bucket(), request.key(), Acls.isPublic(request) ? metadata.toOptions().withXattr(Xattrs.ACL, Acls.PUBLIC) : metadata.toOptions(), lock, algorithm, composite);
     if (algorithm != null) {
       call.response()
           .headers()

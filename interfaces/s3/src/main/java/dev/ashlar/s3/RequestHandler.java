@@ -57,16 +57,17 @@ final class RequestHandler implements HttpServer.Handler {
         return;
       }
       Signature signature = authenticator.authenticate(request);
+      if (signature == null && (!storage.allowsPublic() || !PublicAccess.isRead(request))) {
+        throw Authenticator.anonymous();
+      }
       Routes.Route route = routes.find(request);
       operation = route.name();
-      try (Call call =
-          new Call(
-              request,
-              signature.key(),
+      Access access = signature == null ? new PublicAccess(storage).authorize(operation, request) : Access.of(signature.signer(), storage.clock().instant());
+      try (Call call = new Call( request, access,
               Payload.of(request, signature, exchange),
               response,
               memory)) {
-        route.run(call);
+        route.run(storage, call);
       }
     } catch (IOException | RuntimeException e) {
       S3Exception failure = translate(e);

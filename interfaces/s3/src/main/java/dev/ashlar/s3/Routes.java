@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.s3.auth.SignatureV2;
 import java.util.regex.Pattern;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.wire.Request;
@@ -25,7 +26,7 @@ final class Routes {
           "delete",
           "legal-hold",
           "list-type",
-          "location", "object-lock", "restore",
+          "location", "object-lock", "policy", "restore",
           "retention",
           "select",
           "tagging",
@@ -49,7 +50,7 @@ final class Routes {
   /** The accepted values of these headers, which all request the gateway's default behavior. */
   private static final Map<String, Set<String>> SUPPORTED_VALUES =
       Map.of(
-          "x-amz-acl", Set.of("", "private", "bucket-owner-full-control"),
+          "x-amz-acl", Set.of("", "private", "bucket-owner-full-control", "public-read"),
           "x-amz-storage-class", Set.of("", "standard"),
           "x-amz-bucket-object-lock-enabled", Set.of("false", "true"),
           "x-amz-object-ownership", Set.of("bucketownerenforced"));
@@ -69,26 +70,20 @@ final class Routes {
    * @param parameters the known ones; null to allow any
    */
   record Route(String name, Operation operation, @Nullable Set<String> parameters) {
-    void run(Call call) throws IOException {
-      Request request = call.request();
-      if (!request.bucket().isEmpty() || !request.key().isEmpty()) {
-        call.requireAccess(
-            request.bucket(), !request.method().equals("GET") && !request.method().equals("HEAD"));
-      }
-      if (!request.key().isEmpty()) {
-        S3Names.requireKey(request.key());
-      }
-      for (String name : request.query().keySet()) {
+    void run(Storage storage, Call call) throws IOException { Request request = call.request();
+ call.access().require(name, request);
+
+for (String name : request.query().keySet()) {
         boolean looksLikeSubresource = request.parameter(name).isEmpty() && SUBRESOURCE.matcher(name).matches();
         if ((parameters == null ? looksLikeSubresource : !parameters.contains(name)) 
             && !SUBRESOURCES.contains(name)
-            && !IGNORED.contains(name)
+            && !IGNORED.contains(name) && !(SignatureV2.PARAMETERS.contains(name) && request.query().containsKey("AWSAccessKeyId"))
             && !(Authenticator.isAmzName(name) && !request.headers().contains("authorization"))) {
           throw unsupported("The parameter '" + name + "'");
         }
       }
       
-      requireSupported(request.headers());
+      requireSupported(storage, call);
       operation.run(call);
     }
   }
@@ -115,6 +110,10 @@ final class Routes {
     Versioning versioning = new Versioning(storage);
     add("GET /bucket?versioning", "GetBucketVersioning", versioning::get);
     add("PUT /bucket?versioning", "PutBucketVersioning", versioning::put);
+    PublicAccess policies = new PublicAccess(storage);
+    add("GET /bucket?policy", "GetBucketPolicy", policies::get);
+    add("PUT /bucket?policy", "PutBucketPolicy", policies::put);
+    add("DELETE /bucket?policy", "DeleteBucketPolicy", policies::delete);
     Locks locks = new Locks(storage);
     add("GET /bucket?object-lock", "GetObjectLockConfiguration", locks::getConfiguration);
     add("PUT /bucket?object-lock", "PutObjectLockConfiguration", locks::putConfiguration);
@@ -228,8 +227,11 @@ Listings listings = new Listings(storage);
     return route;
   }
 
-  static void requireSupported(HttpHeaders headers) throws S3Exception {
-    for (Map.Entry<String, String> header : headers) {
+  static void requireSupported(Storage storage, Call call) throws S3Exception {
+    if (Acls.isPublic(call.request())) {
+      PublicAccess.requireAllowed(storage);
+    }
+    for (Map.Entry<String, String> header : call.request().headers()) {
       String name = header.getKey().toLowerCase(Locale.ROOT);
       Set<String> values = SUPPORTED_VALUES.get(name);
       if (values != null && !values.contains(header.getValue().toLowerCase(Locale.ROOT))) {

@@ -39,6 +39,7 @@ public final class S3Gateway implements AutoCloseable {
    * @param domain the base domain of virtual-hosted buckets; empty for none
    * @param tls null for plain HTTP
    * @param uploadExpiry how long a multipart upload stays without a new part
+   * @param allowPublic whether unsigned requests can read what policies and ACLs make public
    */
   public record Settings(
       InetSocketAddress address,
@@ -46,15 +47,19 @@ public final class S3Gateway implements AutoCloseable {
       String domain,
       @Nullable SslContext tls,
       Duration uploadExpiry,
-      HttpServer.Limits limits) {}
+      HttpServer.Limits limits, boolean allowPublic) {
+    public Settings(InetSocketAddress address, String root, String domain, @Nullable SslContext tls, Duration uploadExpiry, HttpServer.Limits limits) {
+      this(address, root, domain, tls, uploadExpiry, limits, false);
+    }
+  }
 
   /** Starts to listen. The caller closes the client afterwards. */
   public S3Gateway(
       AshlarFileSystem fs, Settings settings, InstantSource clock, OperationObserver observer)
       throws IOException {
-    Storage storage = new Storage(fs, settings.root, clock);
+    Storage storage = new Storage(fs, settings.root, clock, settings.allowPublic);
     Authenticator authenticator =
-        new Authenticator(new KeyCache(fs.accessKeys()::verify, System::nanoTime), clock);
+        new Authenticator(new KeyCache(fs.accessKeys()::authenticate, System::nanoTime), clock);
     server =
         new HttpServer(
             settings.address,

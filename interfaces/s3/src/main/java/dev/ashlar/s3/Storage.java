@@ -25,7 +25,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** The gateway's cluster client and its root directory, with helpers that operations share. */
-record Storage(AshlarFileSystem fs, String root, InstantSource clock) {
+record Storage(AshlarFileSystem fs, String root, InstantSource clock, boolean allowsPublic) {
   private static final int PARALLEL_COMMANDS = 16;
 
   @FunctionalInterface
@@ -47,8 +47,8 @@ record Storage(AshlarFileSystem fs, String root, InstantSource clock) {
   }
 
   /** Like {@link #find}, for a version or, with the empty text, the latest. */
-  ObjectReply.Resolved resolve(String bucket, String key, String version, List<String> xattrs) throws IOException {
-    ObjectReply.Resolved resolved = versions().find(bucket, key, version, xattrs);
+  ObjectReply.ResolvedObject resolve(String bucket, String key, String version, List<String> xattrs) throws IOException {
+    ObjectReply.ResolvedObject resolved = versions().find(bucket, key, version, xattrs);
     var _ = requireBucket(resolved.found());
     return resolved;
   }

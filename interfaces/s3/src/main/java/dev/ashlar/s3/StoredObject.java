@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
 /** An existing S3 object or upload part: its file's metadata and its {@link Digest}. */
 record StoredObject(ObjectReply.Node node, Digest digest) {
   static final List<String> DIGEST_ONLY = List.of(Xattrs.DIGEST);
-  static final List<String> WITHOUT_PARTS = List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, ObjectLock.XATTR);
+  static final List<String> WITHOUT_PARTS = List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, ObjectLock.XATTR, Xattrs.ACL);
   static final List<String> WITH_PARTS =
       List.of(
-          Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, Xattrs.PART_SIZES, Xattrs.PART_CHECKSUMS, ObjectLock.XATTR);
+          Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, Xattrs.PART_SIZES, Xattrs.PART_CHECKSUMS, ObjectLock.XATTR, Xattrs.ACL);
 
   StoredObject(ObjectReply.Node node) {
     this(node, Digest.of(node));

@@ -1,5 +1,7 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.message.KeyLimits;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import dev.ashlar.protocol.message.BucketSettings;
 import org.jspecify.annotations.Nullable;
 import dev.ashlar.protocol.message.ObjectLock;
@@ -39,7 +41,9 @@ final class Target {
   private final Response response;
   private final ObjectReply.Found found;
   private final boolean versioned;
-  private final ObjectLock lock;
+  private final Access access;
+ private final boolean isPublic;
+ private final ObjectLock lock;
   private final long modifiedNs;
 
   Target(Storage storage, Call call) throws IOException {
@@ -47,29 +51,36 @@ final class Target {
   }
 
   /**
-   * @param lock null for that in the headers of the request
+   * @param upload has the lock and the ACL of the object; null for those in the request
    */
-  Target(Storage storage, Call call, @Nullable ObjectLock lock) throws IOException {
+  Target(Storage storage, Call call, Uploads.@Nullable Upload upload) throws IOException { access = call.access();
     this.storage = storage;
     request = call.request();
     response = call.response();
     preconditions = new Preconditions(request);
     modifiedNs = storage.nowNs();
-    ObjectReply.Resolved resolved = check();
+    ObjectReply.ResolvedObject resolved = check();
     found = resolved.found();
     versioned = resolved.settings().versioning() == BucketSettings.Versioning.ENABLED;
-    this.lock = lock == null ? new Locks(storage).requested(request, resolved) : lock;
+    lock = upload == null ? new Locks(storage).requested(request, resolved) : upload.lock();
+    isPublic = upload == null ? Acls.isPublic(request) : Acls.isPublic(upload.node());
+    if (!versioned && !isDirectory() && StoredObject.of(found) != null) {
+      access.requireDelete();
+    }
+    if (resolved.settings().versioning() == BucketSettings.Versioning.SUSPENDED) {
+      access.requireDelete(); // the commit would delete an old null version
+    }
   }
 
-  private ObjectReply.Resolved check() throws IOException {
-    ObjectReply.Resolved now = findFree(storage, request, preconditions.restrictsChange() ? StoredObject.DIGEST_ONLY : List.of());
+  private ObjectReply.ResolvedObject check() throws IOException {
+    ObjectReply.ResolvedObject now = findFree(storage, request, preconditions.restrictsChange() ? StoredObject.DIGEST_ONLY : List.of());
     preconditions.requireForChange(StoredObject.of(now.found()));
     return now;
   }
 
   /** Looks up the key, and fails if it conflicts with a file, or a directory that has any. */
-  static ObjectReply.Resolved findFree(Storage storage, Request request, List<String> xattrs) throws IOException {
-    ObjectReply.Resolved now = storage.resolve(request.bucket(), request.key(), "", xattrs);
+  static ObjectReply.ResolvedObject findFree(Storage storage, Request request, List<String> xattrs) throws IOException {
+    ObjectReply.ResolvedObject now = storage.resolve(request.bucket(), request.key(), "", xattrs);
     if (now.found().blocked() && !request.key().endsWith("/")) {
       new EmptyTrees(storage).makeWay(now.found().bucket(), request.key());
       now = storage.resolve(request.bucket(), request.key(), "", xattrs);
@@ -92,7 +103,7 @@ Instant modified() {
   private StageOptions stageOptions() {
     return StageOptions.DEFAULT
         .withModified(modifiedNs)
-        .withReplace(!preconditions.restrictsChange() || StoredObject.of(found) != null);
+        .withReplace(StoredObject.of(found) != null || (!preconditions.restrictsChange() && (versioned || !access.limits().noDelete())));
   }
 
   /** Stores the payload of a call. */
@@ -147,6 +158,12 @@ Instant modified() {
   private void commit(CommitOptions options, Commit commit) throws IOException {
     StoredObject old = StoredObject.of(found);
     CommitOptions all = lock.equals(ObjectLock.NONE) || isDirectory() ? options : options.withXattr(ObjectLock.XATTR, lock.toBytes());
+    if (isPublic) {
+      all = all.withXattr(Xattrs.ACL, Acls.PUBLIC);
+    }
+    if (!access.limits().owner().isEmpty()) {
+      all = all.withXattr(KeyLimits.OWNER_XATTR, access.limits().owner().getBytes(US_ASCII));
+    }
     try {
       Attr file = commit.run(preconditions.restrictsChange() && old != null ? all.ifUnchanged(old.attr()) : all);
       if (versioned) {

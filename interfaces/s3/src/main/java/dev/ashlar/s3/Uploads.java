@@ -1,5 +1,6 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.client.CommitOptions;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.client.StageOptions;
@@ -85,7 +86,7 @@ record Uploads(Storage storage) {
   }
 
   String create(
-      long bucket, String key, Metadata metadata, ObjectLock lock, @Nullable Algorithm algorithm, boolean composite)
+      long bucket, String key, CommitOptions options, ObjectLock lock, @Nullable Algorithm algorithm, boolean composite)
       throws AshlarException {
     long area = area();
     if (area == 0) {
@@ -109,7 +110,7 @@ record Uploads(Storage storage) {
             area,
             bucket + "/" + id,
             false,
-            Xattrs.with(metadata.toOptions(), Xattrs.DIGEST, fields));
+            Xattrs.with(options, Xattrs.DIGEST, fields));
     return id;
   }
 

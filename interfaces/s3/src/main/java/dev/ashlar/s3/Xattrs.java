@@ -20,6 +20,8 @@ final class Xattrs {
   static final String PART_SIZES = ObjectCommand.XATTR_PREFIX + "part-sizes";
   static final String PART_CHECKSUMS = ObjectCommand.XATTR_PREFIX + "part-checksums";
   static final String CORS = ObjectCommand.XATTR_PREFIX + "cors";
+  static final String ACL = ObjectCommand.XATTR_PREFIX + "acl";
+  static final String POLICY = ObjectCommand.XATTR_PREFIX + "policy";
   static final int MAX_BYTES = 64 << 10;
 
   private Xattrs() {}

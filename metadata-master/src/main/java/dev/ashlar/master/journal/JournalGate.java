@@ -114,7 +114,7 @@ public final class JournalGate {
           ExtentRequest.OpenExtents _,
           CommittedRequest.CommittedLookup _,
           CommittedRequest.CommittedListing _,
-          ObjectRequest.Resolve _, ObjectRequest.ListVersions _, ObjectRequest.Find _,
+          ObjectRequest.ResolveObject _, ObjectRequest.ListVersions _, ObjectRequest.Find _,
           ObjectRequest.ListObjects _ ->
           true;
       // Only readers wait for a fold. The writer and the compactor send no client id.
@@ -133,7 +133,7 @@ public final class JournalGate {
           CommittedRequest _ ->
           OnStuck.PROCEED;
       case ObjectRequest.Find m when m.reader() == 0 -> OnStuck.PROCEED;
-      case ObjectRequest.Resolve m -> onStuck(m.find());
+      case ObjectRequest.ResolveObject m -> onStuck(m.find());
  default -> OnStuck.FAIL;
     };
   }
@@ -149,7 +149,7 @@ public final class JournalGate {
           case ExtentReply.Extents m -> Optional.ofNullable(m.attr()).stream();
 
           case ObjectReply.Found m -> Stream.ofNullable(m.object()).map(ObjectReply.Node::attr);
-          case ObjectReply.Resolved m -> Stream.ofNullable(m.found().object()).map(ObjectReply.Node::attr);
+          case ObjectReply.ResolvedObject m -> Stream.ofNullable(m.found().object()).map(ObjectReply.Node::attr);
  case ObjectReply.Page m ->
               m.items().stream()
                   .flatMap(item -> Stream.ofNullable(item.node()))

@@ -30,24 +30,26 @@ public record ObjectQueries(Tables t) {
     t.requireLevel(FeatureLevel.OBJECTS, "Object storage");
     return switch (request) {
       case ObjectRequest.Find m -> find(m, null, 0).found();
-      case ObjectRequest.Resolve m -> find(m.find(), m.version(), Long.MAX_VALUE);
+      case ObjectRequest.ResolveObject m -> find(m.find(), m.version(), Long.MAX_VALUE);
       case ObjectRequest.ListObjects m -> new ObjectListing(t, m, ObjectListing.Kind.OBJECTS).page();
       case ObjectRequest.ListVersions m -> ObjectListing.versions(t, m.range());
       case ObjectRequest.ListAccessKeys _ -> new ObjectReply.AccessKeys(AccessKeyTable.list(t));
       case ObjectRequest.Verify m -> AccessKeyTable.verify(t, m);
+      case ObjectRequest.Authenticate m -> AccessKeyTable.authenticate(t, m.signature());
+      case ObjectRequest.ListKeyLimits _ -> AccessKeyTable.limits(t);
     };
   }
 
   /**
    * Looks up an object. The reply has no extents: the caller adds them.
    *
-   * @param version as in {@link ObjectRequest.Resolve}; null for a client that knows no versions
+   * @param version as in {@link ObjectRequest.ResolveObject}; null for a client that knows no versions
    */
-  public ObjectReply.Resolved find(ObjectRequest.Find m, @Nullable String version, long maxLockMs) {
+  public ObjectReply.ResolvedObject find(ObjectRequest.Find m, @Nullable String version, long maxLockMs) {
     t.requireLevel(FeatureLevel.OBJECTS, "Object storage");
     long bucket = KeyPath.bucket(t, m, _ -> {});
     if (bucket == 0) {
-      return new ObjectReply.Resolved(new ObjectReply.Found(0, null, false, "", null), BucketSettings.NONE, maxLockMs);
+      return new ObjectReply.ResolvedObject(new ObjectReply.Found(0, null, false, "", null), BucketSettings.NONE, maxLockMs);
     }
     BucketSettings settings = BucketTable.of(t, bucket);
     KeyPath path = KeyPath.of(t, bucket, m.key());
@@ -62,7 +64,7 @@ public record ObjectQueries(Tables t) {
       node = object == null ? null : node(t, object, m.xattrs());
     }
     String policy = m.reader() == 0 ? Inodes.policyFor(t, path.deepestDirectory(), "").toString() : "";
-    return new ObjectReply.Resolved(new ObjectReply.Found(bucket, node, path.isBlocked(), policy, null), settings, maxLockMs);
+    return new ObjectReply.ResolvedObject(new ObjectReply.Found(bucket, node, path.isBlocked(), policy, null), settings, maxLockMs);
   }
 
   static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted, ObjectVersion version) {

@@ -168,7 +168,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           PosixCommand.SetLocks _,
           ObjectCommand.PutDirectory _,
           ObjectCommand.Remove _, ObjectCommand.Delete _, ObjectCommand.SetVersioning _, ObjectCommand.SetBucketLock _, ObjectCommand.SetRetention _, ObjectCommand.SetLegalHold _,
-          ObjectCommand.CreateAccessKey _,
+          ObjectCommand.CreateAccessKey _, ObjectCommand.CreateLimitedKey _,
           ObjectCommand.RemoveAccessKey _,
           TreeCommand.CreateSnapshot _,
           TreeCommand.CreateLockedSnapshot _,

@@ -294,7 +294,7 @@ final class MasterRequestHandler implements RpcHandler {
               && (wrapper.query() == null || isSmallQuery(wrapper.query()));
       case MasterRequest.Resolve walk -> walk.path().length() <= MAX_INLINE_PATH;
       case ObjectRequest.Find m -> m.root().length() + m.key().length() <= MAX_INLINE_PATH;
-      case ObjectRequest.Resolve m -> isSmallQuery(m.find());
+      case ObjectRequest.ResolveObject m -> isSmallQuery(m.find());
  case MasterRequest.GetLayout l -> l.count() <= MAX_INLINE_CHUNKS;
       case ExtentRequest.GetExtents e ->
           e.limit() <= MAX_INLINE_CHUNKS && e.version() == ExtentCommand.LATEST;

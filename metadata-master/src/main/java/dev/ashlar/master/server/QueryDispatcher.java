@@ -66,7 +66,7 @@ record QueryDispatcher(IdentityService identities) {
       case RecoveryRequest.GetProtection _ -> leader.backups().protection();
       case TreeRequest tree -> node.metadata().read(txn -> new TreeQueries(txn, null).answer(tree));
       case ObjectRequest.Find m -> find(m, null, leader).found();
-      case ObjectRequest.Resolve m -> find(m.find(), m.version(), leader);
+      case ObjectRequest.ResolveObject m -> find(m.find(), m.version(), leader);
       case ObjectRequest m ->
           node.metadata().read(txn -> new ObjectQueries(new Tables(txn)).answer(m));
       case ScrubRequest.CorrectParity c ->
@@ -198,7 +198,7 @@ record QueryDispatcher(IdentityService identities) {
   }
 
 
-  private static ObjectReply.Resolved find(ObjectRequest.Find m, @Nullable String version, Leader leader)
+  private static ObjectReply.ResolvedObject find(ObjectRequest.Find m, @Nullable String version, Leader leader)
       throws AshlarException {
     long maxLockMs = leader.locks().maxTermMs();
     return leader.content().open(m, t -> new ObjectQueries(t).find(m, version, maxLockMs), leader::view, leader::tokens);

@@ -61,7 +61,7 @@ public final class Footprints {
           PosixCommand.UrgeRecall _,
           PosixCommand.ReturnDelegation _ ->
           outsideTheTree(WORKS_WHEN_FULL);
-      case Command.Allocate _, ObjectCommand.CreateAccessKey _ -> outsideTheTree(NEEDS_SPACE);
+      case Command.Allocate _, ObjectCommand.CreateLimitedKey _, ObjectCommand.CreateAccessKey _ -> outsideTheTree(NEEDS_SPACE);
       case ExtentCommand.AllocateChunks m -> outsideTheTree(store(m.allocation()));
 
       // New inodes and names.

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.protocol.message.ObjectLock;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -147,6 +148,9 @@ public final class NamespaceQueries {
       Acl acl = name.equals(Acl.ACCESS) ? Acls.find(t, inode, name) : null;
       if (acl != null) {
         return acl.withMode(row.attr().mode()).toBytes();
+      }
+      if (name.equals(ObjectLock.XATTR) && row.attr().isDirectory() && BucketTable.mayHaveLocks(t, inode)) {
+        return new byte[0];
       }
       byte[] value =
           name.equals(Attributes.POLICY)

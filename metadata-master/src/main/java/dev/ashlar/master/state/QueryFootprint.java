@@ -51,7 +51,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
       case MasterRequest.ListXattrs m -> recalls(targets -> targets.inode(m.inode()));
       case ObjectRequest.Find m -> recalls(targets -> targets.key(m));
       case ObjectRequest.ListObjects m -> recalls(targets -> targets.objects(m));
-      case ObjectRequest.Resolve m -> of(m.find());
+      case ObjectRequest.ResolveObject m -> of(m.find());
       case ObjectRequest.ListVersions m -> recalls(targets -> targets.tree(m.range().bucket()));
       case TreeRequest.GetTreeUsage m ->
           m.recall() ? recalls(targets -> targets.tree(m.directory())) : NONE;
@@ -109,7 +109,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           MasterRequest.Recovery _,
           ExtentRequest.Renew _,
           ObjectRequest.ListAccessKeys _,
-          ObjectRequest.Verify _,
+          ObjectRequest.Verify _, ObjectRequest.Authenticate _, ObjectRequest.ListKeyLimits _,
           FeatureRequest _,
           JournalRequest _ ->
           NONE;

@@ -149,7 +149,7 @@ public final class RoleTable {
         Privilege.READ_ALL,
         MasterRequest.GetToken.class,
         ObjectRequest.Find.class,
-        ObjectRequest.ListObjects.class, ObjectRequest.Resolve.class, ObjectRequest.ListVersions.class,
+        ObjectRequest.ListObjects.class, ObjectRequest.ResolveObject.class, ObjectRequest.ListVersions.class,
         MasterRequest.GetLayout.class,
         MasterRequest.Open.class,
         MasterRequest.KeepAlive.class,
@@ -177,12 +177,12 @@ public final class RoleTable {
         ObjectCommand.PutDirectory.class,
         ObjectCommand.Remove.class, ObjectCommand.Delete.class, ObjectCommand.SetVersioning.class, ObjectCommand.SetBucketLock.class, ObjectCommand.SetRetention.class, ObjectCommand.SetLegalHold.class,
         MonitorRequest.ReportJob.class,
-        ObjectRequest.Verify.class);
+        ObjectRequest.Verify.class, ObjectRequest.Authenticate.class);
     require(
         Privilege.ADMIN,
         ObjectCommand.CreateAccessKey.class,
         ObjectCommand.RemoveAccessKey.class,
-        ObjectRequest.ListAccessKeys.class,
+        ObjectRequest.ListAccessKeys.class, ObjectRequest.ListKeyLimits.class, ObjectCommand.CreateLimitedKey.class,
         MasterRequest.Administer.class,
         FeatureRequest.Upgrade.class,
         MonitorRequest.GetConsole.class,

@@ -94,4 +94,9 @@ public sealed interface ObjectCommand extends Command.Extension {
   /** Answered by Done. */
   @Tag(4504)
   record SetLegalHold(long inode, boolean on) implements ObjectCommand {}
+
+
+  /** Like {@link CreateAccessKey}. Gateways that know no limits cannot use such a key. */
+  @Tag(4505)
+  record CreateLimitedKey(CreateAccessKey key, KeyLimits limits) implements ObjectCommand {}
 }

@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The retention and the legal hold of a version of an object. A commit sets them through the
- * extended attribute {@link #XATTR}, and {@link ObjectRequest.Resolve} returns them under that name.
+ * extended attribute {@link #XATTR}, and {@link ObjectRequest.ResolveObject} returns them under that name.
+ * A directory that may contain locked objects has the attribute too, with an empty value.
  *
  * @param untilMs 0 without a mode
  */

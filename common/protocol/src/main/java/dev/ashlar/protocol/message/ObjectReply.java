@@ -60,7 +60,7 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
    * @param maxComplianceMs the longest retention in compliance mode that the leader accepts
    */
   @Tag(4520)
-  record Resolved(Found found, BucketSettings settings, long maxComplianceMs)
+  record ResolvedObject(Found found, BucketSettings settings, long maxComplianceMs)
       implements ObjectReply {}
 
   /**
@@ -68,4 +68,12 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
    */
   @Tag(4521)
   record Deleted(String version, boolean deleteMarker) implements ObjectReply {}
+
+
+  @Tag(4522)
+  record Authenticated(Verified signer, KeyLimits limits) implements ObjectReply {}
+
+  /** Two lists in the same order. */
+  @Tag(4523)
+  record LimitedKeys(List<String> ids, List<KeyLimits> limits) implements ObjectReply {}
 }

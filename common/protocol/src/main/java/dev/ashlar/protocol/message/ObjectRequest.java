@@ -57,12 +57,12 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   /**
    * Like {@link Find}, for any version. In a versioned bucket the object has its {@link
    * ObjectVersion#XATTR}, and may be a delete marker. It needs feature level 5. Answered by {@link
-   * ObjectReply.Resolved}.
+   * ObjectReply.ResolvedObject}.
    *
    * @param version empty for the latest
    */
   @Tag(4510)
-  record Resolve(Find find, String version) implements ObjectRequest {}
+  record ResolveObject(Find find, String version) implements ObjectRequest {}
 
   /**
    * Lists all versions and delete markers, each with its {@link ObjectVersion#XATTR}. A version sorts
@@ -71,4 +71,18 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
    */
   @Tag(4511)
   record ListVersions(ListObjects range) implements ObjectRequest {}
+
+
+  /**
+   * Like {@link Verify}, also for a key with limits. It needs feature level 5. Answered by {@link
+   * ObjectReply.Authenticated}.
+   *
+   * @param signature with an empty scope for Signature Version 2, which gives no signing key
+   */
+  @Tag(4512)
+  record Authenticate(Verify signature) implements ObjectRequest {}
+
+  /** Needs feature level 5. Answered by {@link ObjectReply.LimitedKeys}. */
+  @Tag(4513)
+  record ListKeyLimits() implements ObjectRequest {}
 }

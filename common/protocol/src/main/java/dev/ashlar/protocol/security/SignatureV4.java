@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.security;
 
+import java.util.Base64;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.security.GeneralSecurityException;
@@ -37,13 +39,28 @@ public final class SignatureV4 {
     return MessageDigest.isEqual(sign(signingKey, text).getBytes(UTF_8), signature.getBytes(UTF_8));
   }
 
+  /**
+   * Checks a signature of the older Version 2, which is made with the secret itself.
+   *
+   * @param text has one character for each byte
+   */
+  public static boolean matchesVersion2(String secret, String text, String signature) {
+    byte[] expected = hmac("HmacSHA1", secret.getBytes(UTF_8), text.getBytes(ISO_8859_1));
+    return MessageDigest.isEqual(Base64.getEncoder().encode(expected), signature.getBytes(UTF_8));
+  }
+
   private static byte[] hmac(byte[] key, String text) {
+    return hmac(HMAC, key, text.getBytes(UTF_8));
+  }
+
+  private static byte[] hmac(String algorithm, byte[] key, byte[] data) {
     try {
-      Mac mac = Mac.getInstance(HMAC);
-      mac.init(new SecretKeySpec(key, HMAC));
-      return mac.doFinal(text.getBytes(UTF_8));
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("Every JDK has " + HMAC, e);
+      Mac mac = Mac.getInstance(algorithm);
+      mac.init(new SecretKeySpec(key, algorithm));
+      return mac.doFinal(data);
+
+} catch (GeneralSecurityException e) {
+      throw new IllegalStateException("Every JDK has " + algorithm, e);
     }
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.access;
 
+import dev.ashlar.protocol.message.CommitFiles;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.protocol.AshlarException;
@@ -54,9 +55,10 @@ class RoleTableTest {
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
+      ResolveObject ListVersions
       """;
 
-  private static final String OBJECTS = "ReportJob PutDirectory Remove Verify ";
+  private static final String OBJECTS = "ReportJob PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock " + "SetRetention SetLegalHold ";
   private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
 
   @Test
@@ -78,7 +80,7 @@ class RoleTableTest {
             + WRITE
             + SCAN
             + OBJECTS
-            + "CreateAccessKey RemoveAccessKey ListAccessKeys "
+            + "CreateAccessKey CreateLimitedKey RemoveAccessKey ListAccessKeys ListKeyLimits "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " SetQuota ReadManifest ReadBackupBlock"
             + BACKUP);

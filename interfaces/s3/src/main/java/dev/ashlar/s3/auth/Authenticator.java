@@ -1,5 +1,7 @@
 package dev.ashlar.s3.auth;
 
+import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -25,7 +27,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Checks Signature Version 4 in headers, queries and forms. Any region is accepted. Thread-safe.
+ * Checks Signature Versions 4 and 2 in headers, queries and forms. Any region is accepted. Thread-safe.
  */
 public record Authenticator(KeyCache keys, InstantSource clock) {
   static final String PAYLOAD_HEADER = "x-amz-content-sha256";
@@ -44,8 +46,8 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
   private static final Map.Entry<String, String> PLACEHOLDER =
       Map.entry("x-amz-checksum-crc32", "AAAAAA==");
 
-  /** The x-amz- parameters of a presigned URL become headers of the request. */
-  public Signature authenticate(Request request) throws IOException {
+  /** Returns null for an unsigned request. The x-amz- parameters of a presigned URL become headers. */
+ public @Nullable Signature authenticate(Request request) throws IOException {
     String header = request.header("authorization");
     boolean presigned = request.query().containsKey("X-Amz-Algorithm");
     if (header != null && presigned) {
@@ -58,12 +60,15 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
     if (presigned) {
       return fromQuery(request);
     }
-    throw request.query().containsKey("AWSAccessKeyId") ? oldVersion() : anonymous();
+    return SignatureV2.isPresigned(request) ? new SignatureV2(keys, clock.instant()).fromQuery(request) : null;
   }
 
   private Signature fromHeader(Request request, String header) throws IOException {
+    if (header.startsWith(SignatureV2.SCHEME)) {
+      return new SignatureV2(keys, clock.instant()).fromHeader(request, header);
+    }
     if (!header.startsWith(Signature.ALGORITHM + " ")) {
-      throw oldVersion();
+      throw unknownScheme();
     }
     Map<String, String> fields = new HashMap<>();
     for (String field : header.substring(Signature.ALGORITHM.length()).split(",", -1)) {
@@ -71,11 +76,9 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
       fields.put(pair[0], pair.length == 1 ? "" : pair[1]);
     }
     Instant time = time(request.headers().get("x-amz-date", request.headers().get("date", "")));
-    if (Duration.between(time, clock.instant()).abs().compareTo(MAX_SKEW) > 0) {
-      throw S3Error.REQUEST_TIME_TOO_SKEWED.because(
-          "The clocks of the client and the gateway differ by more than 15 minutes");
-    }
-    String payload = request.header(PAYLOAD_HEADER);
+    requireRecent(time, clock.instant());
+
+String payload = request.header(PAYLOAD_HEADER);
     if (payload == null) {
       throw S3Error.INVALID_REQUEST.because("The header " + PAYLOAD_HEADER + " is missing");
     }
@@ -85,6 +88,12 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
         canonical(request, fields.getOrDefault("SignedHeaders", ""), payload),
         fields.getOrDefault("Signature", ""),
         S3Error.AUTHORIZATION_HEADER_MALFORMED);
+  }
+
+  static void requireRecent(Instant time, Instant now) throws S3Exception {
+    if (Duration.between(time, now).abs().compareTo(MAX_SKEW) > 0) {
+      throw S3Error.REQUEST_TIME_TOO_SKEWED.because("The clocks of the client and the gateway differ by more than 15 minutes");
+    }
   }
 
   private Signature fromQuery(Request request) throws IOException {
@@ -129,8 +138,16 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
     if (policy == null) {
       throw anonymous();
     }
+    if (!form.containsKey("x-amz-algorithm")) {
+      String id = form.get("awsaccesskeyid");
+      String signature = form.get("signature");
+      if (id == null || signature == null) {
+        throw S3Error.INVALID_ARGUMENT.because("The form needs x-amz-algorithm, or AWSAccessKeyId and signature");
+      }
+      return PostPolicy.check(keys.verify(id, "", policy, signature), policy, form, clock.instant());
+    }
     if (!Signature.ALGORITHM.equals(form.get("x-amz-algorithm"))) {
-      throw oldVersion();
+      throw unknownScheme();
     }
     String signature = form.get("x-amz-signature");
     if (signature == null) {
@@ -143,7 +160,7 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
         || day.plus(MAX_VALIDITY.plusDays(1)).isBefore(clock.instant())) {
       throw S3Error.ACCESS_DENIED.because("A form is valid for a week after its credential's date");
     }
-    AccessKey key = keys.verify(credential.group(1), credential.group(2), policy, signature).key();
+    ObjectReply.Authenticated key = keys.verify(credential.group(1), credential.group(2), policy, signature);
     return PostPolicy.check(key, policy, form, clock.instant());
   }
 
@@ -202,7 +219,7 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
     return name.regionMatches(true, 0, "x-amz-", 0, 6);
   }
 
-  private static Instant time(String text) throws S3Exception {
+  static Instant time(String text) throws S3Exception {
     try {
       return (text.contains(" ") ? DateTimeFormatter.RFC_1123_DATE_TIME : TIME)
           .parse(text, Instant::from);
@@ -211,12 +228,12 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
     }
   }
 
-  private static S3Exception anonymous() {
+  public static S3Exception anonymous() {
     return S3Error.ACCESS_DENIED.because(
-        "There is no anonymous access: sign the request with a key");
+        "This is not public: sign the request with a key");
   }
 
-  private static S3Exception oldVersion() {
+  private static S3Exception unknownScheme() {
     return S3Error.INVALID_REQUEST.because(
         "The authorization mechanism you have provided is not supported. Please use "
             + Signature.ALGORITHM

@@ -1,5 +1,6 @@
 package dev.ashlar.s3.auth;
 
+import dev.ashlar.s3.wire.S3Exception;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.security.SignatureV4;
@@ -16,14 +17,14 @@ public final class KeyCache {
 
   private static final int MAX_ENTRIES = 4_096;
 
-  /** See {@link dev.ashlar.client.AccessKeys#verify}. */
+  /** See {@link dev.ashlar.client.AccessKeys#authenticate}. */
   @FunctionalInterface
   public interface Verifier {
-    ObjectReply.Verified verify(String id, String scope, String text, String signature)
+    ObjectReply.Authenticated verify(String id, String scope, String text, String signature)
         throws AshlarException;
   }
 
-  private record Known(ObjectReply.Verified signer, long askedNs) {}
+  private record Known(ObjectReply.Authenticated signer, long askedNs) {}
 
   private final Verifier masters;
   private final LongSupplier clockNs;
@@ -34,22 +35,23 @@ public final class KeyCache {
     this.clockNs = clockNs;
   }
 
-  ObjectReply.Verified verify(String id, String scope, String text, String signature)
+  ObjectReply.Authenticated verify(String id, String scope, String text, String signature)
       throws IOException {
     String credential = id + "/" + scope;
     long nowNs = clockNs.getAsLong();
     Known cached = known.get(credential);
     if (cached != null
         && nowNs - cached.askedNs < MAX_AGE_NS
-        && SignatureV4.matches(cached.signer.signingKey(), text, signature)) {
+        && SignatureV4.matches(cached.signer.signer().signingKey(), text, signature)) {
       return cached.signer;
     }
     try {
-      ObjectReply.Verified signer = masters.verify(id, scope, text, signature);
+      ObjectReply.Authenticated signer = masters.verify(id, scope, text, signature);
       if (known.size() >= MAX_ENTRIES) {
         known.clear();
       }
-      known.put(credential, new Known(signer, nowNs));
+      if (!scope.isEmpty()) { // Version 2 has no signing key
+ known.put(credential, new Known(signer, nowNs)); }
       return signer;
     } catch (AshlarException e) {
       throw switch (e.code()) {
@@ -58,7 +60,8 @@ public final class KeyCache {
                 "The access key does not exist: see 'ashlar s3 key list'", e);
         case CONFLICT ->
             S3Error.SIGNATURE_DOES_NOT_MATCH.because(
-                "The signature is wrong: check the secret key", e);
+                "The signature is wrong: check the secret key. A proxy must pass on the Host header and the path unchanged", e);
+        case UNSUPPORTED_VERSION -> S3Exception.of(e);
         default ->
             S3Error.SERVICE_UNAVAILABLE.because(
                 "The gateway cannot check the signature: see its log", e);

@@ -1,5 +1,6 @@
 package dev.ashlar.s3.auth;
 
+import dev.ashlar.protocol.message.ObjectReply;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
@@ -24,12 +25,12 @@ import java.util.Set;
  *
  * @param key the access key that signed the policy
  */
-public record PostPolicy(AccessKey key, long minBytes, long maxBytes) {
+public record PostPolicy(ObjectReply.Authenticated key, long minBytes, long maxBytes) {
   private static final JsonFactory JSON = new JsonFactory();
 
   private record Document(Instant expiration, List<List<String>> conditions) {}
 
-  static PostPolicy check(AccessKey key, String policy, Map<String, String> form, Instant now)
+  static PostPolicy check(ObjectReply.Authenticated key, String policy, Map<String, String> form, Instant now)
       throws S3Exception {
     Document document = parse(policy);
     if (!now.isBefore(document.expiration)) {
@@ -37,7 +38,7 @@ public record PostPolicy(AccessKey key, long minBytes, long maxBytes) {
     }
     long min = 0;
     long max = Long.MAX_VALUE;
-    Set<String> covered = new HashSet<>(Set.of("policy", "x-amz-signature"));
+    Set<String> covered = new HashSet<>(Set.of("policy", "x-amz-signature", "signature", "awsaccesskeyid"));
     for (List<String> condition : document.conditions) {
       String operator = condition.size() == 3 ? condition.getFirst().toLowerCase(Locale.ROOT) : "";
       if (operator.equals("content-length-range")) {

@@ -11,21 +11,20 @@ import dev.ashlar.s3.wire.S3Exception;
 import java.util.HexFormat;
 
 /**
- * A verified SigV4 signature. In a chunked upload, each chunk's signature chains from the last.
+ * A verified signature. In a chunked upload, each chunk's signature chains from the last.
  *
  * @param time as the request gives it
+ * @param scope empty for Signature Version 2
  */
-public record Signature(ObjectReply.Verified signer, String time, String scope, String value) {
+public record Signature(ObjectReply.Authenticated signer, String time, String scope, String value) {
   static final String ALGORITHM = "AWS4-HMAC-SHA256";
 
-  public AccessKey key() {
-    return signer.key();
-  }
+  
 
   /** Verifies the signature that follows this one. */
   Signature next(String kind, String hashes, String given) throws S3Exception {
     String text = String.join("\n", ALGORITHM + "-" + kind, time, scope, value, hashes);
-    if (!SignatureV4.matches(signer.signingKey(), text, given)) {
+    if (scope.isEmpty() || !SignatureV4.matches(signer.signer().signingKey(), text, given)) {
       throw S3Error.SIGNATURE_DOES_NOT_MATCH.because("A chunk of the body has a wrong signature");
     }
     return new Signature(signer, time, scope, given);

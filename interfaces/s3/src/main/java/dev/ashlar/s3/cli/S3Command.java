@@ -49,8 +49,8 @@ public final class S3Command extends CompoundCommand {
         "serve directories as S3 buckets, and manage the keys",
         """
         Without an action, runs a gateway in the foreground. Each directory below the root is a bucket, and
-        each file in it an object. The gateway stores nothing locally, and any number can run. Every request
-        must be signed with a key.
+        each file in it an object. The gateway stores nothing locally, and any number can run. Without
+        --allow-public, every request must be signed with a key.
         """,
         "bin/ashlar s3",
         "bin/ashlar s3 key create backup --bucket photos",
@@ -79,7 +79,7 @@ public final class S3Command extends CompoundCommand {
                     "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM"))
             .addOption(
                 CommandOptions.value("tls-key", "FILE", "the certificate's private key, in PEM"))
-            .addOption(
+            .addOption(CommandOptions.flag("allow-public", "serve unsigned reads that a bucket policy or an ACL allows")).addOption(
                 CommandOptions.value(
                     "upload-expiry",
                     "DURATION",
@@ -94,7 +94,11 @@ public final class S3Command extends CompoundCommand {
             "create a key, and print its secret, which cannot be shown again",
             S3Keys::create,
             CommandOptions.value("bucket", "NAME,...", "limit the key to these buckets"),
+            CommandOptions.value("prefix", "TEXT", "limit the key to the objects whose keys start so"),
             CommandOptions.flag("read-only", "the key cannot change anything"),
+            CommandOptions.flag("no-delete", "the key can neither delete nor overwrite data"),
+            CommandOptions.value("expires", "DURATION", "the key stops working after this time"),
+            CommandOptions.value("owner", "UID:GID", "the owner of the files that the key creates"),
             json),
         Action.of("key list", "list the keys", S3Keys::list, json),
         Action.of(
@@ -173,7 +177,7 @@ public final class S3Command extends CompoundCommand {
         domain,
         tls(in),
         expiry,
-        HttpServer.Limits.DEFAULT);
+        HttpServer.Limits.DEFAULT, in.has("allow-public"));
   }
 
   private static @Nullable SslContext tls(Invocation in) throws UsageException, FailedException {

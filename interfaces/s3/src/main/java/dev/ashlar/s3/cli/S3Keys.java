@@ -1,5 +1,8 @@
 package dev.ashlar.s3.cli;
 
+import java.util.stream.Collectors;
+import java.time.Duration;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
@@ -47,12 +50,11 @@ final class S3Keys {
             "--bucket: '" + bucket + "' is not the name of a bucket; " + S3Names.BUCKET_RULE);
       }
     }
-    try (Connection connection = Connection.open(in)) {
-      AccessKeys.Created created =
-          connection.fs().accessKeys().create(name, buckets, in.has("read-only"));
+    KeyLimits limits = limits(in);
+    try (Connection connection = Connection.open(in)) { AccessKeys.Created created = connection.fs().accessKeys().create(name, buckets, in.has("read-only"), limits);
       PrintStream out = in.terminal().out();
       if (in.has("json")) {
-        Map<String, Object> fields = fields(created.key());
+        Map<String, Object> fields = fields(created.key(), limits);
         fields.put("secretKey", created.secret());
         Json.printPretty(fields, out);
       } else {
@@ -63,13 +65,41 @@ final class S3Keys {
     }
   }
 
-  private static Map<String, Object> fields(AccessKey key) {
+  private static KeyLimits limits(Invocation in) throws UsageException {
+    String prefix = in.text("prefix", "");
+    if (in.has("prefix") && (prefix.isEmpty() || prefix.startsWith("/") || prefix.contains("*"))) {
+      throw new UsageException("--prefix takes the start of keys without a wildcard, such as backups/");
+    }
+    String owner = in.text("owner", "");
+    if (in.has("owner") && !KeyLimits.OWNER.matcher(owner).matches()) {
+      throw new UsageException("--owner takes two numbers, such as 1000:1000");
+    }
+    Duration term = in.duration("expires", Duration.ZERO);
+    if (in.has("expires") && term.toSeconds() < 1) {
+      throw new UsageException("--expires must be at least 1s");
+    }
+    long expiresMs = term.isZero() ? 0 : Instant.now().plus(term).getEpochSecond() * 1000;
+    return new KeyLimits(prefix, in.has("no-delete"), expiresMs, owner);
+  }
+
+  /** The limits that a key has, by the names of their JSON fields. */
+  private static Map<String, Object> fields(KeyLimits limits) {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("prefix", limits.prefix());
+    fields.put("noDelete", limits.noDelete());
+    fields.put("expires", limits.expiresMs() == 0 ? "" : Instant.ofEpochMilli(limits.expiresMs()).toString());
+    fields.put("owner", limits.owner());
+    fields.values().removeAll(List.of("", false));
+    return fields;
+  }
+
+  private static Map<String, Object> fields(AccessKey key, KeyLimits limits) {
     Map<String, Object> fields = new LinkedHashMap<>();
     fields.put("name", key.name());
     fields.put("buckets", key.buckets());
     fields.put("readOnly", key.readOnly());
     fields.put("created", created(key));
-    fields.put("accessKey", key.id());
+    fields.put("accessKey", key.id()); fields.putAll(fields(limits));
     return fields;
   }
 
@@ -79,13 +109,11 @@ final class S3Keys {
 
   static void list(Invocation in) throws UsageException, IOException {
     try (Connection connection = Connection.open(in)) {
-      List<AccessKey> keys = connection.fs().accessKeys().list();
-      if (in.has("json")) {
-        Json.printPretty(keys.stream().map(S3Keys::fields).toList(), in.terminal().out());
+      List<AccessKey> keys = connection.fs().accessKeys().list(); Map<String, KeyLimits> limits = connection.fs().accessKeys().limits(); if (in.has("json")) { Json.printPretty(keys.stream().map(key -> fields(key, limits.getOrDefault(key.id(), KeyLimits.NONE))).toList(), in.terminal().out());
       } else if (!keys.isEmpty()) {
         TextTable.print(
             in.terminal().out(),
-            List.of("NAME", "ACCESS KEY", "ACCESS", "CREATED", "BUCKETS"),
+            List.of("NAME", "ACCESS KEY", "ACCESS", "CREATED", "BUCKETS", "LIMITS"),
             keys.stream()
                 .map(key ->
                     List.of(
@@ -95,7 +123,7 @@ final class S3Keys {
                         created(key),
                         key.buckets().isEmpty()
                             ? "(all)"
-                            : Terminal.harmless(String.join(",", key.buckets()))))
+                            : Terminal.harmless(String.join(",", key.buckets())), Terminal.harmless(fields(limits.getOrDefault(key.id(), KeyLimits.NONE)).entrySet().stream().map(Object::toString).collect(Collectors.joining(" ")))))
                 .toList());
       }
     }

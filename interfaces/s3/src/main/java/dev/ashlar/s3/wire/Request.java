@@ -11,13 +11,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The head of a request, decoded.
  *
+ * @param resource the path as it was sent, after the bucket if the host names that
  * @param bucket empty for the service
  * @param key empty for a bucket
  */
 public record Request(
     String method,
-    String path,
-    String bucket,
+    String path, String resource, String bucket,
     String key,
     SortedMap<String, String> query,
     HttpHeaders headers) {
@@ -40,8 +40,7 @@ public record Request(
     String[] parts = (hosted.isEmpty() ? path.substring(1) : hosted + path).split("/", 2);
     return new Request(
         http.method().name(),
-        path,
-        parts[0],
+        path, hosted.isEmpty() ? target[0] : "/" + hosted + target[0], parts[0],
         parts.length == 1 ? "" : parts[1],
         Uris.parseQuery(target.length == 1 ? "" : target[1]),
         http.headers());

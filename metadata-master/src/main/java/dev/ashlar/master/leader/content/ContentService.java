@@ -155,11 +155,11 @@ public final class ContentService {
    * Looks an object up, and for a reader opens the same version of its file. Errors may be {@link
    * Refusal}s.
    */
-  public ObjectReply.Resolved open(
-      ObjectRequest.Find m, Function<Tables, ObjectReply.Resolved> lookup, Supplier<ClusterView> view, Supplier<Tokens> tokens)
+  public ObjectReply.ResolvedObject open(
+      ObjectRequest.Find m, Function<Tables, ObjectReply.ResolvedObject> lookup, Supplier<ClusterView> view, Supplier<Tokens> tokens)
       throws AshlarException {
     for (int attempt = 0; attempt < OPEN_ATTEMPTS; attempt++) {
-      ObjectReply.Resolved found = metadata.read(txn -> lookup.apply(new Tables(txn)));
+      ObjectReply.ResolvedObject found = metadata.read(txn -> lookup.apply(new Tables(txn)));
       ObjectReply.Node object = found.found().object();
       if (m.reader() == 0 || object == null || object.attr().isDirectory()) {
 
@@ -176,7 +176,7 @@ return found;
                     FIRST_EXTENTS,
                     m.reader()), view.get(), tokens.get());
         if (first.version() == object.attr().version()) {
-          return new ObjectReply.Resolved(new ObjectReply.Found(found.found().bucket(), object, false, "", first), found.settings(), found.maxComplianceMs());
+          return new ObjectReply.ResolvedObject(new ObjectReply.Found(found.found().bucket(), object, false, "", first), found.settings(), found.maxComplianceMs());
         }
       } catch (Refusal refusal) {
         if (refusal.reply().code() != ErrorCode.NOT_FOUND) {

@@ -218,7 +218,7 @@ public final class CommandGuard {
       case TreeCommand.SetQuota _,
           ObjectCommand.PutDirectory _,
           ObjectCommand.Remove _, ObjectCommand.Delete _, ObjectCommand.SetVersioning _, ObjectCommand.SetBucketLock _, ObjectCommand.SetRetention _, ObjectCommand.SetLegalHold _,
-          ObjectCommand.CreateAccessKey _,
+          ObjectCommand.CreateAccessKey _, ObjectCommand.CreateLimitedKey _,
           ObjectCommand.RemoveAccessKey _ ->
           allowOnly(false, command);
     }

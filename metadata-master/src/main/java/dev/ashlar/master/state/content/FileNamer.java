@@ -86,7 +86,7 @@ public final class FileNamer {
     Inodes.validName(c, name.name());
     ObjectWrite object = ObjectWrite.check(c, name);
     for (CommitFiles.Xattr xattr : name.xattrs()) {
-      if (object == null || !xattr.name().equals(ObjectLock.XATTR)) {
+      if (object == null || !ObjectWrite.isDirective(xattr)) {
         Attributes.requireInitial(c, xattr.name(), xattr.value());
       }
     }
@@ -218,7 +218,7 @@ public final class FileNamer {
       names.remove(directory, name.name(), replaced);
     }
     names.add(directory, name.name(), inode);
-    name.xattrs().stream().filter(xattr -> !xattr.name().equals(ObjectLock.XATTR)).forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
+    name.xattrs().stream().filter(xattr -> !ObjectWrite.isDirective(xattr)).forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
   }
 
   /** Creates the missing directories of a checked name, and returns the last directory. */

@@ -1,5 +1,9 @@
 package dev.ashlar.master.state.object;
 
+import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.message.KeyLimits;
+import dev.ashlar.master.state.table.Keys;
+import java.util.Objects;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
@@ -19,7 +23,9 @@ import org.jspecify.annotations.NullMarked;
 /** The keys for S3 gateways. */
 @NullMarked
 public final class AccessKeyTable {
-  record Row(AccessKey key, String secret) {}
+  private static final int MAX_PREFIX_BYTES = 256;
+
+ record Row(AccessKey key, String secret) {}
 
   private AccessKeyTable() {}
 
@@ -51,8 +57,23 @@ public final class AccessKeyTable {
     c.put(Table.ACCESS_KEYS.key(key.id()), new Row(key, m.secret()));
   }
 
+  static void create(Changes c, ObjectCommand.CreateLimitedKey m) {
+    KeyLimits limits = m.limits();
+    if (FileNames.toBytes(limits.prefix()).length > MAX_PREFIX_BYTES || !(limits.owner().isEmpty() || KeyLimits.OWNER.matcher(limits.owner()).matches())) {
+      throw new Refusal(ErrorCode.INVALID, "The prefix of a key has at most " + MAX_PREFIX_BYTES + " bytes, and its owner is UID:GID");
+    }
+    create(c, m.key());
+    c.put(Table.KEY_LIMITS.key(m.key().key().id()), limits);
+  }
+
   public static void remove(Changes c, String id) {
     c.delete(Table.ACCESS_KEYS.key(existing(c, id).key.id()));
+    c.delete(Table.KEY_LIMITS.key(id));
+  }
+
+  public static ObjectReply.LimitedKeys limits(Tables t) {
+    List<Tables.Found<KeyLimits>> all = t.all(KeyLimits.class, Table.KEY_LIMITS.key());
+    return new ObjectReply.LimitedKeys(all.stream().map(found -> Keys.name(found.key(), 0)).toList(), all.stream().map(Tables.Found::row).toList());
   }
 
   public static List<AccessKey> list(Tables t) {
@@ -65,16 +86,26 @@ public final class AccessKeyTable {
     return list(t).stream().map(AccessKey::id).collect(Collectors.toSet());
   }
 
+  /** For gateways that know no limits. */
   public static ObjectReply.Verified verify(Tables t, ObjectRequest.Verify m) {
-    Row row = existing(t, m.id());
-    byte[] signingKey = SignatureV4.signingKey(row.secret, m.scope());
-    if (!SignatureV4.matches(signingKey, m.text(), m.signature())) {
-      throw new Refusal(ErrorCode.CONFLICT, "The signature does not match");
+    ObjectReply.Authenticated result = authenticate(t, m);
+    if (!result.limits().equals(KeyLimits.NONE)) {
+      throw new Refusal(ErrorCode.NOT_FOUND, "This key has limits, and needs a newer gateway");
     }
-    return new ObjectReply.Verified(row.key, signingKey);
+    return result.signer();
   }
 
-  private static Row existing(Tables t, String id) {
+  public static ObjectReply.Authenticated authenticate(Tables t, ObjectRequest.Verify m) {
+    Row row = existing(t, m.id());
+    boolean version2 = m.scope().isEmpty();
+    byte[] signingKey = version2 ? new byte[0] : SignatureV4.signingKey(row.secret, m.scope());
+    if (!(version2 ? SignatureV4.matchesVersion2(row.secret, m.text(), m.signature()) : SignatureV4.matches(signingKey, m.text(), m.signature()))) {
+      throw new Refusal(ErrorCode.CONFLICT, "The signature does not match");
+    }
+    return new ObjectReply.Authenticated(new ObjectReply.Verified(row.key, signingKey), Objects.requireNonNullElse(t.get(KeyLimits.class, Table.KEY_LIMITS.key(m.id())), KeyLimits.NONE));
+  }
+
+private static Row existing(Tables t, String id) {
     Row row = isValid(id) ? t.get(Row.class, Table.ACCESS_KEYS.key(id)) : null;
     if (row == null) {
       throw new Refusal(ErrorCode.NOT_FOUND, "There is no such access key");

@@ -110,10 +110,14 @@ public final class BucketTable {
     }
   }
 
+  /** Whether a directory is in or above a bucket with object lock. */
+  public static boolean mayHaveLocks(Tables t, long directory) {
+    return t.level() >= FeatureLevel.OBJECT_VERSIONS && (hasLockBelow(t, directory) || hasLockAbove(t, directory));
+  }
+
   /** Refuses a rename that would change the keys or the bucket of locked objects. */
   public static void requireMovable(Tables t, long directory) {
-    if (t.level() >= FeatureLevel.OBJECT_VERSIONS && (hasLockBelow(t, directory) || hasLockAbove(t, directory))) {
-      throw new Refusal(ErrorCode.PERMISSION, ErrorReason.OBJECT_LOCKED, "",
+    if (mayHaveLocks(t, directory)) { throw new Refusal(ErrorCode.PERMISSION, ErrorReason.OBJECT_LOCKED, "",
           Inodes.path(t, directory) + ": cannot be renamed, because it is in or above a bucket with object lock. Copy it instead");
     }
   }

@@ -1,5 +1,7 @@
 package dev.ashlar.master.state.object;
 
+import dev.ashlar.protocol.message.Command;
+import java.util.List;
 import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.namespace.Attributes;
@@ -44,7 +46,8 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       case ObjectCommand.SetRetention m -> ObjectLocks.setRetention(c, m);
       case ObjectCommand.SetLegalHold m -> ObjectLocks.setLegalHold(c, m);
       case ObjectCommand.CreateAccessKey m -> AccessKeyTable.create(c, m);
-      case ObjectCommand.RemoveAccessKey m -> AccessKeyTable.remove(c, m.id());
+      case ObjectCommand.CreateLimitedKey m -> AccessKeyTable.create(c, m);
+ case ObjectCommand.RemoveAccessKey m -> AccessKeyTable.remove(c, m.id());
     }
     return new MasterReply.Done();
   }
@@ -61,7 +64,10 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     KeyPath path = live(name.parent(), key);
     ObjectWrite.requireUnreserved(BucketTable.of(c, name.parent()), path);
  require(name.condition(), path.object(c), key);
-    name.xattrs().forEach(xattr -> Attributes.requireInitial(c, xattr.name(), xattr.value()));
+    boolean hasDirectives = ObjectWrite.isMarked(c, name);
+    List<CommitFiles.Xattr> xattrs = name.xattrs().stream().filter(xattr -> !(hasDirectives && ObjectWrite.isDirective(xattr))).toList();
+    Command.SetAttr owner = ObjectWrite.owner(name, m.uid(), m.gid());
+    xattrs.forEach(xattr -> Attributes.requireInitial(c, xattr.name(), xattr.value()));
     Attr existing = path.target();
     long inode;
     if (existing == null) {
@@ -73,17 +79,13 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       }
       inode =
           namer.mkdir(
-              namer.createParents(name, m.uid(), m.gid()),
-              name.name(),
-              name.directoryMode(),
-              m.uid(),
-              m.gid());
+              namer.createParents(name, owner.uid(), owner.gid()), name.name(), name.directoryMode(), owner.uid(), owner.gid());
     } else {
       inode = existing.inode();
       unmark(inode);
       entries.noteAttributes(inode);
     }
-    name.xattrs().forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
+    xattrs.forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
     return Inodes.existing(c, inode).attr();
   }
 

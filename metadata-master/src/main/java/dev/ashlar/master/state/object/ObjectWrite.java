@@ -1,5 +1,8 @@
 package dev.ashlar.master.state.object;
 
+import dev.ashlar.protocol.message.KeyLimits;
+import java.util.regex.Matcher;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -86,11 +89,28 @@ public final class ObjectWrite {
     return VersionChain.of(t, path(t, name));
   }
 
-  public static ObjectLock requestedLock(Name name) {
-    return ObjectLock.parse(name.xattrs().stream().filter(xattr -> xattr.name().equals(ObjectLock.XATTR)).findFirst().map(CommitFiles.Xattr::value).orElse(null));
+  /** Whether an extended attribute of a commit is an instruction, which is not stored as it is. */
+  public static boolean isDirective(CommitFiles.Xattr xattr) {
+    return xattr.name().equals(ObjectLock.XATTR) || xattr.name().equals(KeyLimits.OWNER_XATTR);
   }
 
-  /** Whether the replaced file becomes an old version. */
+  private static byte @Nullable [] directive(Name name, String xattr) {
+    return name.xattrs().stream().filter(given -> given.name().equals(xattr)).findFirst().map(CommitFiles.Xattr::value).orElse(null);
+  }
+
+  public static ObjectLock requestedLock(Name name) {
+    return ObjectLock.parse(directive(name, ObjectLock.XATTR));
+  }
+
+  /** The owner that a name requests, or else the given one. */
+  static SetAttr owner(Name name, int uid, int gid) {
+    byte[] value = directive(name, KeyLimits.OWNER_XATTR);
+    Matcher ids = KeyLimits.OWNER.matcher(value == null ? "" : new String(value, US_ASCII));
+    boolean given = ids.matches();
+    return new SetAttr(0, SetAttr.UID | SetAttr.GID, 0, given ? Integer.parseInt(ids.group(1)) : uid, given ? Integer.parseInt(ids.group(2)) : gid, 0, 0);
+  }
+
+/** Whether the replaced file becomes an old version. */
   public boolean keepsReplaced() {
     return supersession != null && supersession.keepsCurrent();
   }
@@ -111,6 +131,9 @@ public final class ObjectWrite {
     if (supersession != null) {
       supersession.run(entries);
     }
+    InodeRow unnamed = Inodes.existing(c, inode);
+    Attr attr = unnamed.attr();
+    c.putAttr(unnamed, Attrs.set(attr, owner(name, attr.uid(), attr.gid()), c.nowNs()));
     plainLink.run();
     if (replaced != null) {
       InodeRow row = Inodes.existing(c, inode);

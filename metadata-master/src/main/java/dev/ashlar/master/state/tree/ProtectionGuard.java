@@ -85,8 +85,8 @@ public final class ProtectionGuard {
   public static boolean admits(Tables t, Command command, Footprint footprint) {
     switch (command) {
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
-      case Command.SetXattr m when isTagsOfLockedObject(t, m.inode(), m.name()) -> {}
-      case Command.RemoveXattr m when isTagsOfLockedObject(t, m.inode(), m.name()) -> {}
+      case Command.SetXattr m when isExemptFromLock(t, m.inode(), m.name()) -> {}
+      case Command.RemoveXattr m when isExemptFromLock(t, m.inode(), m.name()) -> {}
       case Command.SetXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> { ObjectLocks.requireUnlocked(t, m.inode());
         return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
       }
@@ -98,8 +98,9 @@ public final class ProtectionGuard {
     return true;
   }
 
-  private static boolean isTagsOfLockedObject(Tables t, long inode, String xattr) {
-    return xattr.equals(ObjectCommand.XATTR_PREFIX + "tags") && ObjectLocks.isLocked(t, inode);
+  /** As in S3, the tags and the ACL of a locked object can change. */
+ private static boolean isExemptFromLock(Tables t, long inode, String xattr) {
+    return (xattr.equals(ObjectCommand.XATTR_PREFIX + "tags") || xattr.equals(ObjectCommand.XATTR_PREFIX + "acl")) && ObjectLocks.isLocked(t, inode);
   }
 
   /** Refuses to change the content, attributes or names of a locked object or volume snapshot. */

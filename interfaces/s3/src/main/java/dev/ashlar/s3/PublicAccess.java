@@ -1,0 +1,73 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.s3.auth.Authenticator;
+import java.io.IOException;
+import java.util.List;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.protocol.SnapshotIds;
+
+/** Bucket policies, and the unsigned requests that they and the public ACLs allow. */
+record PublicAccess(Storage storage) {
+  private static final int MAX_POLICY_BYTES = 20 << 10;
+
+  static void requireAllowed(Storage storage) throws S3Exception {
+    if (!storage.allowsPublic()) {
+      throw S3Error.ACCESS_DENIED.because("This gateway makes nothing public: start it with --allow-public");
+    }
+  }
+
+  static boolean isRead(Request request) {
+    return request.method().equals("GET") || request.method().equals("HEAD");
+  }
+
+  /** Old versions, snapshots and changed response headers are never public. */
+  Access authorize(String operation, Request request) throws IOException {
+    String path = request.key().isEmpty() ? request.parameter("prefix") : request.key();
+    if (!S3Names.isBucket(request.bucket())
+        || List.of(path.split("/", -1)).contains(SnapshotIds.DIRECTORY)
+        || request.query().keySet().stream().anyMatch(name -> name.equals("versionId") || name.startsWith("response-"))) {
+      throw Authenticator.anonymous();
+    }
+    ObjectReply.Node bucket = storage.find(request.bucket(), "", List.of(Xattrs.POLICY, Xattrs.ACL)).object();
+    BucketPolicy policy = BucketPolicy.stored(bucket == null ? null : bucket.xattr(Xattrs.POLICY), request.bucket());
+    switch (operation) {
+      case "GetObject", "HeadObject" -> {
+        return Access.anonymous(request.bucket(), !policy.allowsRead(request.key()));
+      }
+      case "ListObjects", "ListObjectsV2", "HeadBucket", "GetBucketLocation" -> {
+        if (Acls.isPublic(bucket) || policy.allowsListing(request.parameter("prefix")) || (policy.showsLocation() && operation.equals("GetBucketLocation"))) {
+          return Access.anonymous(request.bucket(), true);
+        }
+      }
+      default -> {}
+    }
+    throw Authenticator.anonymous();
+  }
+
+  void get(Call call) throws IOException {
+    byte[] policy = storage.require(call, List.of(Xattrs.POLICY)).node().xattr(Xattrs.POLICY);
+    if (policy == null) {
+      throw S3Error.NO_SUCH_BUCKET_POLICY.because("The bucket has no policy");
+    }
+    call.response().headers().set("Content-Type", "application/json");
+    call.response().send(200, policy);
+  }
+
+  void put(Call call) throws IOException {
+    long bucket = storage.bucket(call.request().bucket());
+    var _ = call.payload().withChecksum(null);
+    byte[] policy = call.body(MAX_POLICY_BYTES);
+    var _ = BucketPolicy.parse(policy, call.request().bucket());
+    requireAllowed(storage);
+    storage.setXattr(bucket, Xattrs.POLICY, policy);
+    call.response().send(204);
+  }
+
+  void delete(Call call) throws IOException {
+    storage.setXattr(storage.bucket(call.request().bucket()), Xattrs.POLICY, null);
+    call.response().send(204);
+  }
+}
