@@ -1,18 +1,18 @@
 package dev.ashlar.client;
 
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
-import dev.ashlar.protocol.message.KeyLimits;
-import java.util.Map;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * The keys with which S3 clients sign their requests. Get this object from {@link
@@ -41,14 +41,20 @@ public final class AccessKeys {
   }
 
   /** Limits need feature level 5. */
-  public Created create(String name, List<String> buckets, boolean readOnly, KeyLimits limits) throws AshlarException {
+  public Created create(String name, List<String> buckets, boolean readOnly, KeyLimits limits)
+      throws AshlarException {
     requireSupport();
     AccessKey key =
         new AccessKey(
             "AK" + random(ID_CHARACTERS, 18), name, buckets, readOnly, services.world().wallMs());
     String secret = random(SECRET_CHARACTERS, 40);
     ObjectCommand.CreateAccessKey create = new ObjectCommand.CreateAccessKey(key, secret);
-    services.masters().run(limits.equals(KeyLimits.NONE) ? create : new ObjectCommand.CreateLimitedKey(create, limits));
+    services
+        .masters()
+        .run(
+            limits.equals(KeyLimits.NONE)
+                ? create
+                : new ObjectCommand.CreateLimitedKey(create, limits));
     return new Created(key, secret);
   }
 
@@ -92,17 +98,26 @@ public final class AccessKeys {
     if (!services.level().atLeast(FeatureLevel.OBJECT_VERSIONS)) {
       return Map.of();
     }
-    ObjectReply.LimitedKeys all = services.masters().query(new ObjectRequest.ListKeyLimits(), ObjectReply.LimitedKeys.class);
-    return IntStream.range(0, all.ids().size()).boxed().collect(Collectors.toMap(all.ids()::get, all.limits()::get));
+    ObjectReply.LimitedKeys all =
+        services.masters().query(new ObjectRequest.ListKeyLimits(), ObjectReply.LimitedKeys.class);
+    return IntStream.range(0, all.ids().size())
+        .boxed()
+        .collect(Collectors.toMap(all.ids()::get, all.limits()::get));
   }
 
   /** See {@link ObjectRequest.Authenticate}. */
-  public ObjectReply.Authenticated authenticate(String id, String scope, String text, String signature) throws AshlarException {
+  public ObjectReply.Authenticated authenticate(
+      String id, String scope, String text, String signature) throws AshlarException {
     if (services.level().recentlyAtLeast(FeatureLevel.OBJECT_VERSIONS)) {
-      return services.masters().query(new ObjectRequest.Authenticate(new ObjectRequest.Verify(id, scope, text, signature)), ObjectReply.Authenticated.class);
+      return services
+          .masters()
+          .query(
+              new ObjectRequest.Authenticate(new ObjectRequest.Verify(id, scope, text, signature)),
+              ObjectReply.Authenticated.class);
     }
     if (scope.isEmpty()) {
-      FeatureLevel.require(services.level().current(), FeatureLevel.OBJECT_VERSIONS, "Signature Version 2");
+      FeatureLevel.require(
+          services.level().current(), FeatureLevel.OBJECT_VERSIONS, "Signature Version 2");
     }
     return new ObjectReply.Authenticated(verify(id, scope, text, signature), KeyLimits.NONE);
   }

@@ -57,7 +57,8 @@ public final class CommitOptions {
   /**
    * Commits the file as an S3 object. {@link ObjectStore#remove} deletes the directories that the
    * commit creates once they are empty. From feature level 5, the file keeps the owner, mode and
-   * extended attributes of one that it replaces, and follows the versioning and locks of its bucket.
+   * extended attributes of one that it replaces, and follows the versioning and locks of its
+   * bucket.
    */
   public CommitOptions withImplicitDirectories() {
     return new CommitOptions(xattrs, condition, directoryMode | CommitFiles.Name.IMPLICIT);

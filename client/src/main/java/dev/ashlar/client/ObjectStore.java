@@ -1,6 +1,5 @@
 package dev.ashlar.client;
 
-import java.util.function.BiFunction;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.internal.read.ExtentPage;
@@ -21,6 +20,7 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,10 +72,10 @@ public final class ObjectStore {
             new ObjectRequest.Find(root, bucket, key, xattrs, masters.clientId()),
             ObjectReply.Found.class);
     return opened(key, found);
- }
+  }
 
- Opened opened(String key, ObjectReply.Found found) throws AshlarException {
- ExtentReply.Extents first = found.extents();
+  Opened opened(String key, ObjectReply.Found found) throws AshlarException {
+    ExtentReply.Extents first = found.extents();
     return new Opened(
         found,
         first == null
@@ -91,15 +91,21 @@ public final class ObjectStore {
   public List<ObjectReply.Item> list(
       long bucket, String prefix, String delimiter, String after, int limit)
       throws AshlarException {
-    return list((from, wanted) -> new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted), after, limit);
+    return list(
+        (from, wanted) -> new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted),
+        after,
+        limit);
   }
 
-  List<ObjectReply.Item> list(BiFunction<byte[], Integer, ObjectRequest> request, String after, int limit) throws AshlarException {
+  List<ObjectReply.Item> list(
+      BiFunction<byte[], Integer, ObjectRequest> request, String after, int limit)
+      throws AshlarException {
     List<ObjectReply.Item> items = new ArrayList<>();
     byte[] from = (after + '\0').getBytes(UTF_8);
     while (from != null && items.size() < limit) {
       int wanted = Math.min(limit - items.size(), ObjectRequest.MAX_ITEMS);
-      ObjectReply.Page page = services.masters().query(request.apply(from, wanted), ObjectReply.Page.class);
+      ObjectReply.Page page =
+          services.masters().query(request.apply(from, wanted), ObjectReply.Page.class);
       for (ObjectReply.Item item : page.items()) {
         boolean repeated = item.node() == null && !items.isEmpty() && item.equals(items.getLast());
         if (!repeated && items.size() < limit) {
@@ -107,7 +113,7 @@ public final class ObjectStore {
         }
       }
 
-from = page.next();
+      from = page.next();
     }
     return items;
   }
@@ -137,10 +143,12 @@ from = page.next();
   }
 
   static CommitFiles.Condition condition(@Nullable Attr expected) {
-    return expected == null ? CommitFiles.Condition.ANY : new CommitFiles.Condition(expected.inode(), expected.version());
+    return expected == null
+        ? CommitFiles.Condition.ANY
+        : new CommitFiles.Condition(expected.inode(), expected.version());
   }
 
-/**
+  /**
    * Deletes a directory if it is empty and has no snapshots or settings of its own. Fails with
    * EXISTS if it is an object.
    *

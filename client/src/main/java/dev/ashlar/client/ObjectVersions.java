@@ -1,20 +1,20 @@
 package dev.ashlar.client;
 
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.client.internal.session.ClientServices;
-import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import java.util.List;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The versions and locks of objects. Get this object from {@link ObjectStore#versions}. Below
@@ -37,21 +37,28 @@ public final class ObjectVersions {
   }
 
   /** See {@link ObjectRequest.ResolveObject}. */
-  public ObjectReply.ResolvedObject find(String bucket, String key, String version, List<String> xattrs) throws AshlarException {
+  public ObjectReply.ResolvedObject find(
+      String bucket, String key, String version, List<String> xattrs) throws AshlarException {
     return resolve(new ObjectRequest.Find(root, bucket, key, xattrs, 0), version);
   }
 
   /** Like {@link #find}, and opens the file that was found. */
-  public ObjectStore.Opened open(String bucket, String key, String version, List<String> xattrs) throws AshlarException {
-    ObjectRequest.Find find = new ObjectRequest.Find(root, bucket, key, xattrs, services.masters().clientId());
+  public ObjectStore.Opened open(String bucket, String key, String version, List<String> xattrs)
+      throws AshlarException {
+    ObjectRequest.Find find =
+        new ObjectRequest.Find(root, bucket, key, xattrs, services.masters().clientId());
     return store.opened(key, resolve(find, version).found());
   }
 
-  private ObjectReply.ResolvedObject resolve(ObjectRequest.Find find, String version) throws AshlarException {
+  private ObjectReply.ResolvedObject resolve(ObjectRequest.Find find, String version)
+      throws AshlarException {
     if (requireSupportFor(version)) {
-      return services.masters().query(new ObjectRequest.ResolveObject(find, version), ObjectReply.ResolvedObject.class);
+      return services
+          .masters()
+          .query(new ObjectRequest.ResolveObject(find, version), ObjectReply.ResolvedObject.class);
     }
-    return new ObjectReply.ResolvedObject(services.masters().query(find, ObjectReply.Found.class), BucketSettings.NONE, 0);
+    return new ObjectReply.ResolvedObject(
+        services.masters().query(find, ObjectReply.Found.class), BucketSettings.NONE, 0);
   }
 
   /** Returns whether the cluster has versions, and fails if this one needs them. */
@@ -75,10 +82,14 @@ public final class ObjectVersions {
    * @param afterId the {@link ObjectVersion#id} of the key {@code after} that was listed last, or
    *     {@link Long#MAX_VALUE} to start after that key
    */
-  public List<ObjectReply.Item> list(long bucket, String prefix, String delimiter, String after, long afterId, int limit) throws AshlarException {
+  public List<ObjectReply.Item> list(
+      long bucket, String prefix, String delimiter, String after, long afterId, int limit)
+      throws AshlarException {
     return isSupported()
         ? store.list(
-            (from, wanted) -> new ObjectRequest.ListVersions(new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted)),
+            (from, wanted) ->
+                new ObjectRequest.ListVersions(
+                    new ObjectRequest.ListObjects(bucket, prefix, delimiter, from, wanted)),
             after + '\0' + ObjectVersion.format(afterId),
             limit)
         : store.list(bucket, prefix, delimiter, after, limit);
@@ -90,10 +101,21 @@ public final class ObjectVersions {
    * @param expected if not null, fails with EXISTS if the version is another file or has changed,
    *     and with NOT_FOUND if it is gone
    */
-  public ObjectReply.Deleted delete(long bucket, String key, String version, @Nullable Attr expected, boolean bypassGovernance) throws AshlarException {
+  public ObjectReply.Deleted delete(
+      long bucket, String key, String version, @Nullable Attr expected, boolean bypassGovernance)
+      throws AshlarException {
     if (requireSupportFor(version)) {
-      return services.masters().submit(
-          new ObjectCommand.Delete(bucket, key, version, ObjectStore.condition(expected), bypassGovernance, ClockReading.NONE), ObjectReply.Deleted.class);
+      return services
+          .masters()
+          .submit(
+              new ObjectCommand.Delete(
+                  bucket,
+                  key,
+                  version,
+                  ObjectStore.condition(expected),
+                  bypassGovernance,
+                  ClockReading.NONE),
+              ObjectReply.Deleted.class);
     }
     if (!store.remove(bucket, key, expected) && expected != null) {
       throw new AshlarException(ErrorCode.NOT_FOUND, key + ": no such object");
@@ -106,12 +128,14 @@ public final class ObjectVersions {
   }
 
   /** Enables object lock, which cannot be undone, and sets the default retention. */
-  public void setBucketLock(long bucket, BucketSettings.DefaultRetention retention) throws AshlarException {
+  public void setBucketLock(long bucket, BucketSettings.DefaultRetention retention)
+      throws AshlarException {
     run(new ObjectCommand.SetBucketLock(bucket, retention));
   }
 
   /** Fails with the reason OBJECT_LOCKED if this would shorten a retention or change its mode. */
-  public void setRetention(long inode, ObjectLock.Mode mode, long untilMs, boolean bypassGovernance) throws AshlarException {
+  public void setRetention(long inode, ObjectLock.Mode mode, long untilMs, boolean bypassGovernance)
+      throws AshlarException {
     run(new ObjectCommand.SetRetention(inode, mode, untilMs, bypassGovernance, ClockReading.NONE));
   }
 

@@ -1,7 +1,5 @@
 package dev.ashlar.replication;
 
-import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.client.Paths;
@@ -12,9 +10,11 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import dev.ashlar.replication.internal.Subtrees;
@@ -103,10 +103,11 @@ public final class Restorer {
     }
     List<MasterReply.Entry> live = follow(fs, snapshot.directory(), path);
     if (live.size() == path.size()) {
-      requireNoObjectLock(fs, whole, path.isEmpty() ? snapshot.directory() : live.getLast().attr().inode());
+      requireNoObjectLock(
+          fs, whole, path.isEmpty() ? snapshot.directory() : live.getLast().attr().inode());
     }
 
-if (path.isEmpty()) {
+    if (path.isEmpty()) {
       new RemovalCheck(fs).requirePart(snapshot.directory(), snapshot.root(), skipped);
     } else if (live.size() == path.size() && live.getLast().attr().isDirectory()) {
       long old = wanted.getLast().attr().inode();
@@ -130,9 +131,17 @@ if (path.isEmpty()) {
   }
 
   /** Refuses before the first change, because the masters would refuse half way. */
-  private static void requireNoObjectLock(AshlarFileSystem fs, String path, long inode) throws AshlarException {
-    if (Calls.recover(() -> fs.getxattr(inode, ObjectLock.XATTR).length >= 0, () -> false, ErrorCode.NO_ATTRIBUTE, ErrorCode.INVALID)) {
-      throw new AshlarException(ErrorCode.PERMISSION, path + " has or may have locked S3 objects, which a restore cannot replace: restore another part of the snapshot, or copy files out of it");
+  private static void requireNoObjectLock(AshlarFileSystem fs, String path, long inode)
+      throws AshlarException {
+    if (Calls.recover(
+        () -> fs.getxattr(inode, ObjectLock.XATTR).length >= 0,
+        () -> false,
+        ErrorCode.NO_ATTRIBUTE,
+        ErrorCode.INVALID)) {
+      throw new AshlarException(
+          ErrorCode.PERMISSION,
+          path
+              + " has or may have locked S3 objects, which a restore cannot replace: restore another part of the snapshot, or copy files out of it");
     }
   }
 

@@ -1,22 +1,18 @@
 package dev.ashlar.cluster;
 
-import dev.ashlar.protocol.message.Attr;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.ashlar.client.AttrChange;
+import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import org.junit.jupiter.api.function.Executable;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.CommonPrefix;
-import software.amazon.awssdk.services.s3.model.CompletedPart;
-import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
-import software.amazon.awssdk.services.s3.model.S3Object;
 
 /** Objects and files agree. */
 class S3FilesTest extends S3Fixture {
@@ -26,7 +22,12 @@ class S3FilesTest extends S3Fixture {
     fs.setattr(attr("k").inode(), AttrChange.NONE.uid(1000).gid(1001).mode(04600));
     fs.setxattr(attr("k").inode(), "user.note", new byte[] {1}, false, false);
     put("k", "new");
-    s3.copyObject(b -> b.sourceBucket(bucket).sourceKey("k").destinationBucket(bucket).destinationKey("k").metadataDirective("REPLACE"));
+    s3.copyObject(b ->
+        b.sourceBucket(bucket)
+            .sourceKey("k")
+            .destinationBucket(bucket)
+            .destinationKey("k")
+            .metadataDirective("REPLACE"));
     versioning("Enabled");
     put("k", "x".repeat(3 << 20));
     Attr file = attr("k");
@@ -36,7 +37,9 @@ class S3FilesTest extends S3Fixture {
 
   @Test
   void editedFileLosesItsUserMetadataAndKeepsItsType() throws IOException {
-    s3.putObject(b -> b.bucket(bucket).key("k").contentType("text/csv").metadata(Map.of("md5", "old")), RequestBody.fromString("text"));
+    s3.putObject(
+        b -> b.bucket(bucket).key("k").contentType("text/csv").metadata(Map.of("md5", "old")),
+        RequestBody.fromString("text"));
     fs.truncate(attr("k").inode(), 2);
     var head = s3.headObject(b -> b.bucket(bucket).key("k"));
     assertEquals(Map.of(), head.metadata());
@@ -48,7 +51,11 @@ class S3FilesTest extends S3Fixture {
     fs.mkdirs("/buckets/" + bucket + "/a/b/c", 0755);
     fs.mkdirs("/buckets/" + bucket + "/d/empty", 0755);
     put("d/full/k", "text");
-    assertEquals(List.of("d/"), s3.listObjects(b -> b.bucket(bucket).delimiter("/")).commonPrefixes().stream().map(CommonPrefix::prefix).toList());
+    assertEquals(
+        List.of("d/"),
+        s3.listObjects(b -> b.bucket(bucket).delimiter("/")).commonPrefixes().stream()
+            .map(CommonPrefix::prefix)
+            .toList());
     put("a", "text");
     fails("KeyConflict", () -> put("d", "text"));
     assertTrue(attr("d/empty").isDirectory());
@@ -64,12 +71,20 @@ class S3FilesTest extends S3Fixture {
 
   @Test
   void version1ListingEscapesItsPrefix() {
-    assertEquals("a+100%", s3.listObjects(b -> b.bucket(bucket).prefix("a+100%").encodingType("url")).prefix());
+    assertEquals(
+        "a+100%",
+        s3.listObjects(b -> b.bucket(bucket).prefix("a+100%").encodingType("url")).prefix());
   }
 
   @Test
   void unknownSubresourceIsRefused() {
     put("k", "text");
-    fails("NotImplemented", () -> s3.getObjectAsBytes(b -> b.bucket(bucket).key("k").overrideConfiguration(o -> o.putRawQueryParameter("annotation", ""))));
+    fails(
+        "NotImplemented",
+        () ->
+            s3.getObjectAsBytes(b ->
+                b.bucket(bucket)
+                    .key("k")
+                    .overrideConfiguration(o -> o.putRawQueryParameter("annotation", ""))));
   }
 }

@@ -1,20 +1,21 @@
 package dev.ashlar.cluster;
 
-import dev.ashlar.client.AccessKeys;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.protocol.message.Attr;
-import java.time.Duration;
-import java.io.IOException;
-import java.time.InstantSource;
-import java.util.List;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.ashlar.client.AccessKeys;
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.s3.S3Gateway;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -32,7 +33,9 @@ abstract class S3Fixture {
   private S3Gateway gateway;
   private int tests;
   AshlarFileSystem fs;
-  S3Client s3; String endpoint; AccessKeys.Created key;
+  S3Client s3;
+  String endpoint;
+  AccessKeys.Created key;
   String bucket;
 
   @BeforeAll
@@ -41,10 +44,23 @@ abstract class S3Fixture {
     cluster.start();
     fs = cluster.connect();
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
-    gateway = new S3Gateway(fs, new S3Gateway.Settings(address, "/buckets", "", null, Duration.ofHours(1), HttpServer.Limits.DEFAULT, true), InstantSource.system(), (_, _, _, _) -> {});
+    gateway =
+        new S3Gateway(
+            fs,
+            new S3Gateway.Settings(
+                address,
+                "/buckets",
+                "",
+                null,
+                Duration.ofHours(1),
+                HttpServer.Limits.DEFAULT,
+                true),
+            InstantSource.system(),
+            (_, _, _, _) -> {});
     endpoint = "127.0.0.1:" + gateway.port();
     key = fs.accessKeys().create("all", List.of(), false);
-    s3 = S3GatewayTest.connect(endpoint, key); }
+    s3 = S3GatewayTest.connect(endpoint, key);
+  }
 
   @AfterAll
   void stop() {

@@ -1,36 +1,31 @@
 package dev.ashlar.cluster;
 
-import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.replication.Restorer;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.Attr;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
 import dev.ashlar.client.AttrChange;
-import java.time.temporal.ChronoUnit;
-import java.time.Duration;
-import dev.ashlar.protocol.ErrorReason;
-import java.io.IOException;
-import java.time.Instant;
-import java.util.List;
-import java.util.Map;
-import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.replication.Restorer;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import org.junit.jupiter.api.function.Executable;
 import software.amazon.awssdk.core.sync.RequestBody;
-import software.amazon.awssdk.services.s3.model.CommonPrefix;
-import software.amazon.awssdk.services.s3.model.CompletedPart;
-import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
-import software.amazon.awssdk.services.s3.model.S3Object;
-import org.junit.jupiter.api.BeforeEach;
 
 class S3LocksTest extends S3Fixture {
-  private final Instant tomorrow = Instant.now().plus(Duration.ofDays(1)).truncatedTo(ChronoUnit.SECONDS);
+  private final Instant tomorrow =
+      Instant.now().plus(Duration.ofDays(1)).truncatedTo(ChronoUnit.SECONDS);
 
   @BeforeEach
   void enableLock() {
@@ -38,15 +33,23 @@ class S3LocksTest extends S3Fixture {
   }
 
   private String putLocked(String key, String mode, Instant until) {
-    return s3.putObject(b -> b.bucket(bucket).key(key).objectLockMode(mode).objectLockRetainUntilDate(until), RequestBody.fromString("locked")).versionId();
+    return s3.putObject(
+            b -> b.bucket(bucket).key(key).objectLockMode(mode).objectLockRetainUntilDate(until),
+            RequestBody.fromString("locked"))
+        .versionId();
   }
 
   private void retain(String mode, Instant until, boolean bypass) {
-    s3.putObjectRetention(b -> b.bucket(bucket).key("k").retention(r -> r.mode(mode).retainUntilDate(until)).bypassGovernanceRetention(bypass));
+    s3.putObjectRetention(b ->
+        b.bucket(bucket)
+            .key("k")
+            .retention(r -> r.mode(mode).retainUntilDate(until))
+            .bypassGovernanceRetention(bypass));
   }
 
   private void deleteWithBypass(String version) {
-    s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(version).bypassGovernanceRetention(true));
+    s3.deleteObject(
+        b -> b.bucket(bucket).key("k").versionId(version).bypassGovernanceRetention(true));
   }
 
   @Test
@@ -77,14 +80,24 @@ class S3LocksTest extends S3Fixture {
               () -> fs.setxattr(file, "user.s3.metadata", new byte[0], false, false),
               () -> fs.removexattr(file, "user.s3.version"),
               () -> fs.removexattr(file, ObjectLock.XATTR),
-              () -> fs.cloneFile(attr("other").inode(), directory, name, StageOptions.DEFAULT.withReplace(true)),
+              () ->
+                  fs.cloneFile(
+                      attr("other").inode(),
+                      directory,
+                      name,
+                      StageOptions.DEFAULT.withReplace(true)),
               () -> fs.objects("/buckets").remove(directory, name, null));
       for (int i = 0; i < changes.size(); i++) {
-        assertEquals(ErrorReason.OBJECT_LOCKED, assertThrows(AshlarException.class, changes.get(i), "change " + i).reason(), "change " + i);
+        assertEquals(
+            ErrorReason.OBJECT_LOCKED,
+            assertThrows(AshlarException.class, changes.get(i), "change " + i).reason(),
+            "change " + i);
       }
-      assertEquals(List.of("user.s3.digest", "user.s3.metadata", "user.s3.version"), fs.listxattrs(file));
+      assertEquals(
+          List.of("user.s3.digest", "user.s3.metadata", "user.s3.version"), fs.listxattrs(file));
     }
-    s3.putObjectTagging(b -> b.bucket(bucket).key("d/k").tagging(t -> t.tagSet(tag -> tag.key("a").value("b"))));
+    s3.putObjectTagging(
+        b -> b.bucket(bucket).key("d/k").tagging(t -> t.tagSet(tag -> tag.key("a").value("b"))));
     delete("d/k", delete("d/k", null));
     assertEquals("locked", get("d/k", null));
     assertEquals("locked", get("d/k", old));
@@ -102,7 +115,9 @@ class S3LocksTest extends S3Fixture {
     fails("AccessDenied", () -> deleteWithBypass(strict));
     fails("AccessDenied", () -> retain("GOVERNANCE", tomorrow, true));
     retain("COMPLIANCE", tomorrow.plusSeconds(60), false);
-    assertEquals(tomorrow.plusSeconds(60), s3.headObject(b -> b.bucket(bucket).key("k")).objectLockRetainUntilDate());
+    assertEquals(
+        tomorrow.plusSeconds(60),
+        s3.headObject(b -> b.bucket(bucket).key("k")).objectLockRetainUntilDate());
     Instant far = tomorrow.plus(Duration.ofDays(4_000));
     fails("InvalidRequest", () -> retain("COMPLIANCE", far, false));
     fails("InvalidRequest", () -> putLocked("k", "COMPLIANCE", far));
@@ -114,7 +129,9 @@ class S3LocksTest extends S3Fixture {
     var snapshot = fs.snapshots().create(attr("").inode(), "s");
     put("a", "unlocked");
     putLocked("k", "COMPLIANCE", tomorrow);
-    assertThrows(AshlarException.class, () -> Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {}));
+    assertThrows(
+        AshlarException.class,
+        () -> Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {}));
     assertEquals("unlocked", get("a", null));
   }
 
@@ -130,12 +147,22 @@ class S3LocksTest extends S3Fixture {
 
   @Test
   void defaultRetentionLocksObjectsOfAnySize() {
-    s3.putObjectLockConfiguration(b -> b.bucket(bucket).objectLockConfiguration(c -> c.objectLockEnabled("Enabled").rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(1)))));
+    s3.putObjectLockConfiguration(b ->
+        b.bucket(bucket)
+            .objectLockConfiguration(c ->
+                c.objectLockEnabled("Enabled")
+                    .rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(1)))));
     for (int size : List.of(0, 100, 3 << 20)) {
       String id = put("k", "x".repeat(size));
       fails("AccessDenied", () -> deleteWithBypass(id));
     }
-    String copy = s3.copyObject(b -> b.sourceBucket(bucket).sourceKey("k").destinationBucket(bucket).destinationKey("copy")).versionId();
+    String copy =
+        s3.copyObject(b ->
+                b.sourceBucket(bucket)
+                    .sourceKey("k")
+                    .destinationBucket(bucket)
+                    .destinationKey("copy"))
+            .versionId();
     fails("AccessDenied", () -> delete("copy", copy));
   }
 }

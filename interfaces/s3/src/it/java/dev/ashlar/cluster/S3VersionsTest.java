@@ -1,23 +1,20 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.replication.Restorer;
-import java.util.ArrayList;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.SortedMap;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import org.junit.jupiter.api.function.Executable;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.CommonPrefix;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
@@ -26,7 +23,8 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 
 class S3VersionsTest extends S3Fixture {
   /** No key is a directory of another, and they straddle the slash and the reserved names. */
-  private static final List<String> KEYS = List.of("-", "a-b", "a.b", "a/x", "a/y/z", "a/y-", "a0", "b/-/c", "b/c-d", "c");
+  private static final List<String> KEYS =
+      List.of("-", "a-b", "a.b", "a/x", "a/y/z", "a/y-", "a0", "b/-/c", "b/c-d", "c");
 
   /** A delete marker has no text. */
   private record Version(String id, String text) {}
@@ -58,13 +56,20 @@ class S3VersionsTest extends S3Fixture {
       }
       checkReads(key, versions);
       if (step % 8 == 0) {
-        checkListings(model, List.of("", "a", "a/", "b/").get(random.nextInt(4)), List.of("", "/", "-").get(random.nextInt(3)), List.of(1, 2, 5, 1000).get(random.nextInt(4)));
+        checkListings(
+            model,
+            List.of("", "a", "a/", "b/").get(random.nextInt(4)),
+            List.of("", "/", "-").get(random.nextInt(3)),
+            List.of(1, 2, 5, 1000).get(random.nextInt(4)));
       }
     }
     fails("BucketNotEmpty", () -> s3.deleteBucket(b -> b.bucket(bucket)));
     List<ObjectIdentifier> all = new ArrayList<>();
-    model.forEach((key, versions) -> versions.forEach(version -> all.add(ObjectIdentifier.builder().key(key).versionId(version.id).build())));
-    assertEquals(List.of(), s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(all))).errors());
+    model.forEach((key, versions) ->
+        versions.forEach(
+            version -> all.add(ObjectIdentifier.builder().key(key).versionId(version.id).build())));
+    assertEquals(
+        List.of(), s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(all))).errors());
     s3.deleteBucket(b -> b.bucket(bucket));
   }
 
@@ -79,7 +84,8 @@ class S3VersionsTest extends S3Fixture {
     }
   }
 
-  private void checkListings(SortedMap<String, List<Version>> model, String prefix, String delimiter, int pageSize) {
+  private void checkListings(
+      SortedMap<String, List<Version>> model, String prefix, String delimiter, int pageSize) {
     List<String> data = new ArrayList<>();
     List<String> markers = new ArrayList<>();
     Set<String> prefixes = new TreeSet<>();
@@ -98,14 +104,40 @@ class S3VersionsTest extends S3Fixture {
         }
       }
     });
-    var pages = s3.listObjectVersionsPaginator(b -> b.bucket(bucket).prefix(prefix).delimiter(delimiter).maxKeys(pageSize)).stream().toList();
-    assertEquals(data, pages.stream().flatMap(page -> page.versions().stream()).map(v -> v.key() + " " + v.versionId() + " " + v.isLatest()).toList());
-    assertEquals(markers, pages.stream().flatMap(page -> page.deleteMarkers().stream()).map(v -> v.key() + " " + v.versionId() + " " + v.isLatest()).toList());
-    assertEquals(List.copyOf(prefixes), pages.stream().flatMap(page -> page.commonPrefixes().stream()).map(CommonPrefix::prefix).toList());
+    var pages =
+        s3
+            .listObjectVersionsPaginator(
+                b -> b.bucket(bucket).prefix(prefix).delimiter(delimiter).maxKeys(pageSize))
+            .stream()
+            .toList();
+    assertEquals(
+        data,
+        pages.stream()
+            .flatMap(page -> page.versions().stream())
+            .map(v -> v.key() + " " + v.versionId() + " " + v.isLatest())
+            .toList());
+    assertEquals(
+        markers,
+        pages.stream()
+            .flatMap(page -> page.deleteMarkers().stream())
+            .map(v -> v.key() + " " + v.versionId() + " " + v.isLatest())
+            .toList());
+    assertEquals(
+        List.copyOf(prefixes),
+        pages.stream()
+            .flatMap(page -> page.commonPrefixes().stream())
+            .map(CommonPrefix::prefix)
+            .toList());
     assertEquals(
         List.copyOf(current),
-        s3.listObjectsV2Paginator(b -> b.bucket(bucket).prefix(prefix).delimiter(delimiter).maxKeys(pageSize)).stream()
-            .flatMap(page -> Stream.concat(page.contents().stream().map(S3Object::key), page.commonPrefixes().stream().map(CommonPrefix::prefix)))
+        s3
+            .listObjectsV2Paginator(
+                b -> b.bucket(bucket).prefix(prefix).delimiter(delimiter).maxKeys(pageSize))
+            .stream()
+            .flatMap(page ->
+                Stream.concat(
+                    page.contents().stream().map(S3Object::key),
+                    page.commonPrefixes().stream().map(CommonPrefix::prefix)))
             .sorted()
             .toList());
   }
@@ -116,10 +148,26 @@ class S3VersionsTest extends S3Fixture {
     String large = "x".repeat(3 << 20);
     String first = put("k", large);
     String upload = s3.createMultipartUpload(b -> b.bucket(bucket).key("k")).uploadId();
-    String etag = s3.uploadPart(b -> b.bucket(bucket).key("k").uploadId(upload).partNumber(1), RequestBody.fromString("parts")).eTag();
-    var completed = s3.completeMultipartUpload(b -> b.bucket(bucket).key("k").uploadId(upload).multipartUpload(m -> m.parts(CompletedPart.builder().partNumber(1).eTag(etag).build())));
+    String etag =
+        s3.uploadPart(
+                b -> b.bucket(bucket).key("k").uploadId(upload).partNumber(1),
+                RequestBody.fromString("parts"))
+            .eTag();
+    var completed =
+        s3.completeMultipartUpload(b ->
+            b.bucket(bucket)
+                .key("k")
+                .uploadId(upload)
+                .multipartUpload(
+                    m -> m.parts(CompletedPart.builder().partNumber(1).eTag(etag).build())));
     assertTrue(completed.location().startsWith("http://127.0.0.1:"), completed.location());
-    var copy = s3.copyObject(b -> b.sourceBucket(bucket).sourceKey("k").sourceVersionId(first).destinationBucket(bucket).destinationKey("k"));
+    var copy =
+        s3.copyObject(b ->
+            b.sourceBucket(bucket)
+                .sourceKey("k")
+                .sourceVersionId(first)
+                .destinationBucket(bucket)
+                .destinationKey("k"));
     assertEquals(first, copy.copySourceVersionId());
     assertEquals("parts", get("k", completed.versionId()));
     assertEquals(large, get("k", copy.versionId()));
@@ -149,7 +197,11 @@ class S3VersionsTest extends S3Fixture {
     delete("k", first);
     put("k", "third");
     Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
-    assertEquals(List.of(second, first), s3.listObjectVersions(b -> b.bucket(bucket)).versions().stream().map(v -> v.versionId()).toList());
+    assertEquals(
+        List.of(second, first),
+        s3.listObjectVersions(b -> b.bucket(bucket)).versions().stream()
+            .map(v -> v.versionId())
+            .toList());
     assertEquals("first", get("k", first));
   }
 

@@ -1,13 +1,13 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.protocol.message.AccessKey;
-import java.time.Instant;
 import dev.ashlar.protocol.message.KeyLimits;
-import java.util.List;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
+import java.time.Instant;
+import java.util.List;
 
 /**
  * What the sender of a request may do.
@@ -26,7 +26,8 @@ record Access(AccessKey key, KeyLimits limits, boolean needsPublicAcl) {
 
   /** For a request that {@link PublicAccess} has allowed. */
   static Access anonymous(String bucket, boolean needsPublicAcl) {
-    return new Access(new AccessKey("", "anonymous", List.of(bucket), true, 0), KeyLimits.NONE, needsPublicAcl);
+    return new Access(
+        new AccessKey("", "anonymous", List.of(bucket), true, 0), KeyLimits.NONE, needsPublicAcl);
   }
 
   void require(String operation, Request request) throws S3Exception {
@@ -52,7 +53,8 @@ record Access(AccessKey key, KeyLimits limits, boolean needsPublicAcl) {
       throw denied(key.covers(bucket) ? "is read-only" : "is for other buckets");
     }
     if (!S3Names.isBucket(bucket)) {
-      throw S3Error.INVALID_BUCKET_NAME.because("The name of the bucket is invalid: " + S3Names.BUCKET_RULE);
+      throw S3Error.INVALID_BUCKET_NAME.because(
+          "The name of the bucket is invalid: " + S3Names.BUCKET_RULE);
     }
   }
 

@@ -1,18 +1,18 @@
 package dev.ashlar.s3;
 
-import java.util.ArrayList;
-import java.io.IOException;
-import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import java.util.regex.Pattern;
-import dev.ashlar.s3.wire.S3Error;
-import dev.ashlar.s3.wire.S3Exception;
-import java.util.TreeMap;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadFeature;
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a bucket's policy allows everyone. It can have nothing else, so no statement is ignored.
@@ -21,7 +21,8 @@ import com.fasterxml.jackson.core.StreamReadFeature;
  * @param listable patterns of the prefixes of listings
  */
 record BucketPolicy(List<String> readable, List<String> listable, boolean showsLocation) {
-  private static final JsonFactory JSON = JsonFactory.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
+  private static final JsonFactory JSON =
+      JsonFactory.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
   private static final BucketPolicy NONE = new BucketPolicy(List.of(), List.of(), false);
   private static final Pattern KEYS = Pattern.compile("(?!.*\\$\\{)[^*?]*\\*?", Pattern.DOTALL);
   private static final int MAX_DEPTH = 8;
@@ -44,7 +45,11 @@ record BucketPolicy(List<String> readable, List<String> listable, boolean showsL
   }
 
   private static boolean matches(List<String> patterns, String text) {
-    return patterns.stream().anyMatch(pattern -> pattern.endsWith("*") ? text.regionMatches(0, pattern, 0, pattern.length() - 1) : text.equals(pattern));
+    return patterns.stream()
+        .anyMatch(pattern ->
+            pattern.endsWith("*")
+                ? text.regionMatches(0, pattern, 0, pattern.length() - 1)
+                : text.equals(pattern));
   }
 
   static BucketPolicy parse(byte[] document, String bucket) throws S3Exception {
@@ -63,22 +68,35 @@ record BucketPolicy(List<String> readable, List<String> listable, boolean showsL
     boolean location = false;
     String arn = "arn:aws:s3:::" + bucket;
     for (Object item : list(fields(root, "Version", "Id", "Statement").get("Statement"))) {
-      Map<?, ?> statement = fields(item, "Sid", "Effect", "Principal", "Action", "Resource", "Condition");
+      Map<?, ?> statement =
+          fields(item, "Sid", "Effect", "Principal", "Action", "Resource", "Condition");
       Object principal = statement.get("Principal");
       require("Allow".equals(statement.get("Effect")), "its effect is not Allow");
-      require(list(principal instanceof Map ? fields(principal, "AWS").get("AWS") : principal).equals(List.of("*")), "its principal is not *");
+      require(
+          list(principal instanceof Map ? fields(principal, "AWS").get("AWS") : principal)
+              .equals(List.of("*")),
+          "its principal is not *");
       List<String> actions = texts(statement.get("Action"));
-      require(List.of("s3:GetObject", "s3:ListBucket", "s3:GetBucketLocation").containsAll(actions), "it has the actions " + actions);
+      require(
+          List.of("s3:GetObject", "s3:ListBucket", "s3:GetBucketLocation").containsAll(actions),
+          "it has the actions " + actions);
       Object condition = statement.get("Condition");
-      require(condition == null || actions.equals(List.of("s3:ListBucket")), "only s3:ListBucket can have a condition");
+      require(
+          condition == null || actions.equals(List.of("s3:ListBucket")),
+          "only s3:ListBucket can have a condition");
       List<String> prefixes = condition == null ? List.of("*") : prefixes(condition);
       for (String resource : texts(statement.get("Resource"))) {
         if (resource.equals(arn)) {
           listable.addAll(actions.contains("s3:ListBucket") ? prefixes : List.of());
           location |= actions.contains("s3:GetBucketLocation");
         } else {
-          require(resource.startsWith(arn + "/") && KEYS.matcher(resource).matches(), "it has the resource " + resource);
-          readable.addAll(actions.contains("s3:GetObject") ? List.of(resource.substring(arn.length() + 1)) : List.of());
+          require(
+              resource.startsWith(arn + "/") && KEYS.matcher(resource).matches(),
+              "it has the resource " + resource);
+          readable.addAll(
+              actions.contains("s3:GetObject")
+                  ? List.of(resource.substring(arn.length() + 1))
+                  : List.of());
         }
       }
     }
@@ -88,9 +106,13 @@ record BucketPolicy(List<String> readable, List<String> listable, boolean showsL
   private static List<String> prefixes(Object condition) throws S3Exception {
     Map<?, ?> operators = fields(condition, "StringEquals", "StringLike");
     require(operators.size() == 1, "a condition needs one operator");
-    List<String> prefixes = texts(fields(operators.values().iterator().next(), "s3:prefix").get("s3:prefix"));
+    List<String> prefixes =
+        texts(fields(operators.values().iterator().next(), "s3:prefix").get("s3:prefix"));
     for (String prefix : prefixes) {
-      require(KEYS.matcher(prefix).matches() && (operators.containsKey("StringLike") || !prefix.endsWith("*")), "it has the prefix " + prefix);
+      require(
+          KEYS.matcher(prefix).matches()
+              && (operators.containsKey("StringLike") || !prefix.endsWith("*")),
+          "it has the prefix " + prefix);
     }
     return prefixes;
   }
@@ -119,12 +141,18 @@ record BucketPolicy(List<String> readable, List<String> listable, boolean showsL
     if (value instanceof Map<?, ?> map && List.of(known).containsAll(map.keySet())) {
       return map;
     }
-    throw refusal("it has " + (value instanceof Map<?, ?> map ? map.keySet() : value) + " where only " + List.of(known) + " can be");
+    throw refusal(
+        "it has "
+            + (value instanceof Map<?, ?> map ? map.keySet() : value)
+            + " where only "
+            + List.of(known)
+            + " can be");
   }
 
   private static List<?> list(@Nullable Object value) throws S3Exception {
     if (value == null || value.equals(List.of())) {
-      throw refusal("it lacks a statement, or a principal, an action, a resource or a prefix in one");
+      throw refusal(
+          "it lacks a statement, or a principal, an action, a resource or a prefix in one");
     }
     return value instanceof List<?> items ? items : List.of(value);
   }
@@ -141,6 +169,8 @@ record BucketPolicy(List<String> readable, List<String> listable, boolean showsL
 
   private static S3Exception refusal(String problem) {
     return S3Error.MALFORMED_POLICY.because(
-        "The policy is not supported: " + problem + ". A policy can only allow the principal * to do s3:GetObject, s3:ListBucket and s3:GetBucketLocation in this bucket; use keys for other limits");
+        "The policy is not supported: "
+            + problem
+            + ". A policy can only allow the principal * to do s3:GetObject, s3:ListBucket and s3:GetBucketLocation in this bucket; use keys for other limits");
   }
 }

@@ -1,17 +1,11 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.AttrChange;
-import dev.ashlar.protocol.message.KeyLimits;
-import java.util.regex.Matcher;
-import dev.ashlar.protocol.message.BucketSettings;
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FileNames;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.ObjectRequest;
-import dev.ashlar.replication.internal.QuotaLimits;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.Uris;
@@ -22,6 +16,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
 
 /** The operations on whole buckets. */
 record Buckets(Storage storage) {
@@ -36,7 +31,8 @@ record Buckets(Storage storage) {
         buckets(
             Listings.fromToken(request.parameter("continuation-token")),
             limit + 1,
-            name -> name.startsWith(request.parameter("prefix")) && call.access().key().covers(name));
+            name ->
+                name.startsWith(request.parameter("prefix")) && call.access().key().covers(name));
     XmlWriter xml =
         Call.addOwner(new XmlWriter("ListAllMyBucketsResult"), "Owner").start("Buckets");
     // The access time of a directory is that of its creation.
@@ -96,15 +92,25 @@ record Buckets(Storage storage) {
         throw Routes.unsupported(setting.name() + " in CreateBucketConfiguration");
       }
     }
-    boolean locks = "true".equalsIgnoreCase(call.request().header("x-amz-bucket-object-lock-enabled"));
+    boolean locks =
+        "true".equalsIgnoreCase(call.request().header("x-amz-bucket-object-lock-enabled"));
     if (locks) {
       call.access().requireWholeBucket();
- storage.versions().requireSupport();
+      storage.versions().requireSupport();
     }
-    try { long bucket = storage.fs().mkdir(storage.fs().mkdirs(storage.root(), 0755).inode(), name, 0755).inode();
+    try {
+      long bucket =
+          storage.fs().mkdir(storage.fs().mkdirs(storage.root(), 0755).inode(), name, 0755).inode();
       Matcher owner = KeyLimits.OWNER.matcher(call.access().limits().owner());
       if (owner.matches()) {
-        var _ = storage.fs().setattr(bucket, AttrChange.NONE.uid(Integer.parseInt(owner.group(1))).gid(Integer.parseInt(owner.group(2))));
+        var _ =
+            storage
+                .fs()
+                .setattr(
+                    bucket,
+                    AttrChange.NONE
+                        .uid(Integer.parseInt(owner.group(1)))
+                        .gid(Integer.parseInt(owner.group(2))));
       }
       if (Acls.isPublic(call.request())) {
         storage.setXattr(bucket, Xattrs.ACL, Acls.PUBLIC);
@@ -128,7 +134,8 @@ record Buckets(Storage storage) {
   /** An empty bucket may be that of an earlier attempt, which failed half way. */
   private void enableLock(long bucket) throws IOException {
     if (storage.fs().getattr(bucket).size() > 0) {
-      throw S3Error.BUCKET_ALREADY_EXISTS.because("The bucket exists without object lock: use PutObjectLockConfiguration");
+      throw S3Error.BUCKET_ALREADY_EXISTS.because(
+          "The bucket exists without object lock: use PutObjectLockConfiguration");
     }
     Versioning.configure(() -> {
       storage.versions().setVersioning(bucket, true);
@@ -153,14 +160,14 @@ record Buckets(Storage storage) {
     String name = call.request().bucket();
     long bucket = storage.bucket(name);
     EmptyTrees trees = new EmptyTrees(storage);
- if (trees.isConfigured(storage.fs().getattr(bucket))) {
+    if (trees.isConfigured(storage.fs().getattr(bucket))) {
       throw S3Error.ACCESS_DENIED.because(
           "The bucket has a quota, a storage policy or a snapshot schedule: an administrator can remove it with 'ashlar rm -r'");
     }
     try {
       trees.clear(bucket, bucket, "");
 
-storage.fs().rmdir(storage.fs().resolve(storage.root()).attr().inode(), name);
+      storage.fs().rmdir(storage.fs().resolve(storage.root()).attr().inode(), name);
     } catch (AshlarException e) {
       throw e.code() == ErrorCode.NOT_EMPTY || e.code() == ErrorCode.EXISTS
           ? S3Error.BUCKET_NOT_EMPTY.because(String.valueOf(e.getMessage()), e)

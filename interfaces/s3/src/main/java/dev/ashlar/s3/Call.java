@@ -1,11 +1,8 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.s3.wire.Uris;
-import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.wire.Request;
-import dev.ashlar.s3.wire.S3Error;
-import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.Uris;
 import dev.ashlar.s3.wire.XmlElement;
 import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
@@ -53,7 +50,9 @@ final class Call implements AutoCloseable {
     return request;
   }
 
-  Access access() { return access; }
+  Access access() {
+    return access;
+  }
 
   Payload payload() {
     return payload;
@@ -63,12 +62,14 @@ final class Call implements AutoCloseable {
     return response;
   }
 
-  
-
-/** The URL by which the client reaches a path of this gateway. */
+  /** The URL by which the client reaches a path of this gateway. */
   String url(String path) {
-    boolean tls = response.exchange().tls() != null || "https".equalsIgnoreCase(request.header("x-forwarded-proto"));
-    return (tls ? "https://" : "http://") + response.exchange().request().headers().get("host", "") + Uris.encodePath(path);
+    boolean tls =
+        response.exchange().tls() != null
+            || "https".equalsIgnoreCase(request.header("x-forwarded-proto"));
+    return (tls ? "https://" : "http://")
+        + response.exchange().request().headers().get("host", "")
+        + Uris.encodePath(path);
   }
 
   void takeDocumentSlot() throws IOException {

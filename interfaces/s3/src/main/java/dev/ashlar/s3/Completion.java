@@ -1,15 +1,14 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.client.FileRange;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
-import dev.ashlar.s3.wire.Uris;
 import dev.ashlar.s3.wire.XmlElement;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -45,7 +44,10 @@ record Completion(Storage storage) {
     } catch (S3Exception e) {
       // An earlier or concurrent attempt may have succeeded.
       StoredObject object =
-          StoredObject.of(storage.resolve(request.bucket(), request.key(), "", StoredObject.DIGEST_ONLY).found());
+          StoredObject.of(
+              storage
+                  .resolve(request.bucket(), request.key(), "", StoredObject.DIGEST_ONLY)
+                  .found());
       if (object == null
           || object.digest().upload().isEmpty()
           || !object.digest().upload().equals(request.parameter("uploadId"))

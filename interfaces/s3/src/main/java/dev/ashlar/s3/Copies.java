@@ -1,11 +1,11 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.ObjectStore;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
@@ -41,7 +41,8 @@ record Copies(Storage storage) {
     Algorithm algorithm = Multipart.algorithm(request);
     Metadata given = Metadata.of(request);
     try (ObjectStore.Opened opened =
-        storage.versions().open(name.bucket, name.key, name.version, StoredObject.WITH_PARTS)) { StoredObject source = checked(call, name, opened);
+        storage.versions().open(name.bucket, name.key, name.version, StoredObject.WITH_PARTS)) {
+      StoredObject source = checked(call, name, opened);
       if (name.equals(new Source(request.bucket(), request.key(), ""))
           && !newHeaders
           && !newTags
@@ -80,7 +81,8 @@ record Copies(Storage storage) {
     Source name = source(call);
     Uploads.Upload upload = new Uploads(storage).require(request);
     try (ObjectStore.Opened opened =
-        storage.versions().open(name.bucket, name.key, name.version, StoredObject.DIGEST_ONLY)) { StoredObject source = checked(call, name, opened);
+        storage.versions().open(name.bucket, name.key, name.version, StoredObject.DIGEST_ONLY)) {
+      StoredObject source = checked(call, name, opened);
       FileRange range = range(request.header(SOURCE + "-range"), source);
       if (range.length() > Puts.MAX_BYTES) {
         throw S3Error.ENTITY_TOO_LARGE.because("A part can have 5 GiB at most");
@@ -124,19 +126,24 @@ record Copies(Storage storage) {
             .get(SOURCE, "")
             .replaceFirst("^/", "")
             .split("\\?(?=versionId=)", 2);
-    String version = Versioning.id(uri.length == 1 ? null : Uris.parseQuery(uri[1]).get("versionId"));
+    String version =
+        Versioning.id(uri.length == 1 ? null : Uris.parseQuery(uri[1]).get("versionId"));
     String[] path = Uris.decode(uri[0]).split("/", 2);
     if (path.length == 1 || path[1].isEmpty()) {
       throw S3Error.INVALID_ARGUMENT.because(SOURCE + " must be BUCKET/KEY");
     }
-    call.access().requireBucket(path[0], false); call.access().requireKey(path[1]);
+    call.access().requireBucket(path[0], false);
+    call.access().requireKey(path[1]);
     return new Source(path[0], path[1], version);
   }
 
-  private static StoredObject checked(Call call, Source name, ObjectStore.Opened opened) throws S3Exception {
+  private static StoredObject checked(Call call, Source name, ObjectStore.Opened opened)
+      throws S3Exception {
     StoredObject source = Versioning.require(opened.found(), name.version);
     if (source.node().xattr(ObjectVersion.XATTR) != null) {
-      call.response().headers().set(SOURCE + "-version-id", StoredObject.version(source.node()).name());
+      call.response()
+          .headers()
+          .set(SOURCE + "-version-id", StoredObject.version(source.node()).name());
     }
     if (!new Preconditions(call.request().headers(), SOURCE + "-").allowsRead(source)) {
       throw Preconditions.failed();

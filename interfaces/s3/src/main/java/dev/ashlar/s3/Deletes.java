@@ -1,9 +1,9 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -38,8 +38,15 @@ record Deletes(Storage storage) {
       throw Routes.unsupported("A deletion with If-None-Match or If-Unmodified-Since");
     }
     ObjectReply.Deleted deleted =
-        delete(call, storage.bucket(request.bucket()), request.key(), Versioning.id(request),
-            new Expected(request.header("if-match"), request.header("x-amz-if-match-size"), request.header("x-amz-if-match-last-modified-time")));
+        delete(
+            call,
+            storage.bucket(request.bucket()),
+            request.key(),
+            Versioning.id(request),
+            new Expected(
+                request.header("if-match"),
+                request.header("x-amz-if-match-size"),
+                request.header("x-amz-if-match-last-modified-time")));
     if (!deleted.version().isEmpty()) {
       call.response().headers().set(Versioning.ID_HEADER, deleted.version());
     }
@@ -50,7 +57,8 @@ record Deletes(Storage storage) {
   }
 
   /** A key without an object counts as deleted, unless the request expects one. */
-  private ObjectReply.Deleted delete(Call call, long bucket, String key, String version, Expected expected) throws IOException {
+  private ObjectReply.Deleted delete(
+      Call call, long bucket, String key, String version, Expected expected) throws IOException {
     Attr object = expected.isAnything() ? null : findExpected(call, key, version, expected);
     try {
       return storage.versions().delete(bucket, key, version, object, Locks.bypasses(call));
@@ -63,15 +71,21 @@ record Deletes(Storage storage) {
     }
   }
 
-  private Attr findExpected(Call call, String key, String version, Expected expected) throws IOException {
-    StoredObject object = Versioning.require(storage.resolve(call.request().bucket(), key, version, StoredObject.DIGEST_ONLY).found(), version);
+  private Attr findExpected(Call call, String key, String version, Expected expected)
+      throws IOException {
+    StoredObject object =
+        Versioning.require(
+            storage
+                .resolve(call.request().bucket(), key, version, StoredObject.DIGEST_ONLY)
+                .found(),
+            version);
     if (!expected.isMetBy(object)) {
       throw Preconditions.failed();
     }
     return object.attr();
   }
 
-void deleteMany(Call call) throws IOException {
+  void deleteMany(Call call) throws IOException {
     long bucket = storage.bucket(call.request().bucket());
     XmlElement document = call.document("Delete", Call.LARGE_DOCUMENT_BYTES);
     List<XmlElement> objects = document.all("Object");
@@ -90,17 +104,24 @@ void deleteMany(Call call) throws IOException {
             results.put(i, delete(call, bucket, objects.get(i)));
             failures.remove(i);
 
-} catch (S3Exception e) {
+          } catch (S3Exception e) {
             failures.put(i, e);
           } catch (AshlarException e) {
             S3Exception failure = S3Exception.of(e);
             if (failure.error() == S3Error.SERVICE_UNAVAILABLE) {
               throw failure; // each further key would wait as long
             }
-            failures.put(i, failure); } };
+            failures.put(i, failure);
+          }
+        };
     Storage.inParallel(IntStream.range(0, objects.size()).boxed().toList(), attempt);
     // The previous version of a key could not become current while another key was in its way.
-    Storage.inParallel(failures.entrySet().stream().filter(failure -> failure.getValue().error() == S3Error.KEY_CONFLICT).map(Map.Entry::getKey).toList(), attempt);
+    Storage.inParallel(
+        failures.entrySet().stream()
+            .filter(failure -> failure.getValue().error() == S3Error.KEY_CONFLICT)
+            .map(Map.Entry::getKey)
+            .toList(),
+        attempt);
     XmlWriter xml = new XmlWriter("DeleteResult");
     for (int i = 0; i < objects.size(); i++) {
       S3Exception failure = failures.get(i);
@@ -124,9 +145,12 @@ void deleteMany(Call call) throws IOException {
 
   private ObjectReply.Deleted delete(Call call, long bucket, XmlElement object) throws IOException {
     call.access().requireKey(object.required("Key"));
-    return delete(call, bucket, object.required("Key"), Versioning.id(object.optional("VersionId")),
-
-new Expected(
+    return delete(
+        call,
+        bucket,
+        object.required("Key"),
+        Versioning.id(object.optional("VersionId")),
+        new Expected(
             object.optional("ETag"), object.optional("Size"), object.optional("LastModifiedTime")));
   }
 }

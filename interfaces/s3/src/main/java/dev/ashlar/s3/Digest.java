@@ -51,7 +51,9 @@ record Digest(String etag, @Nullable Checksum checksum, String upload) {
   }
 
   private static boolean isCurrent(Attr attr, Map<String, String> fields) {
-    return attr.isDirectory() || (Long.toString(attr.size()).equals(fields.get("size")) && Long.toString(attr.modifiedNs()).equals(fields.get("modified")));
+    return attr.isDirectory()
+        || (Long.toString(attr.size()).equals(fields.get("size"))
+            && Long.toString(attr.modifiedNs()).equals(fields.get("modified")));
   }
 
   private static @Nullable Checksum checksum(Map<String, String> fields) {

@@ -1,8 +1,8 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.ObjectStore;
+import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -35,14 +35,16 @@ record Downloads(Storage storage) {
     String version = Versioning.id(request);
     try (ObjectStore.Opened opened =
         request.method().equals("HEAD")
-            ? new ObjectStore.Opened(storage.versions().find(request.bucket(), request.key(), version, xattrs).found(), null)
+            ? new ObjectStore.Opened(
+                storage.versions().find(request.bucket(), request.key(), version, xattrs).found(),
+                null)
             : storage.versions().open(request.bucket(), request.key(), version, xattrs)) {
       if (call.access().needsPublicAcl() && !Acls.isPublic(opened.found().object())) {
         throw Authenticator.anonymous();
       }
       StoredObject object = Versioning.require(call, opened.found());
 
-HttpHeaders headers = response.headers();
+      HttpHeaders headers = response.headers();
       describe(request, object, headers);
       if (!new Preconditions(request).allowsRead(object)) {
         response.send(304);
@@ -70,7 +72,7 @@ HttpHeaders headers = response.headers();
         .set("Accept-Ranges", "bytes")
         .set("Content-Type", "binary/octet-stream");
     metadata.headers().forEach(headers::set);
- Locks.describe(object.lock(), headers);
+    Locks.describe(object.lock(), headers);
     if (!metadata.tags().isEmpty()) {
       headers.setInt("x-amz-tagging-count", metadata.tags().size());
     }
@@ -175,8 +177,7 @@ HttpHeaders headers = response.headers();
 
   void attributes(Call call) throws IOException {
     Request request = call.request();
-    StoredObject object =
-        storage.require(call, StoredObject.WITH_PARTS);
+    StoredObject object = storage.require(call, StoredObject.WITH_PARTS);
     if (!new Preconditions(request).allowsRead(object)) {
       call.response().send(304);
       return;

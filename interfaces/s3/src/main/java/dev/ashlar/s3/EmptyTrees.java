@@ -1,14 +1,14 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.replication.internal.QuotaLimits;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
-import java.io.IOException;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.replication.internal.QuotaLimits;
+import java.io.IOException;
 
 /** Removes trees of directories without objects, which listings do not show. */
 record EmptyTrees(Storage storage) {
@@ -18,7 +18,8 @@ record EmptyTrees(Storage storage) {
    * @param prefix the key of the directory
    */
   void clear(long bucket, long directory, String prefix) throws IOException {
-    if (storage.objects().list(bucket, prefix, "", "", 1).isEmpty() && hasOnlyDirectories(directory, prefix, _ -> {})) {
+    if (storage.objects().list(bucket, prefix, "", "", 1).isEmpty()
+        && hasOnlyDirectories(directory, prefix, _ -> {})) {
       var _ = hasOnlyDirectories(directory, prefix, key -> storage.objects().prune(bucket, key));
     }
   }

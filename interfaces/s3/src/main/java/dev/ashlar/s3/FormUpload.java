@@ -44,10 +44,13 @@ final class FormUpload {
     try (Call call =
         new Call(
             request,
-            Access.of(policy.key(), storage.clock().instant()), Payload.of(request.headers(), policy, reader),
+            Access.of(policy.key(), storage.clock().instant()),
+            Payload.of(request.headers(), policy, reader),
             response,
             memory)) {
-      call.access().requireBucket(request.bucket(), true); call.access().requireKey(request.key()); Routes.requireSupported(storage, call);
+      call.access().requireBucket(request.bucket(), true);
+      call.access().requireKey(request.key());
+      Routes.requireSupported(storage, call);
       var _ = call.payload().limitedTo(Puts.MAX_BYTES).withChecksum(null);
       String tagging = form.get("tagging");
       Metadata metadata =
@@ -64,7 +67,11 @@ final class FormUpload {
       digest.addTo(response.headers());
       if (redirect.isEmpty()) {
         answer(
-            response, call.url(S3Names.path(head.path()) + "/" + request.key()), request, digest, form.getOrDefault("success_action_status", ""));
+            response,
+            call.url(S3Names.path(head.path()) + "/" + request.key()),
+            request,
+            digest,
+            form.getOrDefault("success_action_status", ""));
       } else {
         response
             .headers()
@@ -117,7 +124,9 @@ final class FormUpload {
   private static Request toPut(String bucket, Map<String, String> form) throws S3Exception {
     Request put =
         new Request(
-            "PUT", "", "",
+            "PUT",
+            "",
+            "",
             bucket,
             form.getOrDefault("key", ""),
             new TreeMap<>(),
@@ -136,7 +145,7 @@ final class FormUpload {
   private static void answer(
       Response response, String location, Request request, Digest digest, String status)
       throws IOException {
-    
+
     response.headers().set("Location", location);
     if (status.equals("201")) {
       response.send(

@@ -1,9 +1,9 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.message.ObjectVersion;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -28,7 +28,8 @@ record Listings(Storage storage) {
 
   @FunctionalInterface
   private interface Source {
-    List<ObjectReply.Item> list(long bucket, String prefix, String delimiter, int limit) throws IOException;
+    List<ObjectReply.Item> list(long bucket, String prefix, String delimiter, int limit)
+        throws IOException;
   }
 
   void listV1(Call call) throws IOException {
@@ -72,7 +73,11 @@ record Listings(Storage storage) {
     UnaryOperator<String> encode = encoding(request);
     String after = request.parameter("key-marker");
     long afterId = markerId(request, after);
-    Page page = fetch(call, (bucket, prefix, delimiter, limit) -> storage.versions().list(bucket, prefix, delimiter, after, afterId, limit));
+    Page page =
+        fetch(
+            call,
+            (bucket, prefix, delimiter, limit) ->
+                storage.versions().list(bucket, prefix, delimiter, after, afterId, limit));
     XmlWriter xml =
         head("ListVersionsResult", request, page)
             .add("Prefix", encode.apply(request.parameter("prefix")))
@@ -82,7 +87,8 @@ record Listings(Storage storage) {
       // A null version is continued from by its position, since it may be deleted meanwhile.
       ObjectReply.Node last = page.items.getLast().node();
       long id = last == null ? 0 : StoredObject.version(last).id();
-      xml.add("NextKeyMarker", encode.apply(page.next)).add("NextVersionIdMarker", id == 0 ? ObjectVersion.NULL : ObjectVersion.format(id));
+      xml.add("NextKeyMarker", encode.apply(page.next))
+          .add("NextVersionIdMarker", id == 0 ? ObjectVersion.NULL : ObjectVersion.format(id));
     }
     send(call, xml, page, "Version", true);
   }
@@ -92,12 +98,16 @@ record Listings(Storage storage) {
     if (!marker.equals(ObjectVersion.NULL)) {
       return marker.isEmpty() ? Long.MAX_VALUE : ObjectVersion.parseId(marker);
     }
-    ObjectReply.Node node = storage.resolve(request.bucket(), key, marker, List.of()).found().object();
+    ObjectReply.Node node =
+        storage.resolve(request.bucket(), key, marker, List.of()).found().object();
     return node == null ? 0 : StoredObject.version(node).id();
   }
 
   private Page fetch(Call call, String after) throws IOException {
-    return fetch(call, (bucket, prefix, delimiter, limit) -> storage.objects().list(bucket, prefix, delimiter, after, limit));
+    return fetch(
+        call,
+        (bucket, prefix, delimiter, limit) ->
+            storage.objects().list(bucket, prefix, delimiter, after, limit));
   }
 
   private Page fetch(Call call, Source source) throws IOException {
@@ -135,16 +145,19 @@ record Listings(Storage storage) {
       if (node != null) {
         StoredObject object = new StoredObject(node);
         ObjectVersion version = StoredObject.version(node);
-        xml.start(version.deleteMarker() ? "DeleteMarker" : element).add("Key", encode.apply(item.key()));
+        xml.start(version.deleteMarker() ? "DeleteMarker" : element)
+            .add("Key", encode.apply(item.key()));
         if (element.equals("Version")) {
           xml.add("VersionId", version.name()).add("IsLatest", version.latest());
         }
         xml.addTime("LastModified", object.modified());
         if (!version.deleteMarker()) {
-          xml.add("ETag", object.digest().quoted()).add("Size", object.size()).add("StorageClass", "STANDARD");
+          xml.add("ETag", object.digest().quoted())
+              .add("Size", object.size())
+              .add("StorageClass", "STANDARD");
         }
 
-(withOwner ? Call.addOwner(xml, "Owner") : xml).end();
+        (withOwner ? Call.addOwner(xml, "Owner") : xml).end();
       }
     }
     page.items.stream()

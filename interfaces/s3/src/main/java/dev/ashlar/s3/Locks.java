@@ -1,24 +1,24 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Calls;
-import java.time.format.DateTimeParseException;
-import java.time.Duration;
 import dev.ashlar.protocol.ErrorCode;
-import io.netty.handler.codec.http.HttpHeaders;
-import java.io.IOException;
-import java.time.Instant;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectLock.Mode;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import dev.ashlar.s3.wire.XmlElement;
 import dev.ashlar.s3.wire.XmlWriter;
-import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
-import dev.ashlar.protocol.message.ObjectLock.Mode;
+import io.netty.handler.codec.http.HttpHeaders;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Object lock: the settings of buckets, and the retention and legal hold of versions. */
 record Locks(Storage storage) {
@@ -34,7 +34,9 @@ record Locks(Storage storage) {
     }
     XmlWriter xml = new XmlWriter("ObjectLockConfiguration").add("ObjectLockEnabled", "Enabled");
     if (retention.mode() != Mode.NONE) {
-      xml.start("Rule").start("DefaultRetention").add("Mode", retention.mode())
+      xml.start("Rule")
+          .start("DefaultRetention")
+          .add("Mode", retention.mode())
           .add("Days", retention.days() == 0 ? null : retention.days())
           .add("Years", retention.years() == 0 ? null : retention.years());
     }
@@ -44,10 +46,12 @@ record Locks(Storage storage) {
   void putConfiguration(Call call) throws IOException {
     XmlElement document = call.document("ObjectLockConfiguration", Call.SMALL_DOCUMENT_BYTES);
     if (!document.required("ObjectLockEnabled").equals("Enabled")) {
-      throw S3Error.MALFORMED_XML.because("ObjectLockEnabled must be Enabled: object lock cannot be turned off");
+      throw S3Error.MALFORMED_XML.because(
+          "ObjectLockEnabled must be Enabled: object lock cannot be turned off");
     }
     List<XmlElement> rules = document.all("Rule");
-    DefaultRetention retention = rules.isEmpty() ? DefaultRetention.NONE : parseRule(rules.getFirst());
+    DefaultRetention retention =
+        rules.isEmpty() ? DefaultRetention.NONE : parseRule(rules.getFirst());
     long bucket = storage.bucket(call.request().bucket());
     Versioning.configure(() -> storage.versions().setBucketLock(bucket, retention));
     call.response().send(200);
@@ -64,7 +68,8 @@ record Locks(Storage storage) {
     String text = (days == null ? retention.required("Years") : days).strip();
     int period = text.matches("\\d{1,9}") ? Integer.parseInt(text) : 0;
     if (period < 1 || period > MAX_YEARS * (days == null ? 1 : 365)) {
-      throw S3Error.INVALID_RETENTION_PERIOD.because("The default retention must be 1 day to " + MAX_YEARS + " years");
+      throw S3Error.INVALID_RETENTION_PERIOD.because(
+          "The default retention must be 1 day to " + MAX_YEARS + " years");
     }
     return new DefaultRetention(mode, days == null ? 0 : period, days == null ? period : 0);
   }
@@ -74,28 +79,43 @@ record Locks(Storage storage) {
     if (lock.mode() == Mode.NONE) {
       throw S3Error.NO_SUCH_RETENTION.because("The version has no retention");
     }
-    call.response().send(new XmlWriter("Retention").add("Mode", lock.mode()).addTime("RetainUntilDate", Instant.ofEpochMilli(lock.untilMs())));
+    call.response()
+        .send(
+            new XmlWriter("Retention")
+                .add("Mode", lock.mode())
+                .addTime("RetainUntilDate", Instant.ofEpochMilli(lock.untilMs())));
   }
 
   void putRetention(Call call) throws IOException {
     XmlElement document = call.document("Retention", Call.SMALL_DOCUMENT_BYTES);
     long inode = find(call).attr().inode();
-    ObjectLock lock = retention(document.optional("Mode"), document.optional("RetainUntilDate"), S3Error.MALFORMED_XML);
-    change(call, inode, () -> storage.versions().setRetention(inode, lock.mode(), lock.untilMs(), bypasses(call)));
+    ObjectLock lock =
+        retention(
+            document.optional("Mode"), document.optional("RetainUntilDate"), S3Error.MALFORMED_XML);
+    change(
+        call,
+        inode,
+        () -> storage.versions().setRetention(inode, lock.mode(), lock.untilMs(), bypasses(call)));
   }
 
   void getLegalHold(Call call) throws IOException {
-    call.response().send(new XmlWriter("LegalHold").add("Status", find(call).lock().legalHold() ? "ON" : "OFF"));
+    call.response()
+        .send(
+            new XmlWriter("LegalHold").add("Status", find(call).lock().legalHold() ? "ON" : "OFF"));
   }
 
   void putLegalHold(Call call) throws IOException {
     XmlElement document = call.document("LegalHold", Call.SMALL_DOCUMENT_BYTES);
     long inode = find(call).attr().inode();
-    boolean on = isOn(document.required("Status"), S3Error.MALFORMED_XML); if (!on) { call.access().requireDelete(); }
+    boolean on = isOn(document.required("Status"), S3Error.MALFORMED_XML);
+    if (!on) {
+      call.access().requireDelete();
+    }
     change(call, inode, () -> storage.versions().setLegalHold(inode, on));
   }
 
-  private static void change(Call call, long inode, Calls.Action<AshlarException> change) throws IOException {
+  private static void change(Call call, long inode, Calls.Action<AshlarException> change)
+      throws IOException {
     try {
       change.run();
     } catch (AshlarException e) {
@@ -109,7 +129,9 @@ record Locks(Storage storage) {
 
   private StoredObject find(Call call) throws IOException {
     Request request = call.request();
-    ObjectReply.ResolvedObject resolved = storage.resolve(request.bucket(), request.key(), Versioning.id(request), List.of(ObjectLock.XATTR));
+    ObjectReply.ResolvedObject resolved =
+        storage.resolve(
+            request.bucket(), request.key(), Versioning.id(request), List.of(ObjectLock.XATTR));
     requireEnabled(resolved);
     return Versioning.require(call, resolved.found());
   }
@@ -120,19 +142,25 @@ record Locks(Storage storage) {
     }
   }
 
-  static boolean bypasses(Call call) { return !call.access().limits().noDelete() && "true".equalsIgnoreCase(call.request().header("x-amz-bypass-governance-retention"));
+  static boolean bypasses(Call call) {
+    return !call.access().limits().noDelete()
+        && "true".equalsIgnoreCase(call.request().header("x-amz-bypass-governance-retention"));
   }
 
   /** The lock that the headers of a request want for a new object, if its bucket allows it. */
   ObjectLock requested(Request request, ObjectReply.ResolvedObject target) throws S3Exception {
-    ObjectLock retention = retention(request.header(MODE), request.header(UNTIL), S3Error.INVALID_ARGUMENT);
+    ObjectLock retention =
+        retention(request.header(MODE), request.header(UNTIL), S3Error.INVALID_ARGUMENT);
     boolean held = isOn(request.headers().get(LEGAL_HOLD, "OFF"), S3Error.INVALID_ARGUMENT);
     if (retention.mode() != Mode.NONE || held) {
       requireEnabled(target);
     }
-    if (retention.mode() == Mode.COMPLIANCE && retention.untilMs() - storage.clock().millis() > target.maxComplianceMs()) {
+    if (retention.mode() == Mode.COMPLIANCE
+        && retention.untilMs() - storage.clock().millis() > target.maxComplianceMs()) {
       throw S3Error.INVALID_REQUEST.because(
-          "A retention in compliance mode can last " + Duration.ofMillis(target.maxComplianceMs()).toDays() + " days at most; the masters' setting is --max-lock");
+          "A retention in compliance mode can last "
+              + Duration.ofMillis(target.maxComplianceMs()).toDays()
+              + " days at most; the masters' setting is --max-lock");
     }
     return new ObjectLock(retention.mode(), retention.untilMs(), held);
   }
@@ -146,7 +174,8 @@ record Locks(Storage storage) {
     }
   }
 
-  private ObjectLock retention(@Nullable String mode, @Nullable String until, S3Error malformed) throws S3Exception {
+  private ObjectLock retention(@Nullable String mode, @Nullable String until, S3Error malformed)
+      throws S3Exception {
     if (mode == null && until == null) {
       return ObjectLock.NONE;
     }
@@ -156,8 +185,10 @@ record Locks(Storage storage) {
     Mode parsed = mode(mode, malformed);
     try {
       Instant date = Instant.parse(until.strip());
-      if (!date.isAfter(storage.clock().instant()) || date.isAfter(Instant.ofEpochMilli(ObjectLock.MAX_UNTIL_MS))) {
-        throw S3Error.INVALID_ARGUMENT.because("The date of a retention must be in the future, and before the year 10000");
+      if (!date.isAfter(storage.clock().instant())
+          || date.isAfter(Instant.ofEpochMilli(ObjectLock.MAX_UNTIL_MS))) {
+        throw S3Error.INVALID_ARGUMENT.because(
+            "The date of a retention must be in the future, and before the year 10000");
       }
       return new ObjectLock(parsed, date.toEpochMilli(), false);
     } catch (DateTimeParseException e) {

@@ -74,7 +74,9 @@ record Metadata(Map<String, String> headers, Map<String, String> tags) {
     Map<String, String> headers = Xattrs.read(node, Xattrs.METADATA);
     headers.entrySet().removeIf(header -> !isValid(header.getKey(), header.getValue()));
     if (!headers.isEmpty() && !Digest.isCurrent(node)) {
-      headers.keySet().removeIf(name -> name.startsWith(USER_PREFIX) || name.equals("content-encoding"));
+      headers
+          .keySet()
+          .removeIf(name -> name.startsWith(USER_PREFIX) || name.equals("content-encoding"));
     }
     return new Metadata(headers, Xattrs.read(node, Xattrs.TAGS));
   }

@@ -1,12 +1,12 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.message.ObjectLock;
-import dev.ashlar.protocol.message.ObjectReply;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
@@ -39,7 +39,17 @@ record Multipart(Storage storage) {
     Metadata metadata = Metadata.of(request);
     ObjectReply.ResolvedObject target = Target.findFree(storage, request, List.of());
     ObjectLock lock = new Locks(storage).requested(request, target);
-    String id = new Uploads(storage).create(target.found().bucket(), request.key(), Acls.isPublic(request) ? metadata.toOptions().withXattr(Xattrs.ACL, Acls.PUBLIC) : metadata.toOptions(), lock, algorithm, composite);
+    String id =
+        new Uploads(storage)
+            .create(
+                target.found().bucket(),
+                request.key(),
+                Acls.isPublic(request)
+                    ? metadata.toOptions().withXattr(Xattrs.ACL, Acls.PUBLIC)
+                    : metadata.toOptions(),
+                lock,
+                algorithm,
+                composite);
     if (algorithm != null) {
       call.response()
           .headers()
@@ -117,7 +127,8 @@ record Multipart(Storage storage) {
     boolean truncated = parts.size() > limit && parts.pollLastEntry() != null && limit > 0;
     XmlWriter xml =
         addOwners(head("ListPartsResult", request).add("UploadId", upload.id()))
-            .add("ChecksumAlgorithm", upload.algorithm()).add("ChecksumType", upload.checksumType())
+            .add("ChecksumAlgorithm", upload.algorithm())
+            .add("ChecksumType", upload.checksumType())
             .add("PartNumberMarker", marker)
             .add("NextPartNumberMarker", parts.isEmpty() ? 0 : parts.lastKey())
             .add("MaxParts", limit)

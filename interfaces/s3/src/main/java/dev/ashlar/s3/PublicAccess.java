@@ -1,13 +1,13 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.s3.auth.Authenticator;
-import java.io.IOException;
-import java.util.List;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
-import dev.ashlar.protocol.SnapshotIds;
+import java.io.IOException;
+import java.util.List;
 
 /** Bucket policies, and the unsigned requests that they and the public ACLs allow. */
 record PublicAccess(Storage storage) {
@@ -15,7 +15,8 @@ record PublicAccess(Storage storage) {
 
   static void requireAllowed(Storage storage) throws S3Exception {
     if (!storage.allowsPublic()) {
-      throw S3Error.ACCESS_DENIED.because("This gateway makes nothing public: start it with --allow-public");
+      throw S3Error.ACCESS_DENIED.because(
+          "This gateway makes nothing public: start it with --allow-public");
     }
   }
 
@@ -28,17 +29,22 @@ record PublicAccess(Storage storage) {
     String path = request.key().isEmpty() ? request.parameter("prefix") : request.key();
     if (!S3Names.isBucket(request.bucket())
         || List.of(path.split("/", -1)).contains(SnapshotIds.DIRECTORY)
-        || request.query().keySet().stream().anyMatch(name -> name.equals("versionId") || name.startsWith("response-"))) {
+        || request.query().keySet().stream()
+            .anyMatch(name -> name.equals("versionId") || name.startsWith("response-"))) {
       throw Authenticator.anonymous();
     }
-    ObjectReply.Node bucket = storage.find(request.bucket(), "", List.of(Xattrs.POLICY, Xattrs.ACL)).object();
-    BucketPolicy policy = BucketPolicy.stored(bucket == null ? null : bucket.xattr(Xattrs.POLICY), request.bucket());
+    ObjectReply.Node bucket =
+        storage.find(request.bucket(), "", List.of(Xattrs.POLICY, Xattrs.ACL)).object();
+    BucketPolicy policy =
+        BucketPolicy.stored(bucket == null ? null : bucket.xattr(Xattrs.POLICY), request.bucket());
     switch (operation) {
       case "GetObject", "HeadObject" -> {
         return Access.anonymous(request.bucket(), !policy.allowsRead(request.key()));
       }
       case "ListObjects", "ListObjectsV2", "HeadBucket", "GetBucketLocation" -> {
-        if (Acls.isPublic(bucket) || policy.allowsListing(request.parameter("prefix")) || (policy.showsLocation() && operation.equals("GetBucketLocation"))) {
+        if (Acls.isPublic(bucket)
+            || policy.allowsListing(request.parameter("prefix"))
+            || (policy.showsLocation() && operation.equals("GetBucketLocation"))) {
           return Access.anonymous(request.bucket(), true);
         }
       }

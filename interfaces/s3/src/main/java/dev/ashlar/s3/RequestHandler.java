@@ -62,11 +62,12 @@ final class RequestHandler implements HttpServer.Handler {
       }
       Routes.Route route = routes.find(request);
       operation = route.name();
-      Access access = signature == null ? new PublicAccess(storage).authorize(operation, request) : Access.of(signature.signer(), storage.clock().instant());
-      try (Call call = new Call( request, access,
-              Payload.of(request, signature, exchange),
-              response,
-              memory)) {
+      Access access =
+          signature == null
+              ? new PublicAccess(storage).authorize(operation, request)
+              : Access.of(signature.signer(), storage.clock().instant());
+      try (Call call =
+          new Call(request, access, Payload.of(request, signature, exchange), response, memory)) {
         route.run(storage, call);
       }
     } catch (IOException | RuntimeException e) {

@@ -1,18 +1,17 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.s3.auth.SignatureV2;
-import java.util.regex.Pattern;
 import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.auth.SignatureV2;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
-import io.netty.handler.codec.http.HttpHeaders;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the operation of a request, and refuses what the gateway does not implement. */
@@ -26,7 +25,10 @@ final class Routes {
           "delete",
           "legal-hold",
           "list-type",
-          "location", "object-lock", "policy", "restore",
+          "location",
+          "object-lock",
+          "policy",
+          "restore",
           "retention",
           "select",
           "tagging",
@@ -40,7 +42,6 @@ final class Routes {
       List.of(
           "x-amz-server-side-encryption",
           "x-amz-copy-source-server-side-encryption",
-          
           "x-amz-grant-",
           "x-amz-website-redirect-location",
           "x-amz-write-offset-bytes",
@@ -70,19 +71,23 @@ final class Routes {
    * @param parameters the known ones; null to allow any
    */
   record Route(String name, Operation operation, @Nullable Set<String> parameters) {
-    void run(Storage storage, Call call) throws IOException { Request request = call.request();
- call.access().require(name, request);
+    void run(Storage storage, Call call) throws IOException {
+      Request request = call.request();
+      call.access().require(name, request);
 
-for (String name : request.query().keySet()) {
-        boolean looksLikeSubresource = request.parameter(name).isEmpty() && SUBRESOURCE.matcher(name).matches();
-        if ((parameters == null ? looksLikeSubresource : !parameters.contains(name)) 
+      for (String name : request.query().keySet()) {
+        boolean looksLikeSubresource =
+            request.parameter(name).isEmpty() && SUBRESOURCE.matcher(name).matches();
+        if ((parameters == null ? looksLikeSubresource : !parameters.contains(name))
             && !SUBRESOURCES.contains(name)
-            && !IGNORED.contains(name) && !(SignatureV2.PARAMETERS.contains(name) && request.query().containsKey("AWSAccessKeyId"))
+            && !IGNORED.contains(name)
+            && !(SignatureV2.PARAMETERS.contains(name)
+                && request.query().containsKey("AWSAccessKeyId"))
             && !(Authenticator.isAmzName(name) && !request.headers().contains("authorization"))) {
           throw unsupported("The parameter '" + name + "'");
         }
       }
-      
+
       requireSupported(storage, call);
       operation.run(call);
     }
@@ -122,7 +127,7 @@ for (String name : request.query().keySet()) {
     add("GET /bucket/key?legal-hold", "GetObjectLegalHold", locks::getLegalHold);
     add("PUT /bucket/key?legal-hold", "PutObjectLegalHold", locks::putLegalHold);
 
-Listings listings = new Listings(storage);
+    Listings listings = new Listings(storage);
     add(
         "GET /bucket",
         "ListObjects",
@@ -246,9 +251,7 @@ Listings listings = new Listings(storage);
     }
   }
 
-  
-
-static S3Exception unsupported(String feature) {
+  static S3Exception unsupported(String feature) {
     return S3Error.NOT_IMPLEMENTED.because(feature + " is not implemented");
   }
 }

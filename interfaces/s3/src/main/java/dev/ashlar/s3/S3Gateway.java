@@ -47,8 +47,15 @@ public final class S3Gateway implements AutoCloseable {
       String domain,
       @Nullable SslContext tls,
       Duration uploadExpiry,
-      HttpServer.Limits limits, boolean allowPublic) {
-    public Settings(InetSocketAddress address, String root, String domain, @Nullable SslContext tls, Duration uploadExpiry, HttpServer.Limits limits) {
+      HttpServer.Limits limits,
+      boolean allowPublic) {
+    public Settings(
+        InetSocketAddress address,
+        String root,
+        String domain,
+        @Nullable SslContext tls,
+        Duration uploadExpiry,
+        HttpServer.Limits limits) {
       this(address, root, domain, tls, uploadExpiry, limits, false);
     }
   }

@@ -1,13 +1,13 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.message.BucketSettings;
-import dev.ashlar.client.ObjectVersions;
-import dev.ashlar.s3.wire.Request;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ObjectStore;
+import dev.ashlar.client.ObjectVersions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
@@ -47,7 +47,8 @@ record Storage(AshlarFileSystem fs, String root, InstantSource clock, boolean al
   }
 
   /** Like {@link #find}, for a version or, with the empty text, the latest. */
-  ObjectReply.ResolvedObject resolve(String bucket, String key, String version, List<String> xattrs) throws IOException {
+  ObjectReply.ResolvedObject resolve(String bucket, String key, String version, List<String> xattrs)
+      throws IOException {
     ObjectReply.ResolvedObject resolved = versions().find(bucket, key, version, xattrs);
     var _ = requireBucket(resolved.found());
     return resolved;
@@ -56,7 +57,8 @@ record Storage(AshlarFileSystem fs, String root, InstantSource clock, boolean al
   /** Looks up the version that a request names. */
   StoredObject require(Call call, List<String> xattrs) throws IOException {
     Request request = call.request();
-    return Versioning.require(call, resolve(request.bucket(), request.key(), Versioning.id(request), xattrs).found());
+    return Versioning.require(
+        call, resolve(request.bucket(), request.key(), Versioning.id(request), xattrs).found());
   }
 
   BucketSettings settings(String bucket) throws IOException {

@@ -1,9 +1,9 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.message.ObjectLock;
-import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import java.time.Instant;
@@ -14,17 +14,24 @@ import org.jspecify.annotations.Nullable;
 /** An existing S3 object or upload part: its file's metadata and its {@link Digest}. */
 record StoredObject(ObjectReply.Node node, Digest digest) {
   static final List<String> DIGEST_ONLY = List.of(Xattrs.DIGEST);
-  static final List<String> WITHOUT_PARTS = List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, ObjectLock.XATTR, Xattrs.ACL);
+  static final List<String> WITHOUT_PARTS =
+      List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, ObjectLock.XATTR, Xattrs.ACL);
   static final List<String> WITH_PARTS =
       List.of(
-          Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, Xattrs.PART_SIZES, Xattrs.PART_CHECKSUMS, ObjectLock.XATTR, Xattrs.ACL);
+          Xattrs.DIGEST,
+          Xattrs.METADATA,
+          Xattrs.TAGS,
+          Xattrs.PART_SIZES,
+          Xattrs.PART_CHECKSUMS,
+          ObjectLock.XATTR,
+          Xattrs.ACL);
 
   StoredObject(ObjectReply.Node node) {
     this(node, Digest.of(node));
   }
 
   /** Returns null if there is no object, or a delete marker. */
- static @Nullable StoredObject of(ObjectReply.Found found) {
+  static @Nullable StoredObject of(ObjectReply.Found found) {
     ObjectReply.Node node = found.object();
     return node == null || version(node).deleteMarker() ? null : new StoredObject(node);
   }

@@ -1,11 +1,7 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.protocol.message.KeyLimits;
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import dev.ashlar.protocol.message.BucketSettings;
-import org.jspecify.annotations.Nullable;
-import dev.ashlar.protocol.message.ObjectLock;
-import dev.ashlar.protocol.message.ObjectVersion;
+
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileRange;
 import dev.ashlar.client.FileWriter;
@@ -13,7 +9,11 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.protocol.message.KeyLimits;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Commits a new object under the key of a request, with S3's conditional write semantics.
@@ -42,8 +43,8 @@ final class Target {
   private final ObjectReply.Found found;
   private final boolean versioned;
   private final Access access;
- private final boolean isPublic;
- private final ObjectLock lock;
+  private final boolean isPublic;
+  private final ObjectLock lock;
   private final long modifiedNs;
 
   Target(Storage storage, Call call) throws IOException {
@@ -53,7 +54,8 @@ final class Target {
   /**
    * @param upload has the lock and the ACL of the object; null for those in the request
    */
-  Target(Storage storage, Call call, Uploads.@Nullable Upload upload) throws IOException { access = call.access();
+  Target(Storage storage, Call call, Uploads.@Nullable Upload upload) throws IOException {
+    access = call.access();
     this.storage = storage;
     request = call.request();
     response = call.response();
@@ -73,13 +75,18 @@ final class Target {
   }
 
   private ObjectReply.ResolvedObject check() throws IOException {
-    ObjectReply.ResolvedObject now = findFree(storage, request, preconditions.restrictsChange() ? StoredObject.DIGEST_ONLY : List.of());
+    ObjectReply.ResolvedObject now =
+        findFree(
+            storage,
+            request,
+            preconditions.restrictsChange() ? StoredObject.DIGEST_ONLY : List.of());
     preconditions.requireForChange(StoredObject.of(now.found()));
     return now;
   }
 
   /** Looks up the key, and fails if it conflicts with a file, or a directory that has any. */
-  static ObjectReply.ResolvedObject findFree(Storage storage, Request request, List<String> xattrs) throws IOException {
+  static ObjectReply.ResolvedObject findFree(Storage storage, Request request, List<String> xattrs)
+      throws IOException {
     ObjectReply.ResolvedObject now = storage.resolve(request.bucket(), request.key(), "", xattrs);
     if (now.found().blocked() && !request.key().endsWith("/")) {
       new EmptyTrees(storage).makeWay(now.found().bucket(), request.key());
@@ -92,7 +99,7 @@ final class Target {
     return now;
   }
 
-Instant modified() {
+  Instant modified() {
     return Instant.EPOCH.plusNanos(modifiedNs);
   }
 
@@ -103,7 +110,10 @@ Instant modified() {
   private StageOptions stageOptions() {
     return StageOptions.DEFAULT
         .withModified(modifiedNs)
-        .withReplace(StoredObject.of(found) != null || (!preconditions.restrictsChange() && (versioned || !access.limits().noDelete())));
+        .withReplace(
+            StoredObject.of(found) != null
+                || (!preconditions.restrictsChange()
+                    && (versioned || !access.limits().noDelete())));
   }
 
   /** Stores the payload of a call. */
@@ -157,7 +167,10 @@ Instant modified() {
 
   private void commit(CommitOptions options, Commit commit) throws IOException {
     StoredObject old = StoredObject.of(found);
-    CommitOptions all = lock.equals(ObjectLock.NONE) || isDirectory() ? options : options.withXattr(ObjectLock.XATTR, lock.toBytes());
+    CommitOptions all =
+        lock.equals(ObjectLock.NONE) || isDirectory()
+            ? options
+            : options.withXattr(ObjectLock.XATTR, lock.toBytes());
     if (isPublic) {
       all = all.withXattr(Xattrs.ACL, Acls.PUBLIC);
     }
@@ -165,12 +178,20 @@ Instant modified() {
       all = all.withXattr(KeyLimits.OWNER_XATTR, access.limits().owner().getBytes(US_ASCII));
     }
     try {
-      Attr file = commit.run(preconditions.restrictsChange() && old != null ? all.ifUnchanged(old.attr()) : all);
+      Attr file =
+          commit.run(
+              preconditions.restrictsChange() && old != null ? all.ifUnchanged(old.attr()) : all);
       if (versioned) {
-        response.headers().set(Versioning.ID_HEADER, isDirectory() ? ObjectVersion.NULL : ObjectVersion.format(ObjectVersion.idOf(file)));
+        response
+            .headers()
+            .set(
+                Versioning.ID_HEADER,
+                isDirectory()
+                    ? ObjectVersion.NULL
+                    : ObjectVersion.format(ObjectVersion.idOf(file)));
       }
 
-} catch (AshlarException e) {
+    } catch (AshlarException e) {
       if (e.code() != ErrorCode.EXISTS && e.code() != ErrorCode.NOT_FOUND) {
         throw e;
       }

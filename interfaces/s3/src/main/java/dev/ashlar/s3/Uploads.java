@@ -1,16 +1,16 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.client.CommitOptions;
-import dev.ashlar.s3.wire.Checksum;
-import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Algorithm;
+import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -86,7 +86,12 @@ record Uploads(Storage storage) {
   }
 
   String create(
-      long bucket, String key, CommitOptions options, ObjectLock lock, @Nullable Algorithm algorithm, boolean composite)
+      long bucket,
+      String key,
+      CommitOptions options,
+      ObjectLock lock,
+      @Nullable Algorithm algorithm,
+      boolean composite)
       throws AshlarException {
     long area = area();
     if (area == 0) {
@@ -103,14 +108,12 @@ record Uploads(Storage storage) {
                 "algorithm",
                 algorithm == null ? "" : algorithm.name(),
                 "composite",
-                Boolean.toString(composite), "lock", HexFormat.of().formatHex(lock.toBytes())));
+                Boolean.toString(composite),
+                "lock",
+                HexFormat.of().formatHex(lock.toBytes())));
     storage
         .objects()
-        .putDirectory(
-            area,
-            bucket + "/" + id,
-            false,
-            Xattrs.with(options, Xattrs.DIGEST, fields));
+        .putDirectory(area, bucket + "/" + id, false, Xattrs.with(options, Xattrs.DIGEST, fields));
     return id;
   }
 

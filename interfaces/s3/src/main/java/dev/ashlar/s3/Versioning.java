@@ -1,11 +1,8 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.ErrorCode;
-import io.netty.handler.codec.http.HttpHeaders;
-import java.io.IOException;
-import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.wire.Request;
@@ -13,6 +10,9 @@ import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import dev.ashlar.s3.wire.XmlElement;
 import dev.ashlar.s3.wire.XmlWriter;
+import io.netty.handler.codec.http.HttpHeaders;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /** The versioning of buckets, and the version ids in requests and responses. */
 record Versioning(Storage storage) {
@@ -48,16 +48,22 @@ record Versioning(Storage storage) {
     try {
       change.run();
     } catch (AshlarException e) {
-      throw e.code() == ErrorCode.CONFLICT ? S3Error.INVALID_BUCKET_STATE.because(String.valueOf(e.getMessage()), e) : e;
+      throw e.code() == ErrorCode.CONFLICT
+          ? S3Error.INVALID_BUCKET_STATE.because(String.valueOf(e.getMessage()), e)
+          : e;
     }
   }
 
   /** Checks a version id of a request. Returns the empty text for none. */
   static String id(@Nullable String text) throws S3Exception {
-    if (text == null || text.isEmpty() || text.equals(ObjectVersion.NULL) || ObjectVersion.parseId(text) >= 0) {
+    if (text == null
+        || text.isEmpty()
+        || text.equals(ObjectVersion.NULL)
+        || ObjectVersion.parseId(text) >= 0) {
       return text == null ? "" : text;
     }
-    throw S3Error.INVALID_ARGUMENT.because("The version id is not one that this gateway has given out");
+    throw S3Error.INVALID_ARGUMENT.because(
+        "The version id is not one that this gateway has given out");
   }
 
   static String id(Request request) throws S3Exception {

@@ -114,7 +114,9 @@ public final class JournalGate {
           ExtentRequest.OpenExtents _,
           CommittedRequest.CommittedLookup _,
           CommittedRequest.CommittedListing _,
-          ObjectRequest.ResolveObject _, ObjectRequest.ListVersions _, ObjectRequest.Find _,
+          ObjectRequest.ResolveObject _,
+          ObjectRequest.ListVersions _,
+          ObjectRequest.Find _,
           ObjectRequest.ListObjects _ ->
           true;
       // Only readers wait for a fold. The writer and the compactor send no client id.
@@ -129,12 +131,13 @@ public final class JournalGate {
       case MasterRequest.Resolve _,
           MasterRequest.Lookup _,
           MasterRequest.ReadDir _,
-          ObjectRequest.ListVersions _, ObjectRequest.ListObjects _,
+          ObjectRequest.ListVersions _,
+          ObjectRequest.ListObjects _,
           CommittedRequest _ ->
           OnStuck.PROCEED;
       case ObjectRequest.Find m when m.reader() == 0 -> OnStuck.PROCEED;
       case ObjectRequest.ResolveObject m -> onStuck(m.find());
- default -> OnStuck.FAIL;
+      default -> OnStuck.FAIL;
     };
   }
 
@@ -149,8 +152,9 @@ public final class JournalGate {
           case ExtentReply.Extents m -> Optional.ofNullable(m.attr()).stream();
 
           case ObjectReply.Found m -> Stream.ofNullable(m.object()).map(ObjectReply.Node::attr);
-          case ObjectReply.ResolvedObject m -> Stream.ofNullable(m.found().object()).map(ObjectReply.Node::attr);
- case ObjectReply.Page m ->
+          case ObjectReply.ResolvedObject m ->
+              Stream.ofNullable(m.found().object()).map(ObjectReply.Node::attr);
+          case ObjectReply.Page m ->
               m.items().stream()
                   .flatMap(item -> Stream.ofNullable(item.node()))
                   .map(ObjectReply.Node::attr);

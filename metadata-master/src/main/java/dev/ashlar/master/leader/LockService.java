@@ -1,14 +1,10 @@
 package dev.ashlar.master.leader;
 
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.master.state.object.BucketTable;
-import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.ObjectCommand;
-import dev.ashlar.protocol.message.ObjectLock;
-import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.object.BucketTable;
+import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LockClock;
@@ -18,7 +14,11 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,8 +26,9 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Enforces the maximum duration of locks, advances the replicated {@link LockClock} while
- * any may exist, and ends the expired ones of snapshots. Only the leader's duty thread may call {@link #run}.
+ * Enforces the maximum duration of locks, advances the replicated {@link LockClock} while any may
+ * exist, and ends the expired ones of snapshots. Only the leader's duty thread may call {@link
+ * #run}.
  */
 @NullMarked
 public final class LockService {
@@ -35,7 +36,7 @@ public final class LockService {
   private static final long MIN_TICK_MS = 1_000;
   private static final long MAX_TICK_MS = 60_000;
   private static final long CLOCK_SKEW_MS = 3_600_000;
- private static final int PAGE = 512;
+  private static final int PAGE = 512;
 
   private final Metadata metadata;
   private final Timing timing;
@@ -77,11 +78,21 @@ public final class LockService {
   public ObjectCommand prepare(ObjectCommand command) {
     return switch (command) {
       case ObjectCommand.Delete m ->
-          new ObjectCommand.Delete(m.bucket(), m.key(), m.version(), m.condition(), m.bypassGovernance(),
+          new ObjectCommand.Delete(
+              m.bucket(),
+              m.key(),
+              m.version(),
+              m.condition(),
+              m.bypassGovernance(),
               m.version().isEmpty() ? ClockReading.NONE : clocks.read().orElse(ClockReading.NONE));
       case ObjectCommand.SetRetention m -> {
         requireAllowed(m.mode(), m.untilMs() - metadata.world().wallMs());
-        yield new ObjectCommand.SetRetention(m.inode(), m.mode(), m.untilMs(), m.bypassGovernance(), clocks.read().orElse(ClockReading.NONE));
+        yield new ObjectCommand.SetRetention(
+            m.inode(),
+            m.mode(),
+            m.untilMs(),
+            m.bypassGovernance(),
+            clocks.read().orElse(ClockReading.NONE));
       }
       case ObjectCommand.SetBucketLock m -> {
         requireAllowed(m.retention().mode(), m.retention().termMs());
@@ -94,7 +105,8 @@ public final class LockService {
   /** Gateways check each file before, with their own clock, because this refuses a whole pack. */
   public void requireAllowed(CommitFiles commit) {
     for (CommitFiles.File file : commit.files()) {
-      ObjectLock lock = file.name() == null ? ObjectLock.NONE : ObjectWrite.requestedLock(file.name());
+      ObjectLock lock =
+          file.name() == null ? ObjectLock.NONE : ObjectWrite.requestedLock(file.name());
       requireAllowed(lock.mode(), lock.untilMs() - metadata.world().wallMs() - CLOCK_SKEW_MS);
     }
   }
@@ -123,7 +135,8 @@ public final class LockService {
     List<Found<ProtectionRow>> page =
         metadata.read(txn -> new Tables(txn).page(ProtectionRow.class, all, cursor, PAGE));
     cursor = page.size() < PAGE ? all : Keys.next(page.getLast().key());
-    if (page.stream().anyMatch(found -> found.row().lock() != null) || metadata.read(txn -> BucketTable.hasLockBelow(new Tables(txn), Attr.ROOT))) {
+    if (page.stream().anyMatch(found -> found.row().lock() != null)
+        || metadata.read(txn -> BucketTable.hasLockBelow(new Tables(txn), Attr.ROOT))) {
       clocks.read().ifPresent(now -> advance(now, page));
     }
   }

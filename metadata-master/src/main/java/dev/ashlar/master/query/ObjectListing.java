@@ -1,14 +1,11 @@
 package dev.ashlar.master.query;
 
-import dev.ashlar.master.state.object.BucketTable;
-import dev.ashlar.protocol.message.ObjectVersion;
-import java.util.TreeMap;
-import dev.ashlar.master.state.object.VersionChain;
-import java.util.NavigableMap;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.master.state.QueryLimits;
+import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.KeyPath;
+import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -20,12 +17,15 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.protocol.message.ObjectVersion;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -46,7 +46,7 @@ final class ObjectListing {
 
   private static final int MAX_REPLY_BYTES = 1 << 20;
   private static final int SCAN_ROWS = 128;
- private static final int PROBE_ROWS = 2;
+  private static final int PROBE_ROWS = 2;
   private static final List<String> XATTRS = List.of(ObjectCommand.DIGEST);
 
   /** Longer digest attributes are left out of listings. Gateways never write them. */
@@ -72,6 +72,7 @@ final class ObjectListing {
 
   /** The last directory that was listed as a common prefix. */
   private byte[] finished = {0};
+
   private byte @Nullable [] next;
   private int steps;
   private int replyBytes;
@@ -81,7 +82,7 @@ final class ObjectListing {
     this.kind = kind;
     versioned = BucketTable.of(t, request.bucket()).isVersioned();
 
-this.t = t;
+    this.t = t;
     this.request = request;
     prefix = request.prefix().getBytes(UTF_8);
     delimiter = request.delimiter().getBytes(UTF_8);
@@ -99,12 +100,15 @@ this.t = t;
         next = page.next();
       }
     }
-    return new ObjectReply.Page(List.copyOf((next == null ? merged : merged.headMap(next)).values()), next);
+    return new ObjectReply.Page(
+        List.copyOf((next == null ? merged : merged.headMap(next)).values()), next);
   }
 
   private static byte[] position(ObjectReply.Item item) {
     byte[] key = item.key().getBytes(UTF_8);
-    return item.node() == null ? key : position(key, ObjectVersion.parse(item.node().xattr(ObjectVersion.XATTR)).id());
+    return item.node() == null
+        ? key
+        : position(key, ObjectVersion.parse(item.node().xattr(ObjectVersion.XATTR)).id());
   }
 
   private static byte[] position(byte[] key, long id) {
@@ -115,9 +119,12 @@ this.t = t;
     String top = request.directoryKey();
     KeyPath path = KeyPath.of(t, request.bucket(), top);
     boolean hidden = versioned ? VersionChain.isReserved(path.names()) : kind == Kind.OLD_VERSIONS;
-    Attr directory = hidden ? null : (kind == Kind.OLD_VERSIONS ? VersionChain.of(t, path).archive() : path).target();
+    Attr directory =
+        hidden
+            ? null
+            : (kind == Kind.OLD_VERSIONS ? VersionChain.of(t, path).archive() : path).target();
 
-while (directory != null && startsWith(from, prefix)) {
+    while (directory != null && startsWith(from, prefix)) {
       next = null;
       var _ = enter(directory.inode(), top.getBytes(UTF_8));
       if (next == null || isFull()) {
@@ -134,7 +141,10 @@ while (directory != null && startsWith(from, prefix)) {
 
   /** Lists a directory and what is below it. Returns false to end the walk. */
   private boolean enter(long directory, byte[] base) {
-    if (base.length > 0 && kind != Kind.OLD_VERSIONS && KeyPath.hasDigest(t, directory) && !addCurrent(base, Inodes.existing(t, directory).attr())) {
+    if (base.length > 0
+        && kind != Kind.OLD_VERSIONS
+        && KeyPath.hasDigest(t, directory)
+        && !addCurrent(base, Inodes.existing(t, directory).attr())) {
       return false;
     }
     byte[] table = Table.ENTRIES.key(directory);
@@ -143,7 +153,9 @@ while (directory != null && startsWith(from, prefix)) {
     Deque<Child> waiting = waitingAt(table, base, start);
     byte[] position = concat(table, start);
     boolean probes = kind == Kind.OLD_VERSIONS || commonPrefix(base) != null;
-    for (int limit = probes ? PROBE_ROWS : SCAN_ROWS; !startsWith(base, finished); limit = Math.min(4 * limit, SCAN_ROWS)) {
+    for (int limit = probes ? PROBE_ROWS : SCAN_ROWS;
+        !startsWith(base, finished);
+        limit = Math.min(4 * limit, SCAN_ROWS)) {
       List<Tables.Found<EntryRow>> rows = t.page(EntryRow.class, table, position, limit);
       for (Tables.Found<EntryRow> row : rows) {
         if (versioned && startsWith(row.key(), reserved)) {
@@ -180,10 +192,11 @@ while (directory != null && startsWith(from, prefix)) {
     int slash = endOf(new byte[] {'/'}, from, base.length);
     int nul = endOf(new byte[] {0}, from, base.length);
     int end = slash >= 0 ? slash : nul >= 0 ? nul - 1 : from.length;
-    return Arrays.copyOfRange(from, base.length, Math.min(end, base.length + Keys.MAX_NAME_BYTES + 1));
+    return Arrays.copyOfRange(
+        from, base.length, Math.min(end, base.length + Keys.MAX_NAME_BYTES + 1));
   }
 
-/** The directories whose names sort before {@code start} but whose keys (with a slash) do not. */
+  /** The directories whose names sort before {@code start} but whose keys (with a slash) do not. */
   private Deque<Child> waitingAt(byte[] table, byte[] base, byte[] start) {
     Deque<Child> waiting = new ArrayDeque<>();
     for (int length = 1; length < start.length; length++) {
@@ -214,12 +227,15 @@ while (directory != null && startsWith(from, prefix)) {
       return false;
     }
     steps++;
-    if (key.length > ObjectRequest.MAX_KEY_BYTES || FileNames.hasEscapes(FileNames.fromBytes(key))) {
+    if (key.length > ObjectRequest.MAX_KEY_BYTES
+        || FileNames.hasEscapes(FileNames.fromBytes(key))) {
       return true;
     }
     // A client's marker has a NUL. Where a page ended for lack of steps, the prefix is still due.
     byte[] common = commonPrefix(key);
-    if (common != null && Arrays.compareUnsigned(common, from) < 0 && endOf(new byte[] {0}, from, 0) > 0) {
+    if (common != null
+        && Arrays.compareUnsigned(common, from) < 0
+        && endOf(new byte[] {0}, from, 0) > 0) {
       return skip(common);
     }
     long inode = child.entry.inode();
@@ -267,7 +283,11 @@ while (directory != null && startsWith(from, prefix)) {
       return rollUp(common);
     }
     ObjectVersion version =
-        kind == Kind.OBJECTS ? null : versioned && !attr.isDirectory() ? VersionChain.currentVersion(t, attr.inode()) : new ObjectVersion(0, true, false, true);
+        kind == Kind.OBJECTS
+            ? null
+            : versioned && !attr.isDirectory()
+                ? VersionChain.currentVersion(t, attr.inode())
+                : new ObjectVersion(0, true, false, true);
     if (Arrays.compareUnsigned(version == null ? key : position(key, version.id()), from) >= 0) {
       add(key, node(attr, version));
     }
@@ -280,7 +300,11 @@ while (directory != null && startsWith(from, prefix)) {
       return VersionChain.old(t, directory, 0, SCAN_ROWS).isEmpty() || rollUp(common);
     }
     long fromId = firstId(key);
-    List<VersionChain.Entry> old = fromId < 0 ? List.of() : VersionChain.old(t, directory, fromId, Math.max(0, request.limit() - items.size()) + SCAN_ROWS);
+    List<VersionChain.Entry> old =
+        fromId < 0
+            ? List.of()
+            : VersionChain.old(
+                t, directory, fromId, Math.max(0, request.limit() - items.size()) + SCAN_ROWS);
     for (VersionChain.Entry entry : old) {
       ObjectVersion version = entry.version();
       if (stopsAt(position(key, version.id()))) {
@@ -289,8 +313,14 @@ while (directory != null && startsWith(from, prefix)) {
       boolean latest =
           version.deleteMarker()
               && entry.equals(old.getFirst())
-              && entry.equals(VersionChain.of(t, KeyPath.of(t, request.bucket(), new String(key, UTF_8))).find(""));
-      add(key, node(entry.attr(), new ObjectVersion(version.id(), version.isNull(), version.deleteMarker(), latest)));
+              && entry.equals(
+                  VersionChain.of(t, KeyPath.of(t, request.bucket(), new String(key, UTF_8)))
+                      .find(""));
+      add(
+          key,
+          node(
+              entry.attr(),
+              new ObjectVersion(version.id(), version.isNull(), version.deleteMarker(), latest)));
     }
     return true;
   }
@@ -301,21 +331,34 @@ while (directory != null && startsWith(from, prefix)) {
       return 0;
     }
     int length = position(key, 0).length;
-    long id = from.length < length ? -1 : ObjectVersion.parseId(new String(from, key.length + 1, length - key.length - 1, UTF_8));
+    long id =
+        from.length < length
+            ? -1
+            : ObjectVersion.parseId(
+                new String(from, key.length + 1, length - key.length - 1, UTF_8));
     return id < 0 || from.length == length ? id : id + 1;
   }
 
   private ObjectReply.Node node(Attr attr, @Nullable ObjectVersion version) {
-    ObjectReply.Node node = version == null ? ObjectQueries.node(t, attr, XATTRS) : ObjectQueries.node(t, attr, XATTRS, version);
-    return new ObjectReply.Node(attr, node.xattrs().stream().filter(xattr -> xattr.value().length <= MAX_DIGEST_BYTES).toList());
+    ObjectReply.Node node =
+        version == null
+            ? ObjectQueries.node(t, attr, XATTRS)
+            : ObjectQueries.node(t, attr, XATTRS, version);
+    return new ObjectReply.Node(
+        attr,
+        node.xattrs().stream().filter(xattr -> xattr.value().length <= MAX_DIGEST_BYTES).toList());
   }
 
-private void add(byte[] key, ObjectReply.@Nullable Node node) {
+  private void add(byte[] key, ObjectReply.@Nullable Node node) {
     items.add(new ObjectReply.Item(new String(key, UTF_8), node));
-    replyBytes += key.length + (node == null ? 0 : node.xattrs().stream().mapToInt(xattr -> xattr.value().length).sum());
+    replyBytes +=
+        key.length
+            + (node == null
+                ? 0
+                : node.xattrs().stream().mapToInt(xattr -> xattr.value().length).sum());
   }
 
-/** The position after the first occurrence of {@code part} from an offset on, or -1. */
+  /** The position after the first occurrence of {@code part} from an offset on, or -1. */
   private static int endOf(byte[] part, byte[] text, int offset) {
     for (int end = offset + part.length; end <= text.length; end++) {
       if (Arrays.equals(text, end - part.length, end, part, 0, part.length)) {

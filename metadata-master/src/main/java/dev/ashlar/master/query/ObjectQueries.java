@@ -1,25 +1,25 @@
 package dev.ashlar.master.query;
 
-import dev.ashlar.protocol.message.BucketSettings;
-import dev.ashlar.master.state.object.BucketTable;
-import org.jspecify.annotations.Nullable;
-import dev.ashlar.protocol.message.ObjectVersion;
-import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.object.AccessKeyTable;
+import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.KeyPath;
+import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** Answers S3 gateways' queries about objects and access keys over one read transaction. */
 @NullMarked
@@ -31,7 +31,8 @@ public record ObjectQueries(Tables t) {
     return switch (request) {
       case ObjectRequest.Find m -> find(m, null, 0).found();
       case ObjectRequest.ResolveObject m -> find(m.find(), m.version(), Long.MAX_VALUE);
-      case ObjectRequest.ListObjects m -> new ObjectListing(t, m, ObjectListing.Kind.OBJECTS).page();
+      case ObjectRequest.ListObjects m ->
+          new ObjectListing(t, m, ObjectListing.Kind.OBJECTS).page();
       case ObjectRequest.ListVersions m -> ObjectListing.versions(t, m.range());
       case ObjectRequest.ListAccessKeys _ -> new ObjectReply.AccessKeys(AccessKeyTable.list(t));
       case ObjectRequest.Verify m -> AccessKeyTable.verify(t, m);
@@ -43,13 +44,16 @@ public record ObjectQueries(Tables t) {
   /**
    * Looks up an object. The reply has no extents: the caller adds them.
    *
-   * @param version as in {@link ObjectRequest.ResolveObject}; null for a client that knows no versions
+   * @param version as in {@link ObjectRequest.ResolveObject}; null for a client that knows no
+   *     versions
    */
-  public ObjectReply.ResolvedObject find(ObjectRequest.Find m, @Nullable String version, long maxLockMs) {
+  public ObjectReply.ResolvedObject find(
+      ObjectRequest.Find m, @Nullable String version, long maxLockMs) {
     t.requireLevel(FeatureLevel.OBJECTS, "Object storage");
     long bucket = KeyPath.bucket(t, m, _ -> {});
     if (bucket == 0) {
-      return new ObjectReply.ResolvedObject(new ObjectReply.Found(0, null, false, "", null), BucketSettings.NONE, maxLockMs);
+      return new ObjectReply.ResolvedObject(
+          new ObjectReply.Found(0, null, false, "", null), BucketSettings.NONE, maxLockMs);
     }
     BucketSettings settings = BucketTable.of(t, bucket);
     KeyPath path = KeyPath.of(t, bucket, m.key());
@@ -60,11 +64,14 @@ public record ObjectQueries(Tables t) {
       VersionChain.Entry entry = VersionChain.of(t, path).find(version);
       node = entry == null ? null : node(t, entry.attr(), m.xattrs(), entry.version());
     } else {
-      Attr object = version == null || VersionChain.namesUnversioned(version) ? path.object(t) : null;
+      Attr object =
+          version == null || VersionChain.namesUnversioned(version) ? path.object(t) : null;
       node = object == null ? null : node(t, object, m.xattrs());
     }
-    String policy = m.reader() == 0 ? Inodes.policyFor(t, path.deepestDirectory(), "").toString() : "";
-    return new ObjectReply.ResolvedObject(new ObjectReply.Found(bucket, node, path.isBlocked(), policy, null), settings, maxLockMs);
+    String policy =
+        m.reader() == 0 ? Inodes.policyFor(t, path.deepestDirectory(), "").toString() : "";
+    return new ObjectReply.ResolvedObject(
+        new ObjectReply.Found(bucket, node, path.isBlocked(), policy, null), settings, maxLockMs);
   }
 
   static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted, ObjectVersion version) {
@@ -73,7 +80,7 @@ public record ObjectQueries(Tables t) {
     return new ObjectReply.Node(attr, xattrs);
   }
 
-static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted) {
+  static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted) {
     List<CommitFiles.Xattr> xattrs = new ArrayList<>();
     for (String name : wanted.subList(0, Math.min(wanted.size(), MAX_XATTRS))) {
       byte[] value =

@@ -1,7 +1,5 @@
 package dev.ashlar.master.server;
 
-import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AccessCommand;
@@ -22,12 +20,14 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.TreeCommand;

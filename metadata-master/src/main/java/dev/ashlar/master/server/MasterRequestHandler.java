@@ -295,7 +295,7 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Resolve walk -> walk.path().length() <= MAX_INLINE_PATH;
       case ObjectRequest.Find m -> m.root().length() + m.key().length() <= MAX_INLINE_PATH;
       case ObjectRequest.ResolveObject m -> isSmallQuery(m.find());
- case MasterRequest.GetLayout l -> l.count() <= MAX_INLINE_CHUNKS;
+      case MasterRequest.GetLayout l -> l.count() <= MAX_INLINE_CHUNKS;
       case ExtentRequest.GetExtents e ->
           e.limit() <= MAX_INLINE_CHUNKS && e.version() == ExtentCommand.LATEST;
       case ExtentRequest.OpenExtents o ->

@@ -1,6 +1,5 @@
 package dev.ashlar.master.server;
 
-import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.placement.ClusterView;
@@ -27,6 +26,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
@@ -197,10 +197,12 @@ record QueryDispatcher(IdentityService identities) {
     };
   }
 
-
-  private static ObjectReply.ResolvedObject find(ObjectRequest.Find m, @Nullable String version, Leader leader)
-      throws AshlarException {
+  private static ObjectReply.ResolvedObject find(
+      ObjectRequest.Find m, @Nullable String version, Leader leader) throws AshlarException {
     long maxLockMs = leader.locks().maxTermMs();
-    return leader.content().open(m, t -> new ObjectQueries(t).find(m, version, maxLockMs), leader::view, leader::tokens);
+    return leader
+        .content()
+        .open(
+            m, t -> new ObjectQueries(t).find(m, version, maxLockMs), leader::view, leader::tokens);
   }
 }

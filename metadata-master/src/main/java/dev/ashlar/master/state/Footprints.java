@@ -61,7 +61,8 @@ public final class Footprints {
           PosixCommand.UrgeRecall _,
           PosixCommand.ReturnDelegation _ ->
           outsideTheTree(WORKS_WHEN_FULL);
-      case Command.Allocate _, ObjectCommand.CreateLimitedKey _, ObjectCommand.CreateAccessKey _ -> outsideTheTree(NEEDS_SPACE);
+      case Command.Allocate _, ObjectCommand.CreateLimitedKey _, ObjectCommand.CreateAccessKey _ ->
+          outsideTheTree(NEEDS_SPACE);
       case ExtentCommand.AllocateChunks m -> outsideTheTree(store(m.allocation()));
 
       // New inodes and names.
@@ -178,10 +179,18 @@ public final class Footprints {
               targets -> targets.key(m.bucket(), m.key()), MAY_DELETE, Event.NONE, WORKS_WHEN_FULL);
 
       case ObjectCommand.Delete m ->
-          perFile(targets -> targets.key(m.bucket(), m.key()), MAY_DELETE, Event.NONE, WORKS_WHEN_FULL);
+          perFile(
+              targets -> targets.key(m.bucket(), m.key()), MAY_DELETE, Event.NONE, WORKS_WHEN_FULL);
       case ObjectCommand.SetVersioning m -> attributes(m.bucket(), "", NO_WAIT, WORKS_WHEN_FULL);
       case ObjectCommand.SetBucketLock m ->
-          new Footprint(List.of(m.bucket()), NO_GROWTH, targets -> targets.tree(m.bucket()), NO_REVOCATION, NO_WAIT, Event.NONE, WORKS_WHEN_FULL);
+          new Footprint(
+              List.of(m.bucket()),
+              NO_GROWTH,
+              targets -> targets.tree(m.bucket()),
+              NO_REVOCATION,
+              NO_WAIT,
+              Event.NONE,
+              WORKS_WHEN_FULL);
       case ObjectCommand.SetRetention m -> objectLock(m.inode());
       case ObjectCommand.SetLegalHold m -> objectLock(m.inode());
 

@@ -1,13 +1,12 @@
 package dev.ashlar.master.state;
 
-import dev.ashlar.master.state.object.BucketTable;
-import dev.ashlar.protocol.message.ObjectLock;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.Acls;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.PathWalk;
+import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -28,6 +27,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.NodeReply;
+import dev.ashlar.protocol.message.ObjectLock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -149,7 +149,9 @@ public final class NamespaceQueries {
       if (acl != null) {
         return acl.withMode(row.attr().mode()).toBytes();
       }
-      if (name.equals(ObjectLock.XATTR) && row.attr().isDirectory() && BucketTable.mayHaveLocks(t, inode)) {
+      if (name.equals(ObjectLock.XATTR)
+          && row.attr().isDirectory()
+          && BucketTable.mayHaveLocks(t, inode)) {
         return new byte[0];
       }
       byte[] value =
@@ -166,8 +168,8 @@ public final class NamespaceQueries {
   }
 
   /**
-   * Lists the extended attributes. A file's policy and lock are omitted because they cannot be set this way,
-   * which would break tools that copy all listed attributes.
+   * Lists the extended attributes. A file's policy and lock are omitted because they cannot be set
+   * this way, which would break tools that copy all listed attributes.
    */
   public List<String> xattrs(long inode) throws AshlarException {
     return Refusal.checked(() -> {
@@ -177,7 +179,7 @@ public final class NamespaceQueries {
         names.add(Attributes.POLICY);
       }
       t.keys(Table.XATTRS.key(inode), Integer.MAX_VALUE).forEach(k -> names.add(Keys.name(k, 1)));
- names.remove(ObjectLock.XATTR);
+      names.remove(ObjectLock.XATTR);
       return names;
     });
   }

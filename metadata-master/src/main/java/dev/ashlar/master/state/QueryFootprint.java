@@ -109,7 +109,9 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           MasterRequest.Recovery _,
           ExtentRequest.Renew _,
           ObjectRequest.ListAccessKeys _,
-          ObjectRequest.Verify _, ObjectRequest.Authenticate _, ObjectRequest.ListKeyLimits _,
+          ObjectRequest.Verify _,
+          ObjectRequest.Authenticate _,
+          ObjectRequest.ListKeyLimits _,
           FeatureRequest _,
           JournalRequest _ ->
           NONE;

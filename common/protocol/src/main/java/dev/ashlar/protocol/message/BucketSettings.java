@@ -1,8 +1,8 @@
 package dev.ashlar.protocol.message;
 
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
-import java.util.concurrent.TimeUnit;
 
 /**
  * The settings of a bucket that the masters enforce.

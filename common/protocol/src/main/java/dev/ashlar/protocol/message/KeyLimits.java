@@ -1,7 +1,7 @@
 package dev.ashlar.protocol.message;
 
-import org.jspecify.annotations.NullMarked;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.NullMarked;
 
 /**
  * What an {@link AccessKey} is limited to, beyond its buckets.

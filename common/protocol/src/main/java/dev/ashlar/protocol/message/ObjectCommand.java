@@ -51,7 +51,6 @@ public sealed interface ObjectCommand extends Command.Extension {
   @Tag(3203)
   record RemoveAccessKey(String id) implements ObjectCommand {}
 
-
   /**
    * Enables or suspends versioning. CONFLICT if the bucket has object lock. This and the following
    * commands need feature level 5. Answered by Done.
@@ -94,7 +93,6 @@ public sealed interface ObjectCommand extends Command.Extension {
   /** Answered by Done. */
   @Tag(4504)
   record SetLegalHold(long inode, boolean on) implements ObjectCommand {}
-
 
   /** Like {@link CreateAccessKey}. Gateways that know no limits cannot use such a key. */
   @Tag(4505)

@@ -7,8 +7,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The retention and the legal hold of a version of an object. A commit sets them through the
- * extended attribute {@link #XATTR}, and {@link ObjectRequest.ResolveObject} returns them under that name.
- * A directory that may contain locked objects has the attribute too, with an empty value.
+ * extended attribute {@link #XATTR}, and {@link ObjectRequest.ResolveObject} returns them under
+ * that name. A directory that may contain locked objects has the attribute too, with an empty
+ * value.
  *
  * @param untilMs 0 without a mode
  */
@@ -34,7 +35,8 @@ public record ObjectLock(Mode mode, long untilMs, boolean legalHold) {
     if (value == null || value.length < BYTES || value[0] < 0 || value[0] >= Mode.values().length) {
       return NONE;
     }
-    return new ObjectLock(Mode.values()[value[0]], ByteBuffer.wrap(value).getLong(2), value[1] != 0);
+    return new ObjectLock(
+        Mode.values()[value[0]], ByteBuffer.wrap(value).getLong(2), value[1] != 0);
   }
 
   public byte[] toBytes() {

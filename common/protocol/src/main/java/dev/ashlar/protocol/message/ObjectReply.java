@@ -55,7 +55,6 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
   @Tag(3223)
   record Verified(AccessKey key, byte[] signingKey) implements ObjectReply {}
 
-
   /**
    * @param maxComplianceMs the longest retention in compliance mode that the leader accepts
    */
@@ -68,7 +67,6 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
    */
   @Tag(4521)
   record Deleted(String version, boolean deleteMarker) implements ObjectReply {}
-
 
   @Tag(4522)
   record Authenticated(Verified signer, KeyLimits limits) implements ObjectReply {}

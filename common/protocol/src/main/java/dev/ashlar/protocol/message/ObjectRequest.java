@@ -53,7 +53,6 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   @Tag(3213)
   record Verify(String id, String scope, String text, String signature) implements ObjectRequest {}
 
-
   /**
    * Like {@link Find}, for any version. In a versioned bucket the object has its {@link
    * ObjectVersion#XATTR}, and may be a delete marker. It needs feature level 5. Answered by {@link
@@ -65,13 +64,12 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   record ResolveObject(Find find, String version) implements ObjectRequest {}
 
   /**
-   * Lists all versions and delete markers, each with its {@link ObjectVersion#XATTR}. A version sorts
-   * as its key, a NUL and its formatted id. A common prefix may be repeated on the next page. It
-   * needs feature level 5. Answered by {@link ObjectReply.Page}.
+   * Lists all versions and delete markers, each with its {@link ObjectVersion#XATTR}. A version
+   * sorts as its key, a NUL and its formatted id. A common prefix may be repeated on the next page.
+   * It needs feature level 5. Answered by {@link ObjectReply.Page}.
    */
   @Tag(4511)
   record ListVersions(ListObjects range) implements ObjectRequest {}
-
 
   /**
    * Like {@link Verify}, also for a key with limits. It needs feature level 5. Answered by {@link

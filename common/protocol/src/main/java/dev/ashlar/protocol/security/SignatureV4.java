@@ -1,11 +1,11 @@
 package dev.ashlar.protocol.security;
 
-import java.util.Base64;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
+import java.util.Base64;
 import java.util.HexFormat;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
@@ -59,7 +59,7 @@ public final class SignatureV4 {
       mac.init(new SecretKeySpec(key, algorithm));
       return mac.doFinal(data);
 
-} catch (GeneralSecurityException e) {
+    } catch (GeneralSecurityException e) {
       throw new IllegalStateException("Every JDK has " + algorithm, e);
     }
   }

@@ -1,6 +1,5 @@
 package dev.ashlar.protocol.access;
 
-import dev.ashlar.protocol.message.CommitFiles;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.protocol.AshlarException;
@@ -58,7 +57,9 @@ class RoleTableTest {
       ResolveObject ListVersions
       """;
 
-  private static final String OBJECTS = "ReportJob PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock " + "SetRetention SetLegalHold ";
+  private static final String OBJECTS =
+      "ReportJob PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
+          + "SetRetention SetLegalHold ";
   private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
 
   @Test

@@ -1,8 +1,6 @@
 package dev.ashlar.s3.auth;
 
-import org.jspecify.annotations.Nullable;
 import dev.ashlar.protocol.message.ObjectReply;
-import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -25,9 +23,11 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Checks Signature Versions 4 and 2 in headers, queries and forms. Any region is accepted. Thread-safe.
+ * Checks Signature Versions 4 and 2 in headers, queries and forms. Any region is accepted.
+ * Thread-safe.
  */
 public record Authenticator(KeyCache keys, InstantSource clock) {
   static final String PAYLOAD_HEADER = "x-amz-content-sha256";
@@ -46,8 +46,10 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
   private static final Map.Entry<String, String> PLACEHOLDER =
       Map.entry("x-amz-checksum-crc32", "AAAAAA==");
 
-  /** Returns null for an unsigned request. The x-amz- parameters of a presigned URL become headers. */
- public @Nullable Signature authenticate(Request request) throws IOException {
+  /**
+   * Returns null for an unsigned request. The x-amz- parameters of a presigned URL become headers.
+   */
+  public @Nullable Signature authenticate(Request request) throws IOException {
     String header = request.header("authorization");
     boolean presigned = request.query().containsKey("X-Amz-Algorithm");
     if (header != null && presigned) {
@@ -60,7 +62,9 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
     if (presigned) {
       return fromQuery(request);
     }
-    return SignatureV2.isPresigned(request) ? new SignatureV2(keys, clock.instant()).fromQuery(request) : null;
+    return SignatureV2.isPresigned(request)
+        ? new SignatureV2(keys, clock.instant()).fromQuery(request)
+        : null;
   }
 
   private Signature fromHeader(Request request, String header) throws IOException {
@@ -78,7 +82,7 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
     Instant time = time(request.headers().get("x-amz-date", request.headers().get("date", "")));
     requireRecent(time, clock.instant());
 
-String payload = request.header(PAYLOAD_HEADER);
+    String payload = request.header(PAYLOAD_HEADER);
     if (payload == null) {
       throw S3Error.INVALID_REQUEST.because("The header " + PAYLOAD_HEADER + " is missing");
     }
@@ -92,7 +96,8 @@ String payload = request.header(PAYLOAD_HEADER);
 
   static void requireRecent(Instant time, Instant now) throws S3Exception {
     if (Duration.between(time, now).abs().compareTo(MAX_SKEW) > 0) {
-      throw S3Error.REQUEST_TIME_TOO_SKEWED.because("The clocks of the client and the gateway differ by more than 15 minutes");
+      throw S3Error.REQUEST_TIME_TOO_SKEWED.because(
+          "The clocks of the client and the gateway differ by more than 15 minutes");
     }
   }
 
@@ -142,9 +147,11 @@ String payload = request.header(PAYLOAD_HEADER);
       String id = form.get("awsaccesskeyid");
       String signature = form.get("signature");
       if (id == null || signature == null) {
-        throw S3Error.INVALID_ARGUMENT.because("The form needs x-amz-algorithm, or AWSAccessKeyId and signature");
+        throw S3Error.INVALID_ARGUMENT.because(
+            "The form needs x-amz-algorithm, or AWSAccessKeyId and signature");
       }
-      return PostPolicy.check(keys.verify(id, "", policy, signature), policy, form, clock.instant());
+      return PostPolicy.check(
+          keys.verify(id, "", policy, signature), policy, form, clock.instant());
     }
     if (!Signature.ALGORITHM.equals(form.get("x-amz-algorithm"))) {
       throw unknownScheme();
@@ -160,7 +167,8 @@ String payload = request.header(PAYLOAD_HEADER);
         || day.plus(MAX_VALIDITY.plusDays(1)).isBefore(clock.instant())) {
       throw S3Error.ACCESS_DENIED.because("A form is valid for a week after its credential's date");
     }
-    ObjectReply.Authenticated key = keys.verify(credential.group(1), credential.group(2), policy, signature);
+    ObjectReply.Authenticated key =
+        keys.verify(credential.group(1), credential.group(2), policy, signature);
     return PostPolicy.check(key, policy, form, clock.instant());
   }
 
@@ -229,8 +237,7 @@ String payload = request.header(PAYLOAD_HEADER);
   }
 
   public static S3Exception anonymous() {
-    return S3Error.ACCESS_DENIED.because(
-        "This is not public: sign the request with a key");
+    return S3Error.ACCESS_DENIED.because("This is not public: sign the request with a key");
   }
 
   private static S3Exception unknownScheme() {

@@ -1,10 +1,10 @@
 package dev.ashlar.s3.auth;
 
-import dev.ashlar.s3.wire.S3Exception;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.security.SignatureV4;
 import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -51,7 +51,8 @@ public final class KeyCache {
         known.clear();
       }
       if (!scope.isEmpty()) { // Version 2 has no signing key
- known.put(credential, new Known(signer, nowNs)); }
+        known.put(credential, new Known(signer, nowNs));
+      }
       return signer;
     } catch (AshlarException e) {
       throw switch (e.code()) {
@@ -60,7 +61,8 @@ public final class KeyCache {
                 "The access key does not exist: see 'ashlar s3 key list'", e);
         case CONFLICT ->
             S3Error.SIGNATURE_DOES_NOT_MATCH.because(
-                "The signature is wrong: check the secret key. A proxy must pass on the Host header and the path unchanged", e);
+                "The signature is wrong: check the secret key. A proxy must pass on the Host header and the path unchanged",
+                e);
         case UNSUPPORTED_VERSION -> S3Exception.of(e);
         default ->
             S3Error.SERVICE_UNAVAILABLE.because(

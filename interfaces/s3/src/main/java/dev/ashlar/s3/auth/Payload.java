@@ -59,7 +59,8 @@ public final class Payload implements Body {
   }
 
   /** The body of a request, in any of the five forms. */
-  public static Payload of(Request request, @Nullable Signature signature, Body body) throws S3Exception {
+  public static Payload of(Request request, @Nullable Signature signature, Body body)
+      throws S3Exception {
     HttpHeaders headers = request.headers();
     String form = headers.get(Authenticator.PAYLOAD_HEADER, Authenticator.UNSIGNED);
     Body source =

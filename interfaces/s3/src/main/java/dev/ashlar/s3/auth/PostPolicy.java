@@ -1,10 +1,9 @@
 package dev.ashlar.s3.auth;
 
-import dev.ashlar.protocol.message.ObjectReply;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
-import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -30,7 +29,8 @@ public record PostPolicy(ObjectReply.Authenticated key, long minBytes, long maxB
 
   private record Document(Instant expiration, List<List<String>> conditions) {}
 
-  static PostPolicy check(ObjectReply.Authenticated key, String policy, Map<String, String> form, Instant now)
+  static PostPolicy check(
+      ObjectReply.Authenticated key, String policy, Map<String, String> form, Instant now)
       throws S3Exception {
     Document document = parse(policy);
     if (!now.isBefore(document.expiration)) {
@@ -38,7 +38,8 @@ public record PostPolicy(ObjectReply.Authenticated key, long minBytes, long maxB
     }
     long min = 0;
     long max = Long.MAX_VALUE;
-    Set<String> covered = new HashSet<>(Set.of("policy", "x-amz-signature", "signature", "awsaccesskeyid"));
+    Set<String> covered =
+        new HashSet<>(Set.of("policy", "x-amz-signature", "signature", "awsaccesskeyid"));
     for (List<String> condition : document.conditions) {
       String operator = condition.size() == 3 ? condition.getFirst().toLowerCase(Locale.ROOT) : "";
       if (operator.equals("content-length-range")) {

@@ -2,7 +2,6 @@ package dev.ashlar.s3.auth;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.security.SignatureV4;
 import dev.ashlar.s3.wire.Algorithm;
@@ -18,8 +17,6 @@ import java.util.HexFormat;
  */
 public record Signature(ObjectReply.Authenticated signer, String time, String scope, String value) {
   static final String ALGORITHM = "AWS4-HMAC-SHA256";
-
-  
 
   /** Verifies the signature that follows this one. */
   Signature next(String kind, String hashes, String given) throws S3Exception {

@@ -1,30 +1,58 @@
 package dev.ashlar.s3.auth;
 
-import java.io.IOException;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
+import java.io.IOException;
 import java.time.Instant;
 import java.util.Locale;
 import java.util.Map;
-import dev.ashlar.s3.wire.Request;
-import dev.ashlar.s3.wire.S3Error;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
-/** Signature Version 2, which some SDKs still use for presigned URLs. The masters check each one. */
+/**
+ * Signature Version 2, which some SDKs still use for presigned URLs. The masters check each one.
+ */
 public record SignatureV2(KeyCache keys, Instant now) {
   /** The parameters that authenticate a presigned URL, and the headers that SDKs copy into it. */
-  public static final Set<String> PARAMETERS = Set.of("AWSAccessKeyId", "Expires", "Signature", "content-type", "Content-Type", "content-md5", "Content-MD5");
+  public static final Set<String> PARAMETERS =
+      Set.of(
+          "AWSAccessKeyId",
+          "Expires",
+          "Signature",
+          "content-type",
+          "Content-Type",
+          "content-md5",
+          "Content-MD5");
 
   static final String SCHEME = "AWS ";
 
   /** The parameters that clients sign, besides those that start with "response-". */
   private static final Set<String> SIGNED =
-      Set.of("acl", "cors", "delete", "lifecycle", "location", "object-lock", "partNumber", "policy", "restore", "tagging", "torrent", "uploadId", "uploads", "versionId", "versioning", "versions");
+      Set.of(
+          "acl",
+          "cors",
+          "delete",
+          "lifecycle",
+          "location",
+          "object-lock",
+          "partNumber",
+          "policy",
+          "restore",
+          "tagging",
+          "torrent",
+          "uploadId",
+          "uploads",
+          "versionId",
+          "versioning",
+          "versions");
 
   /** Clients leave these unsigned, so a signature for a plain PUT would also serve for them. */
-  private static final Set<String> NEEDS_VERSION_4 = Set.of("legal-hold", "retention", "publicAccessBlock", "encryption");
+  private static final Set<String> NEEDS_VERSION_4 =
+      Set.of("legal-hold", "retention", "publicAccessBlock", "encryption");
 
   static boolean isPresigned(Request request) {
     return request.query().containsKey("AWSAccessKeyId");
@@ -48,32 +76,48 @@ public record SignatureV2(KeyCache keys, Instant now) {
     }
     for (Map.Entry<String, String> parameter : request.query().entrySet()) {
       String name = parameter.getKey().toLowerCase(Locale.ROOT);
-      if (Authenticator.isAmzName(name) || name.equals("content-type") || name.equals("content-md5")) {
+      if (Authenticator.isAmzName(name)
+          || name.equals("content-type")
+          || name.equals("content-md5")) {
         request.addHeader(name, parameter.getValue());
       }
     }
-    return verify(request, request.parameter("AWSAccessKeyId"), expires, request.parameter("Signature"));
+    return verify(
+        request, request.parameter("AWSAccessKeyId"), expires, request.parameter("Signature"));
   }
 
-  private Signature verify(Request request, String id, String date, String signature) throws IOException {
+  private Signature verify(Request request, String id, String date, String signature)
+      throws IOException {
     if (request.query().keySet().stream().anyMatch(NEEDS_VERSION_4::contains)) {
       throw S3Error.INVALID_REQUEST.because("This operation needs " + Signature.ALGORITHM);
     }
     SortedMap<String, String> amz = new TreeMap<>();
     for (Map.Entry<String, String> header : request.headers()) {
       if (Authenticator.isAmzName(header.getKey())) {
-        amz.merge(header.getKey().toLowerCase(Locale.ROOT), header.getValue().strip(), (a, b) -> a + "," + b);
+        amz.merge(
+            header.getKey().toLowerCase(Locale.ROOT),
+            header.getValue().strip(),
+            (a, b) -> a + "," + b);
       }
     }
     StringBuilder text =
-        new StringBuilder(String.join("\n", request.method(), request.headers().get("content-md5", ""), request.headers().get("content-type", ""), date, ""));
+        new StringBuilder(
+            String.join(
+                "\n",
+                request.method(),
+                request.headers().get("content-md5", ""),
+                request.headers().get("content-type", ""),
+                date,
+                ""));
     amz.forEach((name, value) -> text.append(name).append(':').append(value).append('\n'));
     text.append(request.resource());
     char separator = '?';
     for (Map.Entry<String, String> parameter : request.query().entrySet()) {
       if (SIGNED.contains(parameter.getKey()) || parameter.getKey().startsWith("response-")) {
         String value = new String(parameter.getValue().getBytes(UTF_8), ISO_8859_1);
-        text.append(separator).append(parameter.getKey()).append(value.isEmpty() ? "" : "=" + value);
+        text.append(separator)
+            .append(parameter.getKey())
+            .append(value.isEmpty() ? "" : "=" + value);
         separator = '&';
       }
     }

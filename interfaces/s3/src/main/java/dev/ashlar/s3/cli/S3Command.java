@@ -79,7 +79,10 @@ public final class S3Command extends CompoundCommand {
                     "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM"))
             .addOption(
                 CommandOptions.value("tls-key", "FILE", "the certificate's private key, in PEM"))
-            .addOption(CommandOptions.flag("allow-public", "serve unsigned reads that a bucket policy or an ACL allows")).addOption(
+            .addOption(
+                CommandOptions.flag(
+                    "allow-public", "serve unsigned reads that a bucket policy or an ACL allows"))
+            .addOption(
                 CommandOptions.value(
                     "upload-expiry",
                     "DURATION",
@@ -94,7 +97,8 @@ public final class S3Command extends CompoundCommand {
             "create a key, and print its secret, which cannot be shown again",
             S3Keys::create,
             CommandOptions.value("bucket", "NAME,...", "limit the key to these buckets"),
-            CommandOptions.value("prefix", "TEXT", "limit the key to the objects whose keys start so"),
+            CommandOptions.value(
+                "prefix", "TEXT", "limit the key to the objects whose keys start so"),
             CommandOptions.flag("read-only", "the key cannot change anything"),
             CommandOptions.flag("no-delete", "the key can neither delete nor overwrite data"),
             CommandOptions.value("expires", "DURATION", "the key stops working after this time"),
@@ -177,7 +181,8 @@ public final class S3Command extends CompoundCommand {
         domain,
         tls(in),
         expiry,
-        HttpServer.Limits.DEFAULT, in.has("allow-public"));
+        HttpServer.Limits.DEFAULT,
+        in.has("allow-public"));
   }
 
   private static @Nullable SslContext tls(Invocation in) throws UsageException, FailedException {

@@ -1,8 +1,5 @@
 package dev.ashlar.s3.cli;
 
-import java.util.stream.Collectors;
-import java.time.Duration;
-import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
@@ -12,14 +9,17 @@ import dev.ashlar.cli.command.TextTable;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AccessKeys;
 import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.s3.S3Names;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** {@code ashlar s3 key}. */
@@ -51,7 +51,9 @@ final class S3Keys {
       }
     }
     KeyLimits limits = limits(in);
-    try (Connection connection = Connection.open(in)) { AccessKeys.Created created = connection.fs().accessKeys().create(name, buckets, in.has("read-only"), limits);
+    try (Connection connection = Connection.open(in)) {
+      AccessKeys.Created created =
+          connection.fs().accessKeys().create(name, buckets, in.has("read-only"), limits);
       PrintStream out = in.terminal().out();
       if (in.has("json")) {
         Map<String, Object> fields = fields(created.key(), limits);
@@ -68,7 +70,8 @@ final class S3Keys {
   private static KeyLimits limits(Invocation in) throws UsageException {
     String prefix = in.text("prefix", "");
     if (in.has("prefix") && (prefix.isEmpty() || prefix.startsWith("/") || prefix.contains("*"))) {
-      throw new UsageException("--prefix takes the start of keys without a wildcard, such as backups/");
+      throw new UsageException(
+          "--prefix takes the start of keys without a wildcard, such as backups/");
     }
     String owner = in.text("owner", "");
     if (in.has("owner") && !KeyLimits.OWNER.matcher(owner).matches()) {
@@ -87,7 +90,9 @@ final class S3Keys {
     Map<String, Object> fields = new LinkedHashMap<>();
     fields.put("prefix", limits.prefix());
     fields.put("noDelete", limits.noDelete());
-    fields.put("expires", limits.expiresMs() == 0 ? "" : Instant.ofEpochMilli(limits.expiresMs()).toString());
+    fields.put(
+        "expires",
+        limits.expiresMs() == 0 ? "" : Instant.ofEpochMilli(limits.expiresMs()).toString());
     fields.put("owner", limits.owner());
     fields.values().removeAll(List.of("", false));
     return fields;
@@ -99,7 +104,8 @@ final class S3Keys {
     fields.put("buckets", key.buckets());
     fields.put("readOnly", key.readOnly());
     fields.put("created", created(key));
-    fields.put("accessKey", key.id()); fields.putAll(fields(limits));
+    fields.put("accessKey", key.id());
+    fields.putAll(fields(limits));
     return fields;
   }
 
@@ -109,7 +115,14 @@ final class S3Keys {
 
   static void list(Invocation in) throws UsageException, IOException {
     try (Connection connection = Connection.open(in)) {
-      List<AccessKey> keys = connection.fs().accessKeys().list(); Map<String, KeyLimits> limits = connection.fs().accessKeys().limits(); if (in.has("json")) { Json.printPretty(keys.stream().map(key -> fields(key, limits.getOrDefault(key.id(), KeyLimits.NONE))).toList(), in.terminal().out());
+      List<AccessKey> keys = connection.fs().accessKeys().list();
+      Map<String, KeyLimits> limits = connection.fs().accessKeys().limits();
+      if (in.has("json")) {
+        Json.printPretty(
+            keys.stream()
+                .map(key -> fields(key, limits.getOrDefault(key.id(), KeyLimits.NONE)))
+                .toList(),
+            in.terminal().out());
       } else if (!keys.isEmpty()) {
         TextTable.print(
             in.terminal().out(),
@@ -123,7 +136,13 @@ final class S3Keys {
                         created(key),
                         key.buckets().isEmpty()
                             ? "(all)"
-                            : Terminal.harmless(String.join(",", key.buckets())), Terminal.harmless(fields(limits.getOrDefault(key.id(), KeyLimits.NONE)).entrySet().stream().map(Object::toString).collect(Collectors.joining(" ")))))
+                            : Terminal.harmless(String.join(",", key.buckets())),
+                        Terminal.harmless(
+                            fields(limits.getOrDefault(key.id(), KeyLimits.NONE))
+                                .entrySet()
+                                .stream()
+                                .map(Object::toString)
+                                .collect(Collectors.joining(" ")))))
                 .toList());
       }
     }

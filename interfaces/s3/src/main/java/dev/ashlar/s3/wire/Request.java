@@ -17,7 +17,9 @@ import org.jspecify.annotations.Nullable;
  */
 public record Request(
     String method,
-    String path, String resource, String bucket,
+    String path,
+    String resource,
+    String bucket,
     String key,
     SortedMap<String, String> query,
     HttpHeaders headers) {
@@ -40,7 +42,9 @@ public record Request(
     String[] parts = (hosted.isEmpty() ? path.substring(1) : hosted + path).split("/", 2);
     return new Request(
         http.method().name(),
-        path, hosted.isEmpty() ? target[0] : "/" + hosted + target[0], parts[0],
+        path,
+        hosted.isEmpty() ? target[0] : "/" + hosted + target[0],
+        parts[0],
         parts.length == 1 ? "" : parts[1],
         Uris.parseQuery(target.length == 1 ? "" : target[1]),
         http.headers());

@@ -30,7 +30,7 @@ public final class S3Exception extends IOException {
           case TOO_LARGE -> S3Error.ENTITY_TOO_LARGE;
           case INVALID -> S3Error.INVALID_REQUEST;
           case UNSUPPORTED_VERSION -> S3Error.NOT_IMPLEMENTED;
- case PERMISSION -> S3Error.ACCESS_DENIED;
+          case PERMISSION -> S3Error.ACCESS_DENIED;
           case NO_SPACE ->
               DirectoryQuotas.isExceeded(e) ? S3Error.QUOTA_EXCEEDED : S3Error.INSUFFICIENT_STORAGE;
           case INTERNAL, CORRUPT, DATA_LOST -> S3Error.INTERNAL_ERROR;

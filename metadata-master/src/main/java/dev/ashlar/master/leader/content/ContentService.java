@@ -1,12 +1,10 @@
 package dev.ashlar.master.leader.content;
 
-import java.util.function.Supplier;
 import dev.ashlar.master.leader.lease.LeaseMonitor;
 import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.query.ExtentQueries;
-import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.Tokens;
@@ -38,6 +36,7 @@ import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** Answers requests about extents and the feature level during one term. Thread-safe. */
 public final class ContentService {
@@ -156,14 +155,17 @@ public final class ContentService {
    * Refusal}s.
    */
   public ObjectReply.ResolvedObject open(
-      ObjectRequest.Find m, Function<Tables, ObjectReply.ResolvedObject> lookup, Supplier<ClusterView> view, Supplier<Tokens> tokens)
+      ObjectRequest.Find m,
+      Function<Tables, ObjectReply.ResolvedObject> lookup,
+      Supplier<ClusterView> view,
+      Supplier<Tokens> tokens)
       throws AshlarException {
     for (int attempt = 0; attempt < OPEN_ATTEMPTS; attempt++) {
       ObjectReply.ResolvedObject found = metadata.read(txn -> lookup.apply(new Tables(txn)));
       ObjectReply.Node object = found.found().object();
       if (m.reader() == 0 || object == null || object.attr().isDirectory()) {
 
-return found;
+        return found;
       }
       try {
         Extents first =
@@ -174,9 +176,14 @@ return found;
                     0,
                     Long.MAX_VALUE,
                     FIRST_EXTENTS,
-                    m.reader()), view.get(), tokens.get());
+                    m.reader()),
+                view.get(),
+                tokens.get());
         if (first.version() == object.attr().version()) {
-          return new ObjectReply.ResolvedObject(new ObjectReply.Found(found.found().bucket(), object, false, "", first), found.settings(), found.maxComplianceMs());
+          return new ObjectReply.ResolvedObject(
+              new ObjectReply.Found(found.found().bucket(), object, false, "", first),
+              found.settings(),
+              found.maxComplianceMs());
         }
       } catch (Refusal refusal) {
         if (refusal.reply().code() != ErrorCode.NOT_FOUND) {

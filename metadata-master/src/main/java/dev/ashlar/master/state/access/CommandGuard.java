@@ -217,8 +217,14 @@ public final class CommandGuard {
           permissions.requireOwner(permissions.visible(m.inode()), "change its policy");
       case TreeCommand.SetQuota _,
           ObjectCommand.PutDirectory _,
-          ObjectCommand.Remove _, ObjectCommand.Delete _, ObjectCommand.SetVersioning _, ObjectCommand.SetBucketLock _, ObjectCommand.SetRetention _, ObjectCommand.SetLegalHold _,
-          ObjectCommand.CreateAccessKey _, ObjectCommand.CreateLimitedKey _,
+          ObjectCommand.Remove _,
+          ObjectCommand.Delete _,
+          ObjectCommand.SetVersioning _,
+          ObjectCommand.SetBucketLock _,
+          ObjectCommand.SetRetention _,
+          ObjectCommand.SetLegalHold _,
+          ObjectCommand.CreateAccessKey _,
+          ObjectCommand.CreateLimitedKey _,
           ObjectCommand.RemoveAccessKey _ ->
           allowOnly(false, command);
     }

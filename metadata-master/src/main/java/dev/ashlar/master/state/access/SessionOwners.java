@@ -56,7 +56,7 @@ public final class SessionOwners {
           case ExtentRequest.GetExtents m -> m.client();
           case ExtentRequest.OpenExtents m -> m.client();
           case ObjectRequest.Find m -> m.reader();
- case ObjectRequest.ResolveObject m -> m.find().reader();
+          case ObjectRequest.ResolveObject m -> m.find().reader();
           case PosixRequest.AwaitRecalls m -> holder(t, m.clientLease());
           case PosixRequest.AwaitLease m -> holder(t, m.hold().clientLease());
           case PosixRequest.TestLock m -> holder(t, m.clientLease());

@@ -1,12 +1,10 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.ObjectLock;
-import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
@@ -21,6 +19,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Condition;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
@@ -67,7 +66,8 @@ public final class FileNamer {
       var _ = check(name);
       ObjectWrite object = ObjectWrite.check(c, name);
       if (object != null && object.mayLock() && !release) {
-        throw new Refusal(ErrorCode.INVALID, "In a bucket with object lock, a commit must end the lease");
+        throw new Refusal(
+            ErrorCode.INVALID, "In a bucket with object lock, a commit must end the lease");
       }
     } else if (release && !named && !Holds.isHeld(c, file.attr().inode())) {
       throw new Refusal(
@@ -121,10 +121,11 @@ public final class FileNamer {
       ObjectWrite object = ObjectWrite.check(c, name);
       boolean frees = parents.missing.isEmpty() && (object == null || !object.keepsReplaced());
       EntryRow replaced = frees ? c.entry(directory, name.name()) : null;
-      if (replaced != null) { new LinkedFiles(c).requireUnlink(directory, name.name());
+      if (replaced != null) {
+        new LinkedFiles(c).requireUnlink(directory, name.name());
       }
       int directories = parents.missing.size() + (object == null ? 0 : object.addedDirectories());
- new Quotas(c).requireNewFile(directory, directories, replaced, file, bytes);
+      new Quotas(c).requireNewFile(directory, directories, replaced, file, bytes);
     }
   }
 
@@ -218,7 +219,9 @@ public final class FileNamer {
       names.remove(directory, name.name(), replaced);
     }
     names.add(directory, name.name(), inode);
-    name.xattrs().stream().filter(xattr -> !ObjectWrite.isDirective(xattr)).forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
+    name.xattrs().stream()
+        .filter(xattr -> !ObjectWrite.isDirective(xattr))
+        .forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
   }
 
   /** Creates the missing directories of a checked name, and returns the last directory. */

@@ -1,7 +1,7 @@
 package dev.ashlar.master.state.extent;
 
-import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.access.Permissions;
+import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
@@ -239,7 +239,8 @@ public final class Relocation {
     return !extent.isCurrent()
         || c.inode(inode) == null
         || c.entryOf(extent).cloned()
-        || ProtectionRow.isLockedFile(c, c.inode(inode)) || ObjectLocks.isLocked(c, inode)
+        || ProtectionRow.isLockedFile(c, c.inode(inode))
+        || ObjectLocks.isLocked(c, inode)
         || extent.born() <= c.newestFrozenVersion(inode);
   }
 

@@ -1,9 +1,9 @@
 package dev.ashlar.master.state.namespace;
 
-import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.access.Tombstones;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -92,7 +92,7 @@ public final class DirectoryEntries {
     InodeRow row = Inodes.existing(c, entry.inode());
     if (directory) {
       BucketTable.removed(c, entry.inode());
- c.counters().countNames(0, -1);
+      c.counters().countNames(0, -1);
       contents.deleteInode(row);
       return;
     }

@@ -1,20 +1,20 @@
 package dev.ashlar.master.state.object;
 
-import dev.ashlar.protocol.FileNames;
-import dev.ashlar.protocol.message.KeyLimits;
-import dev.ashlar.master.state.table.Keys;
-import java.util.Objects;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.security.SignatureV4;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.NullMarked;
 public final class AccessKeyTable {
   private static final int MAX_PREFIX_BYTES = 256;
 
- record Row(AccessKey key, String secret) {}
+  record Row(AccessKey key, String secret) {}
 
   private AccessKeyTable() {}
 
@@ -59,8 +59,13 @@ public final class AccessKeyTable {
 
   static void create(Changes c, ObjectCommand.CreateLimitedKey m) {
     KeyLimits limits = m.limits();
-    if (FileNames.toBytes(limits.prefix()).length > MAX_PREFIX_BYTES || !(limits.owner().isEmpty() || KeyLimits.OWNER.matcher(limits.owner()).matches())) {
-      throw new Refusal(ErrorCode.INVALID, "The prefix of a key has at most " + MAX_PREFIX_BYTES + " bytes, and its owner is UID:GID");
+    if (FileNames.toBytes(limits.prefix()).length > MAX_PREFIX_BYTES
+        || !(limits.owner().isEmpty() || KeyLimits.OWNER.matcher(limits.owner()).matches())) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "The prefix of a key has at most "
+              + MAX_PREFIX_BYTES
+              + " bytes, and its owner is UID:GID");
     }
     create(c, m.key());
     c.put(Table.KEY_LIMITS.key(m.key().key().id()), limits);
@@ -73,7 +78,9 @@ public final class AccessKeyTable {
 
   public static ObjectReply.LimitedKeys limits(Tables t) {
     List<Tables.Found<KeyLimits>> all = t.all(KeyLimits.class, Table.KEY_LIMITS.key());
-    return new ObjectReply.LimitedKeys(all.stream().map(found -> Keys.name(found.key(), 0)).toList(), all.stream().map(Tables.Found::row).toList());
+    return new ObjectReply.LimitedKeys(
+        all.stream().map(found -> Keys.name(found.key(), 0)).toList(),
+        all.stream().map(Tables.Found::row).toList());
   }
 
   public static List<AccessKey> list(Tables t) {
@@ -99,13 +106,18 @@ public final class AccessKeyTable {
     Row row = existing(t, m.id());
     boolean version2 = m.scope().isEmpty();
     byte[] signingKey = version2 ? new byte[0] : SignatureV4.signingKey(row.secret, m.scope());
-    if (!(version2 ? SignatureV4.matchesVersion2(row.secret, m.text(), m.signature()) : SignatureV4.matches(signingKey, m.text(), m.signature()))) {
+    if (!(version2
+        ? SignatureV4.matchesVersion2(row.secret, m.text(), m.signature())
+        : SignatureV4.matches(signingKey, m.text(), m.signature()))) {
       throw new Refusal(ErrorCode.CONFLICT, "The signature does not match");
     }
-    return new ObjectReply.Authenticated(new ObjectReply.Verified(row.key, signingKey), Objects.requireNonNullElse(t.get(KeyLimits.class, Table.KEY_LIMITS.key(m.id())), KeyLimits.NONE));
+    return new ObjectReply.Authenticated(
+        new ObjectReply.Verified(row.key, signingKey),
+        Objects.requireNonNullElse(
+            t.get(KeyLimits.class, Table.KEY_LIMITS.key(m.id())), KeyLimits.NONE));
   }
 
-private static Row existing(Tables t, String id) {
+  private static Row existing(Tables t, String id) {
     Row row = isValid(id) ? t.get(Row.class, Table.ACCESS_KEYS.key(id)) : null;
     if (row == null) {
       throw new Refusal(ErrorCode.NOT_FOUND, "There is no such access key");

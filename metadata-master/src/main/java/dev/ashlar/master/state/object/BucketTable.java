@@ -1,33 +1,35 @@
 package dev.ashlar.master.state.object;
 
-import java.util.ArrayList;
-import java.util.Arrays;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Attrs;
-import dev.ashlar.protocol.message.BucketSettings;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Inodes;
-import java.util.List;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
+import dev.ashlar.protocol.message.BucketSettings;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
+import dev.ashlar.protocol.message.BucketSettings.Versioning;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectVersion;
-import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Tables;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
-import static java.nio.charset.StandardCharsets.US_ASCII;
-import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
-import dev.ashlar.protocol.message.BucketSettings.Versioning;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of buckets. Versioning is an extended attribute, so snapshots and streams have it.
- * Object lock is a row for the bucket and for each directory above it, none of which can be renamed.
+ * Object lock is a row for the bucket and for each directory above it, none of which can be
+ * renamed.
  */
 @NullMarked
 public final class BucketTable {
@@ -47,7 +49,8 @@ public final class BucketTable {
     byte[] stored = lock == null ? t.bytes(Inodes.xattrKey(bucket, VERSIONING)) : ENABLED;
     return stored == null
         ? BucketSettings.NONE
-        : new BucketSettings(Arrays.equals(stored, SUSPENDED) ? Versioning.SUSPENDED : Versioning.ENABLED, lock);
+        : new BucketSettings(
+            Arrays.equals(stored, SUSPENDED) ? Versioning.SUSPENDED : Versioning.ENABLED, lock);
   }
 
   private static @Nullable DefaultRetention lock(Tables t, long bucket) {
@@ -61,7 +64,8 @@ public final class BucketTable {
 
   /** Whether a directory is, or is inside, a bucket with object lock. */
   static boolean hasLockAbove(Tables t, long directory) {
-    return hasLockBelow(t, Attr.ROOT) && ancestors(t, directory).stream().anyMatch(at -> lock(t, at) != null);
+    return hasLockBelow(t, Attr.ROOT)
+        && ancestors(t, directory).stream().anyMatch(at -> lock(t, at) != null);
   }
 
   private static List<Long> ancestors(Tables t, long directory) {
@@ -77,10 +81,18 @@ public final class BucketTable {
     InodeRow row = Inodes.directory(c, m.bucket());
     BucketSettings old = of(c, m.bucket());
     if (old.lock() != null && !m.enabled()) {
-      throw new Refusal(ErrorCode.CONFLICT, "Versioning cannot be suspended in a bucket with object lock");
+      throw new Refusal(
+          ErrorCode.CONFLICT, "Versioning cannot be suspended in a bucket with object lock");
     }
-    if (!old.isVersioned() && !c.keys(Table.ENTRIES.key(m.bucket(), ObjectVersion.RESERVED), 1).isEmpty()) {
-      throw new Refusal(ErrorCode.CONFLICT, "Versioning reserves the names that start with " + ObjectVersion.RESERVED + ": rename those in " + Inodes.path(c, m.bucket()) + " first");
+    if (!old.isVersioned()
+        && !c.keys(Table.ENTRIES.key(m.bucket(), ObjectVersion.RESERVED), 1).isEmpty()) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          "Versioning reserves the names that start with "
+              + ObjectVersion.RESERVED
+              + ": rename those in "
+              + Inodes.path(c, m.bucket())
+              + " first");
     }
     c.put(Inodes.xattrKey(m.bucket(), VERSIONING), m.enabled() ? ENABLED : SUSPENDED);
     c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
@@ -89,7 +101,8 @@ public final class BucketTable {
   static void setLock(Changes c, ObjectCommand.SetBucketLock m) {
     var _ = Inodes.directory(c, m.bucket());
     DefaultRetention retention = m.retention();
-    if (retention.mode() != ObjectLock.Mode.NONE && (retention.termMs() <= 0 || retention.termMs() > MAX_DEFAULT_MS)) {
+    if (retention.mode() != ObjectLock.Mode.NONE
+        && (retention.termMs() <= 0 || retention.termMs() > MAX_DEFAULT_MS)) {
       throw new Refusal(ErrorCode.INVALID, "The default retention must be 1 day to 100 years");
     }
     BucketSettings old = of(c, m.bucket());
@@ -97,8 +110,13 @@ public final class BucketTable {
       throw new Refusal(ErrorCode.CONFLICT, "Object lock needs versioning: enable that first");
     }
     List<Long> ancestors = ancestors(c, m.bucket());
-    if (ancestors.size() > MAX_DEPTH || (old.lock() == null && (hasLockAbove(c, m.bucket()) || hasLockBelow(c, m.bucket())))) {
-      throw new Refusal(ErrorCode.CONFLICT, "A bucket with object lock cannot be inside or around another, or more than " + MAX_DEPTH + " directories deep");
+    if (ancestors.size() > MAX_DEPTH
+        || (old.lock() == null && (hasLockAbove(c, m.bucket()) || hasLockBelow(c, m.bucket())))) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          "A bucket with object lock cannot be inside or around another, or more than "
+              + MAX_DEPTH
+              + " directories deep");
     }
     ancestors.forEach(at -> c.put(Table.LOCK_BUCKETS.key(at, m.bucket()), retention));
   }
@@ -112,13 +130,19 @@ public final class BucketTable {
 
   /** Whether a directory is in or above a bucket with object lock. */
   public static boolean mayHaveLocks(Tables t, long directory) {
-    return t.level() >= FeatureLevel.OBJECT_VERSIONS && (hasLockBelow(t, directory) || hasLockAbove(t, directory));
+    return t.level() >= FeatureLevel.OBJECT_VERSIONS
+        && (hasLockBelow(t, directory) || hasLockAbove(t, directory));
   }
 
   /** Refuses a rename that would change the keys or the bucket of locked objects. */
   public static void requireMovable(Tables t, long directory) {
-    if (mayHaveLocks(t, directory)) { throw new Refusal(ErrorCode.PERMISSION, ErrorReason.OBJECT_LOCKED, "",
-          Inodes.path(t, directory) + ": cannot be renamed, because it is in or above a bucket with object lock. Copy it instead");
+    if (mayHaveLocks(t, directory)) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          ErrorReason.OBJECT_LOCKED,
+          "",
+          Inodes.path(t, directory)
+              + ": cannot be renamed, because it is in or above a bucket with object lock. Copy it instead");
     }
   }
 }

@@ -1,7 +1,5 @@
 package dev.ashlar.master.state.object;
 
-import dev.ashlar.protocol.message.Command;
-import java.util.List;
 import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.namespace.Attributes;
@@ -9,17 +7,15 @@ import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.SnapshotRow;
-import dev.ashlar.master.state.tree.DirectorySettings;
-import dev.ashlar.master.state.tree.LinkedFiles;
-import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;
+import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
@@ -47,7 +43,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       case ObjectCommand.SetLegalHold m -> ObjectLocks.setLegalHold(c, m);
       case ObjectCommand.CreateAccessKey m -> AccessKeyTable.create(c, m);
       case ObjectCommand.CreateLimitedKey m -> AccessKeyTable.create(c, m);
- case ObjectCommand.RemoveAccessKey m -> AccessKeyTable.remove(c, m.id());
+      case ObjectCommand.RemoveAccessKey m -> AccessKeyTable.remove(c, m.id());
     }
     return new MasterReply.Done();
   }
@@ -63,9 +59,12 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
             .collect(Collectors.joining("/", "", "/"));
     KeyPath path = live(name.parent(), key);
     ObjectWrite.requireUnreserved(BucketTable.of(c, name.parent()), path);
- require(name.condition(), path.object(c), key);
+    require(name.condition(), path.object(c), key);
     boolean hasDirectives = ObjectWrite.isMarked(c, name);
-    List<CommitFiles.Xattr> xattrs = name.xattrs().stream().filter(xattr -> !(hasDirectives && ObjectWrite.isDirective(xattr))).toList();
+    List<CommitFiles.Xattr> xattrs =
+        name.xattrs().stream()
+            .filter(xattr -> !(hasDirectives && ObjectWrite.isDirective(xattr)))
+            .toList();
     Command.SetAttr owner = ObjectWrite.owner(name, m.uid(), m.gid());
     xattrs.forEach(xattr -> Attributes.requireInitial(c, xattr.name(), xattr.value()));
     Attr existing = path.target();
@@ -79,7 +78,11 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       }
       inode =
           namer.mkdir(
-              namer.createParents(name, owner.uid(), owner.gid()), name.name(), name.directoryMode(), owner.uid(), owner.gid());
+              namer.createParents(name, owner.uid(), owner.gid()),
+              name.name(),
+              name.directoryMode(),
+              owner.uid(),
+              owner.gid());
     } else {
       inode = existing.inode();
       unmark(inode);

@@ -1,27 +1,27 @@
 package dev.ashlar.master.state.object;
 
+import dev.ashlar.master.state.content.FileNamer;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.object.VersionChain.Entry;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.tree.DirectorySettings;
+import dev.ashlar.master.state.tree.LinkedFiles;
+import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
-import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.tree.DirectorySettings;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.master.state.content.FileNamer;
-import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.tree.LinkedFiles;
-import java.util.List;
-import org.jspecify.annotations.NullMarked;
+import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
-import dev.ashlar.master.state.tree.ProtectionGuard;
-import dev.ashlar.master.state.tree.Quotas;
-import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.SnapshotRow;
-import dev.ashlar.master.state.object.VersionChain.Entry;
-import dev.ashlar.protocol.message.CommitFiles.Name;
+import java.util.List;
+import org.jspecify.annotations.NullMarked;
 
 /** Deletes objects and their versions. An object that is a directory has no versions. */
 @NullMarked
@@ -31,7 +31,10 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     if (path.target() == null || path.names().isEmpty()) {
       throw ObjectCommands.missing(m.key());
     }
-    var _ = delete(new ObjectCommand.Delete(m.bucket(), m.key(), "", m.condition(), false, ClockReading.NONE));
+    var _ =
+        delete(
+            new ObjectCommand.Delete(
+                m.bucket(), m.key(), "", m.condition(), false, ClockReading.NONE));
   }
 
   ObjectReply.Deleted delete(ObjectCommand.Delete m) {
@@ -70,12 +73,14 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   }
 
   /** Adds a delete marker. */
-  private ObjectReply.Deleted hide(ObjectCommand.Delete m, BucketSettings settings, VersionChain chain) {
+  private ObjectReply.Deleted hide(
+      ObjectCommand.Delete m, BucketSettings settings, VersionChain chain) {
     KeyPath path = chain.path();
     objects.require(m.condition(), path.target(), m.key());
     Supersession supersession = new Supersession(c, settings, chain);
     if (path.target() == null) { // a full quota must not prevent the deletion of an object
-      new Quotas(c).requireNewFile(m.bucket(), supersession.missingDirectories(), null, null, () -> 0);
+      new Quotas(c)
+          .requireNewFile(m.bucket(), supersession.missingDirectories(), null, null, () -> 0);
     } else {
       ProtectionGuard.requireSnapshotsIntact(c, path.deepestDirectory(), path.names().getLast());
     }
@@ -87,7 +92,8 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     return new ObjectReply.Deleted(marker.name(), true);
   }
 
-  private ObjectReply.Deleted deleteVersion(ObjectCommand.Delete m, BucketSettings settings, VersionChain chain) {
+  private ObjectReply.Deleted deleteVersion(
+      ObjectCommand.Delete m, BucketSettings settings, VersionChain chain) {
     Entry entry = chain.find(m.version());
     objects.require(m.condition(), entry == null ? null : entry.attr(), m.key());
     if (entry == null) {
@@ -97,7 +103,8 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     ProtectionGuard.requireSnapshotsIntact(c, entry.directory(), entry.name());
     ObjectLocks.requireDeletable(c, entry.attr().inode(), m.bypassGovernance(), m.now());
     new LinkedFiles(c).requireUnlink(entry.directory(), entry.name());
-    entries.remove(entry.directory(), entry.name(), Inodes.entry(c, entry.directory(), entry.name()));
+    entries.remove(
+        entry.directory(), entry.name(), Inodes.entry(c, entry.directory(), entry.name()));
     Entry next = latest ? chain.newestOld() : null;
     if (next != null && !next.version().deleteMarker()) {
       if (settings.lock() == null) {
@@ -116,15 +123,30 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   /** Makes an old version the current one. */
   private void promote(KeyPath path, Entry old) {
     List<String> directories = path.names().subList(0, path.names().size() - 1);
-    Name name = new Name(path.bucket(), directories, 0755 | Name.IMPLICIT, path.names().getLast(), CommitFiles.Condition.ABSENT, List.of());
+    Name name =
+        new Name(
+            path.bucket(),
+            directories,
+            0755 | Name.IMPLICIT,
+            path.names().getLast(),
+            CommitFiles.Condition.ABSENT,
+            List.of());
     KeyPath now = KeyPath.of(c, path.bucket(), path.names(), false);
     if (now.isBlocked() || now.missing() == 0) {
-      throw new Refusal(ErrorCode.NOT_DIRECTORY,
-          "The previous version cannot become current, because " + Inodes.path(c, now.rows().getLast().attr().inode()) + " is in its way: delete one of them first");
+      throw new Refusal(
+          ErrorCode.NOT_DIRECTORY,
+          "The previous version cannot become current, because "
+              + Inodes.path(c, now.rows().getLast().attr().inode())
+              + " is in its way: delete one of them first");
     }
     long parent = new FileNamer(c, entries).createParents(name, old.attr().uid(), old.attr().gid());
     ProtectionGuard.requireChangeable(c, parent, name.name());
-    entries.move(old.directory(), old.name(), Inodes.entry(c, old.directory(), old.name()), parent, name.name());
+    entries.move(
+        old.directory(),
+        old.name(),
+        Inodes.entry(c, old.directory(), old.name()),
+        parent,
+        name.name());
     c.put(Inodes.xattrKey(old.attr().inode(), ObjectVersion.XATTR), old.version().toBytes());
   }
 

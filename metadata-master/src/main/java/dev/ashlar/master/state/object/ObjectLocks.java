@@ -1,26 +1,26 @@
 package dev.ashlar.master.state.object;
 
-import java.nio.ByteBuffer;
+import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Changes;
-import java.time.temporal.ChronoUnit;
-import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.LockClock;
+import dev.ashlar.master.state.table.LockTerm;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Inodes;
-import java.time.Instant;
-import dev.ashlar.master.state.content.Journals;
-import dev.ashlar.master.state.table.LockClock;
-import dev.ashlar.master.state.table.LockTerm;
-import org.jspecify.annotations.NullMarked;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
+import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
-import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.tree.TreeGuard;
-import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ObjectLock.Mode;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import org.jspecify.annotations.NullMarked;
 
 /**
  * Sets and enforces the locks of objects. A lock is a reserved extended attribute of its file: the
@@ -39,7 +39,10 @@ public final class ObjectLocks {
   private ObjectLocks() {}
 
   private static Row row(Tables t, long inode) {
-    byte[] value = t.level() < FeatureLevel.OBJECT_VERSIONS ? null : t.bytes(Inodes.xattrKey(inode, ObjectLock.XATTR));
+    byte[] value =
+        t.level() < FeatureLevel.OBJECT_VERSIONS
+            ? null
+            : t.bytes(Inodes.xattrKey(inode, ObjectLock.XATTR));
     if (value == null) {
       return NONE;
     }
@@ -51,7 +54,11 @@ public final class ObjectLocks {
   private static void store(Changes c, long inode, ObjectLock lock, LockTerm term) {
     c.put(
         Inodes.xattrKey(inode, ObjectLock.XATTR),
-        ByteBuffer.allocate(ObjectLock.BYTES + 2 * Long.BYTES).put(lock.toBytes()).putLong(term.minRunningMs()).putLong(term.maxRunningMs()).array());
+        ByteBuffer.allocate(ObjectLock.BYTES + 2 * Long.BYTES)
+            .put(lock.toBytes())
+            .putLong(term.minRunningMs())
+            .putLong(term.maxRunningMs())
+            .array());
   }
 
   public static boolean isLocked(Tables t, long inode) {
@@ -87,14 +94,24 @@ public final class ObjectLocks {
   private static void requireNotRetained(Tables t, long inode, Row row, boolean bypassGovernance) {
     boolean governance = row.lock.mode() == Mode.GOVERNANCE;
     if (row.isRetained(t) && !(governance && bypassGovernance)) {
-      throw locked(t, inode,
-          "is locked until " + Instant.ofEpochMilli(row.term.expectedEndMs(LockClock.of(t))).truncatedTo(ChronoUnit.SECONDS)
-              + (governance ? ": only an S3 request that bypasses governance mode can change that" : " in compliance mode: nobody can change that"));
+      throw locked(
+          t,
+          inode,
+          "is locked until "
+              + Instant.ofEpochMilli(row.term.expectedEndMs(LockClock.of(t)))
+                  .truncatedTo(ChronoUnit.SECONDS)
+              + (governance
+                  ? ": only an S3 request that bypasses governance mode can change that"
+                  : " in compliance mode: nobody can change that"));
     }
   }
 
   private static Refusal locked(Tables t, long inode, String problem) {
-    return new Refusal(ErrorCode.PERMISSION, ErrorReason.OBJECT_LOCKED, "", Inodes.path(t, inode) + ": " + problem);
+    return new Refusal(
+        ErrorCode.PERMISSION,
+        ErrorReason.OBJECT_LOCKED,
+        "",
+        Inodes.path(t, inode) + ": " + problem);
   }
 
   static void requireValid(ObjectLock lock) {
@@ -114,7 +131,10 @@ public final class ObjectLocks {
     ObjectLock lock =
         requested.mode() != Mode.NONE || fallback.mode() == Mode.NONE
             ? requested
-            : new ObjectLock(fallback.mode(), Math.max(nowMs, clock.reading().latestMs()) + fallback.termMs(), requested.legalHold());
+            : new ObjectLock(
+                fallback.mode(),
+                Math.max(nowMs, clock.reading().latestMs()) + fallback.termMs(),
+                requested.legalHold());
     if (!lock.equals(ObjectLock.NONE)) {
       store(c, inode, lock, LockTerm.until(clock, nowMs, lock.untilMs()));
     }
@@ -124,7 +144,8 @@ public final class ObjectLocks {
     requireLockable(c, m.inode());
     advanceClock(c, m.inode(), m.now());
     Row old = row(c, m.inode());
-    ObjectLock lock = new ObjectLock(m.mode(), m.mode() == Mode.NONE ? 0 : m.untilMs(), old.lock.legalHold());
+    ObjectLock lock =
+        new ObjectLock(m.mode(), m.mode() == Mode.NONE ? 0 : m.untilMs(), old.lock.legalHold());
     requireValid(lock);
     LockTerm term = LockTerm.until(LockClock.of(c), c.nowNs() / 1_000_000, lock.untilMs());
     if (lock.mode() == old.lock.mode() && lock.untilMs() >= old.lock.untilMs()) {
@@ -148,8 +169,14 @@ public final class ObjectLocks {
     if (!BucketTable.hasLockAbove(c, file.parent())) {
       throw notEnabled();
     }
-    if (c.lease(inode) != null || c.isBeingEdited(inode) || Journals.openOf(c, inode) != null || file.attr().links() > 1) {
-      throw new Refusal(ErrorCode.CONFLICT, Inodes.path(c, inode) + ": cannot be locked while it is open for writing or has a hard link");
+    if (c.lease(inode) != null
+        || c.isBeingEdited(inode)
+        || Journals.openOf(c, inode) != null
+        || file.attr().links() > 1) {
+      throw new Refusal(
+          ErrorCode.CONFLICT,
+          Inodes.path(c, inode)
+              + ": cannot be locked while it is open for writing or has a hard link");
     }
   }
 }

@@ -1,41 +1,43 @@
 package dev.ashlar.master.state.object;
 
-import dev.ashlar.protocol.message.KeyLimits;
-import java.util.regex.Matcher;
 import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Acl;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.BucketSettings;
-import dev.ashlar.protocol.access.Caller;
-import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.protocol.message.Command.SetAttr;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.table.Keys;
-import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import dev.ashlar.protocol.message.CommitFiles.Name;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
-import dev.ashlar.master.state.table.Refusal;
-import java.util.stream.Stream;
-import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Tables;
 import java.util.TreeMap;
-import dev.ashlar.protocol.message.CommitFiles.Name;
-import dev.ashlar.protocol.message.Command.SetAttr;
+import java.util.regex.Matcher;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the commit of an S3 gateway adds to naming a file: the file takes over the attributes of the
  * object that it replaces, and gets its version and its lock. The bucket decides, so released
- * gateways cannot skip this. {@link #check} changes nothing, and {@link #link} cannot fail after it.
+ * gateways cannot skip this. {@link #check} changes nothing, and {@link #link} cannot fail after
+ * it.
  */
 @NullMarked
 public final class ObjectWrite {
@@ -55,20 +57,28 @@ public final class ObjectWrite {
     KeyPath path = path(c, name);
     replaced = path.target();
     if (replaced != null && xattrKeys(replaced).size() > MAX_XATTRS) {
-      throw new Refusal(ErrorCode.INVALID, Inodes.path(c, replaced.inode()) + ": has more than " + MAX_XATTRS + " extended attributes to keep. Remove some, or delete it first");
+      throw new Refusal(
+          ErrorCode.INVALID,
+          Inodes.path(c, replaced.inode())
+              + ": has more than "
+              + MAX_XATTRS
+              + " extended attributes to keep. Remove some, or delete it first");
     }
     ObjectLocks.requireValid(requestedLock(name));
     if (settings.lock() == null && !requestedLock(name).equals(ObjectLock.NONE)) {
       throw ObjectLocks.notEnabled();
     }
     requireUnreserved(settings, path);
-    supersession = settings.isVersioned() ? new Supersession(c, settings, VersionChain.of(c, path)) : null;
+    supersession =
+        settings.isVersioned() ? new Supersession(c, settings, VersionChain.of(c, path)) : null;
   }
 
   /** Returns null unless a gateway commits the name. Its parent must be a directory. */
   public static @Nullable ObjectWrite check(Changes c, Name name) {
     Caller caller = c.caller();
-    return isMarked(c, name) && (caller == null || !caller.isRestricted()) ? new ObjectWrite(c, name) : null;
+    return isMarked(c, name) && (caller == null || !caller.isRestricted())
+        ? new ObjectWrite(c, name)
+        : null;
   }
 
   public static boolean isMarked(Tables t, Name name) {
@@ -77,12 +87,18 @@ public final class ObjectWrite {
 
   static void requireUnreserved(BucketSettings settings, KeyPath path) {
     if (settings.isVersioned() && VersionChain.isReserved(path.names())) {
-      throw new Refusal(ErrorCode.INVALID, "In a versioned bucket, no part of a key can start with " + ObjectVersion.RESERVED);
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "In a versioned bucket, no part of a key can start with " + ObjectVersion.RESERVED);
     }
   }
 
   private static KeyPath path(Tables t, Name name) {
-    return KeyPath.of(t, name.parent(), Stream.concat(name.directories().stream(), Stream.of(name.name())).toList(), false);
+    return KeyPath.of(
+        t,
+        name.parent(),
+        Stream.concat(name.directories().stream(), Stream.of(name.name())).toList(),
+        false);
   }
 
   public static VersionChain chain(Tables t, Name name) {
@@ -95,7 +111,11 @@ public final class ObjectWrite {
   }
 
   private static byte @Nullable [] directive(Name name, String xattr) {
-    return name.xattrs().stream().filter(given -> given.name().equals(xattr)).findFirst().map(CommitFiles.Xattr::value).orElse(null);
+    return name.xattrs().stream()
+        .filter(given -> given.name().equals(xattr))
+        .findFirst()
+        .map(CommitFiles.Xattr::value)
+        .orElse(null);
   }
 
   public static ObjectLock requestedLock(Name name) {
@@ -107,17 +127,26 @@ public final class ObjectWrite {
     byte[] value = directive(name, KeyLimits.OWNER_XATTR);
     Matcher ids = KeyLimits.OWNER.matcher(value == null ? "" : new String(value, US_ASCII));
     boolean given = ids.matches();
-    return new SetAttr(0, SetAttr.UID | SetAttr.GID, 0, given ? Integer.parseInt(ids.group(1)) : uid, given ? Integer.parseInt(ids.group(2)) : gid, 0, 0);
+    return new SetAttr(
+        0,
+        SetAttr.UID | SetAttr.GID,
+        0,
+        given ? Integer.parseInt(ids.group(1)) : uid,
+        given ? Integer.parseInt(ids.group(2)) : gid,
+        0,
+        0);
   }
 
-/** Whether the replaced file becomes an old version. */
+  /** Whether the replaced file becomes an old version. */
   public boolean keepsReplaced() {
     return supersession != null && supersession.keepsCurrent();
   }
 
   /** The directories that keeping the replaced file adds. */
   public int addedDirectories() {
-    return supersession != null && supersession.keepsCurrent() ? supersession.missingDirectories() : 0;
+    return supersession != null && supersession.keepsCurrent()
+        ? supersession.missingDirectories()
+        : 0;
   }
 
   /** Whether the new file may be locked at once, and so must not keep a writer. */
@@ -138,7 +167,13 @@ public final class ObjectWrite {
     if (replaced != null) {
       InodeRow row = Inodes.existing(c, inode);
       int mask = SetAttr.MODE | SetAttr.UID | SetAttr.GID;
-      c.putAttr(row, Attrs.set(row.attr(), new SetAttr(inode, mask, replaced.mode() & 0777, replaced.uid(), replaced.gid(), 0, 0), c.nowNs()));
+      c.putAttr(
+          row,
+          Attrs.set(
+              row.attr(),
+              new SetAttr(
+                  inode, mask, replaced.mode() & 0777, replaced.uid(), replaced.gid(), 0, 0),
+              c.nowNs()));
       c.delete(Inodes.xattrKey(inode, Acl.ACCESS)); // inherited from the directory
       kept.forEach((xattr, value) -> c.put(Inodes.xattrKey(inode, xattr), value));
     }

@@ -1,29 +1,30 @@
 package dev.ashlar.master.state.object;
 
-import java.util.ArrayList;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import dev.ashlar.master.state.content.FileNamer;
+import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.object.VersionChain.Entry;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.tree.LinkedFiles;
+import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.TreeGuard;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.BucketSettings;
-import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.table.Rows.EntryRow;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.protocol.message.FileType;
-import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Inodes;
-import dev.ashlar.master.state.tree.LinkedFiles;
+import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
-import dev.ashlar.protocol.message.ObjectVersion;
-import dev.ashlar.master.state.tree.ProtectionGuard;
-import dev.ashlar.master.state.table.Refusal;
-import java.util.stream.Stream;
-import dev.ashlar.master.state.tree.TreeGuard;
-import static java.nio.charset.StandardCharsets.US_ASCII;
-import dev.ashlar.master.state.object.VersionChain.Entry;
 
 /**
  * Makes way for the next version of a key, or for a delete marker: moves the current version to the
@@ -54,7 +55,9 @@ final class Supersession {
       ObjectLocks.requireUnlocked(c, current.attr().inode()); // of a bucket around this one
     }
     if (suspended) {
-      Stream.of(current, chain.oldNull()).filter(entry -> entry != null && entry.version().isNull()).forEach(deleted::add);
+      Stream.of(current, chain.oldNull())
+          .filter(entry -> entry != null && entry.version().isNull())
+          .forEach(deleted::add);
     }
     for (Entry entry : deleted) {
       ProtectionGuard.requireChangeable(c, entry.directory(), entry.name());
@@ -67,7 +70,8 @@ final class Supersession {
     }
     if (archive.missing() > 0) {
       new TreeGuard(c).requireDepth(archive.deepestDirectory(), archive.missing());
-      ProtectionGuard.requireChangeable(c, archive.deepestDirectory(), archive.names().get(archive.rows().size() - 1));
+      ProtectionGuard.requireChangeable(
+          c, archive.deepestDirectory(), archive.names().get(archive.rows().size() - 1));
     }
   }
 
@@ -84,12 +88,18 @@ final class Supersession {
       throw inTheWay();
     }
     newestId = Math.min(newestId, id);
-    return new Entry(current.directory(), current.name(), current.attr(), new ObjectVersion(id, isNull, false, false));
+    return new Entry(
+        current.directory(),
+        current.name(),
+        current.attr(),
+        new ObjectVersion(id, isNull, false, false));
   }
 
   private Refusal inTheWay() {
-    return new Refusal(ErrorCode.INVALID,
-        Inodes.path(c, chain.archive().rows().getLast().attr().inode()) + ": a file that is no version is in the way of the old versions. Remove it through a mount");
+    return new Refusal(
+        ErrorCode.INVALID,
+        Inodes.path(c, chain.archive().rows().getLast().attr().inode())
+            + ": a file that is no version is in the way of the old versions. Remove it through a mount");
   }
 
   /** Whether the current version stays, and so keeps its space. */
@@ -104,11 +114,17 @@ final class Supersession {
   /** Leaves the key without a file, and its directories in place. */
   void run(DirectoryEntries entries) {
     for (Entry entry : deleted) {
-      entries.remove(entry.directory(), entry.name(), Inodes.entry(c, entry.directory(), entry.name()));
+      entries.remove(
+          entry.directory(), entry.name(), Inodes.entry(c, entry.directory(), entry.name()));
     }
     if (archived != null) {
       long directory = archiveDirectory(entries);
-      entries.move(archived.directory(), archived.name(), Inodes.entry(c, archived.directory(), archived.name()), directory, VersionChain.fileName(archived.version().id()));
+      entries.move(
+          archived.directory(),
+          archived.name(),
+          Inodes.entry(c, archived.directory(), archived.name()),
+          directory,
+          VersionChain.fileName(archived.version().id()));
       record(directory, archived.attr().inode(), archived.version());
     }
   }
@@ -118,16 +134,30 @@ final class Supersession {
     InodeRow row = Inodes.existing(c, inode);
     Attr attr = row.attr();
     long id = Math.min(ObjectVersion.idOf(attr), newestId - 1);
-    c.putAttr(row, Attrs.content(attr, attr.size(), attr.version(), attr.modifiedNs(), Long.MAX_VALUE - id));
-    c.put(Inodes.xattrKey(inode, ObjectVersion.XATTR), new ObjectVersion(id, suspended, false, false).toBytes());
+    c.putAttr(
+        row,
+        Attrs.content(attr, attr.size(), attr.version(), attr.modifiedNs(), Long.MAX_VALUE - id));
+    c.put(
+        Inodes.xattrKey(inode, ObjectVersion.XATTR),
+        new ObjectVersion(id, suspended, false, false).toBytes());
   }
 
   ObjectVersion addDeleteMarker(DirectoryEntries entries) {
     long directory = archiveDirectory(entries);
     Attr owner = Inodes.existing(c, directory).attr();
     Attr attr =
-        Attrs.fresh(c.counters().nextInode(), FileType.FILE, 0644, owner.uid(), owner.gid(), 0, 0, Inodes.policyFor(c, directory, "").toString(), c.nowNs());
-    ObjectVersion version = new ObjectVersion(Math.min(ObjectVersion.idOf(attr), newestId - 1), suspended, true, false);
+        Attrs.fresh(
+            c.counters().nextInode(),
+            FileType.FILE,
+            0644,
+            owner.uid(),
+            owner.gid(),
+            0,
+            0,
+            Inodes.policyFor(c, directory, "").toString(),
+            c.nowNs());
+    ObjectVersion version =
+        new ObjectVersion(Math.min(ObjectVersion.idOf(attr), newestId - 1), suspended, true, false);
     String name = VersionChain.fileName(version.id());
     if (c.entry(directory, name) != null) {
       throw inTheWay(); // a deletion, unlike a commit, can still be refused
@@ -141,18 +171,25 @@ final class Supersession {
   private void record(long directory, long inode, ObjectVersion version) {
     c.put(Inodes.xattrKey(inode, ObjectVersion.XATTR), version.toBytes());
     if (version.isNull()) {
-      c.put(Inodes.xattrKey(directory, VersionChain.NULL_ID), ObjectVersion.format(version.id()).getBytes(US_ASCII));
+      c.put(
+          Inodes.xattrKey(directory, VersionChain.NULL_ID),
+          ObjectVersion.format(version.id()).getBytes(US_ASCII));
     }
   }
 
-  /** Only the bucket's owner can enter the archive, since its files may come from private places. */
+  /**
+   * Only the bucket's owner can enter the archive, since its files may come from private places.
+   */
   private long archiveDirectory(DirectoryEntries entries) {
     Attr bucket = chain.path().rows().getFirst().attr();
     long directory = bucket.inode();
     for (String name : chain.archive().names()) {
       EntryRow entry = c.entry(directory, name);
       int mode = CommitFiles.Name.IMPLICIT | (directory == bucket.inode() ? 0700 : 0755);
-      directory = entry != null ? entry.inode() : new FileNamer(c, entries).mkdir(directory, name, mode, bucket.uid(), bucket.gid());
+      directory =
+          entry != null
+              ? entry.inode()
+              : new FileNamer(c, entries).mkdir(directory, name, mode, bucket.uid(), bucket.gid());
     }
     return directory;
   }

@@ -1,20 +1,21 @@
 package dev.ashlar.master.state.object;
 
-import java.util.ArrayList;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.master.state.table.Rows.EntryRow;
-import dev.ashlar.master.state.table.Rows.InodeRow;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
-import dev.ashlar.protocol.message.ObjectVersion;
-import dev.ashlar.protocol.SnapshotIds;
-import java.util.stream.Stream;
-import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Tables;
-import static java.nio.charset.StandardCharsets.US_ASCII;
 
 /**
  * The versions of one key. The current one is the file at the key. Old ones and delete markers are
@@ -40,7 +41,10 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
 
   public static VersionChain of(Tables t, KeyPath path) {
     List<String> names = new ArrayList<>(path.names());
-    boolean inSnapshot = path.rows().size() > 2 && SnapshotIds.isFrozen(path.rows().get(2).attr().inode()) && names.getFirst().equals(SnapshotIds.DIRECTORY);
+    boolean inSnapshot =
+        path.rows().size() > 2
+            && SnapshotIds.isFrozen(path.rows().get(2).attr().inode())
+            && names.getFirst().equals(SnapshotIds.DIRECTORY);
     names.add(inSnapshot ? 2 : 0, ObjectVersion.DIRECTORY);
     return new VersionChain(t, path, KeyPath.of(t, path.bucket(), names, true));
   }
@@ -48,7 +52,8 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
   /** The inodes on the way to a key, and to its old versions. */
   public static Stream<Attr> inodes(Tables t, long bucket, String key) {
     KeyPath path = KeyPath.of(t, bucket, key);
-    List<InodeRow> old = BucketTable.of(t, bucket).isVersioned() ? of(t, path).archive.rows() : List.of();
+    List<InodeRow> old =
+        BucketTable.of(t, bucket).isVersioned() ? of(t, path).archive.rows() : List.of();
     return Stream.concat(path.rows().stream(), old.stream()).map(InodeRow::attr);
   }
 
@@ -77,20 +82,33 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
 
   @Nullable Entry current() {
     Attr file = path.target();
-    return file == null ? null : new Entry(path.deepestDirectory(), path.names().getLast(), file, currentVersion(t, file.inode()));
+    return file == null
+        ? null
+        : new Entry(
+            path.deepestDirectory(), path.names().getLast(), file, currentVersion(t, file.inode()));
   }
 
   /** Reads the old versions in a directory, from an id on. It may skip files that are none. */
   public static List<Entry> old(Tables t, long directory, long fromId, int limit) {
     List<Entry> found = new ArrayList<>();
     for (Tables.Found<EntryRow> row :
-        t.page(EntryRow.class, Table.ENTRIES.key(directory, FILE_PREFIX), Table.ENTRIES.key(directory, fileName(fromId)), limit)) {
+        t.page(
+            EntryRow.class,
+            Table.ENTRIES.key(directory, FILE_PREFIX),
+            Table.ENTRIES.key(directory, fileName(fromId)),
+            limit)) {
       String name = Keys.name(row.key(), 1);
       long id = ObjectVersion.parseId(name.substring(FILE_PREFIX.length()));
       Attr attr = Inodes.existing(t, row.row().inode()).attr();
       if (id >= 0 && KeyPath.isRegularFile(attr)) {
         ObjectVersion flags = stored(t, attr.inode());
-        found.add(new Entry(directory, name, attr, new ObjectVersion(id, flags.isNull() && flags.id() == id, flags.deleteMarker(), false)));
+        found.add(
+            new Entry(
+                directory,
+                name,
+                attr,
+                new ObjectVersion(
+                    id, flags.isNull() && flags.id() == id, flags.deleteMarker(), false)));
       }
     }
     return found;
@@ -140,7 +158,8 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
     boolean isNull = version.equals(ObjectVersion.NULL);
     long id = ObjectVersion.parseId(version);
     Entry old = isNull ? oldNull() : old(id);
-    boolean matches = current != null && (isNull ? current.version.isNull() : current.version.id() == id);
+    boolean matches =
+        current != null && (isNull ? current.version.isNull() : current.version.id() == id);
     return matches && (old == null || !ObjectLocks.isLocked(t, old.attr.inode())) ? current : old;
   }
 }

@@ -1,14 +1,12 @@
 package dev.ashlar.master.state.posix;
 
+import dev.ashlar.master.state.Footprints;
+import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.object.VersionChain;
-import dev.ashlar.master.state.Footprints;
-import dev.ashlar.master.state.namespace.Attributes;
-import dev.ashlar.master.state.object.KeyPath;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
-import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
@@ -82,7 +80,10 @@ public record CommandTargets(
   /** Adds the directories of a name, as far as they exist. */
   public void name(CommitFiles.Name name) {
     if (ObjectWrite.isMarked(t, name) && BucketTable.of(t, name.parent()).isVersioned()) {
-      ObjectWrite.chain(t, name).archive().rows().forEach(row -> directories.add(row.attr().inode()));
+      ObjectWrite.chain(t, name)
+          .archive()
+          .rows()
+          .forEach(row -> directories.add(row.attr().inode()));
     }
     directories.add(name.parent());
     for (String child : name.directories()) {
@@ -105,8 +106,7 @@ public record CommandTargets(
   /** Adds the directories along the key of an object, and those of its old versions. */
   public void key(long bucket, String key) {
     VersionChain.inodes(t, bucket, key)
-
-.filter(Attr::isDirectory)
+        .filter(Attr::isDirectory)
         .forEach(attr -> directories.add(attr.inode()));
   }
 }

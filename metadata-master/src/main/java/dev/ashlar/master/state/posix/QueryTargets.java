@@ -1,10 +1,10 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.namespace.PathWalk;
 import dev.ashlar.master.state.object.KeyPath;
+import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;

@@ -184,8 +184,8 @@ public final class Keys {
     DISK_BACKUPS(135),
     /** (id) of the keys for S3 gateways, with their secrets. */
     ACCESS_KEYS(136),
- /** (id) of the keys that have limits. */
- KEY_LIMITS(161),
+    /** (id) of the keys that have limits. */
+    KEY_LIMITS(161),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

@@ -3,9 +3,10 @@ package dev.ashlar.master.state.table;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The expiry of a snapshot lock or an object lock. Its date is set by the cluster's latest wall clock and must be
- * reached by the earliest, so one correct clock keeps the lock from ending early. If all clocks are
- * wrong, the {@link LockClock}'s running time bounds the error to a tenth of the term.
+ * The expiry of a snapshot lock or an object lock. Its date is set by the cluster's latest wall
+ * clock and must be reached by the earliest, so one correct clock keeps the lock from ending early.
+ * If all clocks are wrong, the {@link LockClock}'s running time bounds the error to a tenth of the
+ * term.
  *
  * @param minRunningMs the lock lasts until this running time, whatever the date
  * @param maxRunningMs the lock ends at this running time, whatever the date
@@ -30,7 +31,10 @@ public record LockTerm(long dateMs, long minRunningMs, long maxRunningMs) {
   public static LockTerm until(LockClock stored, long logTimeMs, long dateMs) {
     long shortestMs = dateMs - Math.max(logTimeMs, stored.reading().latestMs());
     long longestMs = dateMs - Math.min(logTimeMs, stored.reading().earliestMs());
-    return new LockTerm(dateMs, stored.runningMs() + shortestMs - shortestMs / 10 - START_SLACK_MS, stored.runningMs() + longestMs + longestMs / 10);
+    return new LockTerm(
+        dateMs,
+        stored.runningMs() + shortestMs - shortestMs / 10 - START_SLACK_MS,
+        stored.runningMs() + longestMs + longestMs / 10);
   }
 
   public boolean hasEnded(LockClock now) {

@@ -1,10 +1,8 @@
 package dev.ashlar.master.state.tree;
 
-import dev.ashlar.master.state.object.BucketTable;
-import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.ObjectCommand;
-import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.Footprint;
+import dev.ashlar.master.state.object.BucketTable;
+import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -21,10 +19,12 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -78,19 +78,21 @@ public final class ProtectionGuard {
   }
 
   /**
-   * Refuses a command that changes a locked object or a volume's locked snapshot. Returns false for one that is to be
-   * ignored instead: gateways list their clients on every snapshot that they serve, and fail if
-   * they cannot.
+   * Refuses a command that changes a locked object or a volume's locked snapshot. Returns false for
+   * one that is to be ignored instead: gateways list their clients on every snapshot that they
+   * serve, and fail if they cannot.
    */
   public static boolean admits(Tables t, Command command, Footprint footprint) {
     switch (command) {
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
       case Command.SetXattr m when isExemptFromLock(t, m.inode(), m.name()) -> {}
       case Command.RemoveXattr m when isExemptFromLock(t, m.inode(), m.name()) -> {}
-      case Command.SetXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> { ObjectLocks.requireUnlocked(t, m.inode());
+      case Command.SetXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
+        ObjectLocks.requireUnlocked(t, m.inode());
         return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
       }
-      case Command.RemoveXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> { ObjectLocks.requireUnlocked(t, m.inode());
+      case Command.RemoveXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
+        ObjectLocks.requireUnlocked(t, m.inode());
         return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
       }
       default -> footprint.changed().forEach(inode -> requireUnlocked(t, inode));
@@ -99,8 +101,10 @@ public final class ProtectionGuard {
   }
 
   /** As in S3, the tags and the ACL of a locked object can change. */
- private static boolean isExemptFromLock(Tables t, long inode, String xattr) {
-    return (xattr.equals(ObjectCommand.XATTR_PREFIX + "tags") || xattr.equals(ObjectCommand.XATTR_PREFIX + "acl")) && ObjectLocks.isLocked(t, inode);
+  private static boolean isExemptFromLock(Tables t, long inode, String xattr) {
+    return (xattr.equals(ObjectCommand.XATTR_PREFIX + "tags")
+            || xattr.equals(ObjectCommand.XATTR_PREFIX + "acl"))
+        && ObjectLocks.isLocked(t, inode);
   }
 
   /** Refuses to change the content, attributes or names of a locked object or volume snapshot. */
@@ -151,7 +155,9 @@ public final class ProtectionGuard {
     return false;
   }
 
-  /** Refuses to create, replace or remove the entry of a valid name, if a lock or hold forbids it. */
+  /**
+   * Refuses to create, replace or remove the entry of a valid name, if a lock or hold forbids it.
+   */
   public static void requireChangeable(Tables t, long parent, String name) {
     requireSnapshotsIntact(t, parent, name);
     EntryRow entry = t.level() < FeatureLevel.OBJECT_VERSIONS ? null : t.entry(parent, name);
@@ -160,10 +166,12 @@ public final class ProtectionGuard {
     }
   }
 
-  /** Refuses an entry that is a volume's protected snapshot or would hide a directory's locked one. */
+  /**
+   * Refuses an entry that is a volume's protected snapshot or would hide a directory's locked one.
+   */
   public static void requireSnapshotsIntact(Tables t, long parent, String name) {
 
-Target entry = new Target(parent, name);
+    Target entry = new Target(parent, name);
     if (entry.isOfVolume()) {
       requireRemovable(t, entry);
     } else if (name.equals(SnapshotIds.DIRECTORY) && t.entry(parent, name) == null) {
@@ -185,8 +193,10 @@ Target entry = new Target(parent, name);
   public static void requireMovable(Tables t, long parent, String name, EntryRow entry) {
     requireChangeable(t, parent, name);
     boolean directory = entry.type() == FileType.DIRECTORY;
-    if (directory) { BucketTable.requireMovable(t, entry.inode()); }
- if (Quotas.isVolumeDirectory(t, directory ? entry.inode() : parent)) {
+    if (directory) {
+      BucketTable.requireMovable(t, entry.inode());
+    }
+    if (Quotas.isVolumeDirectory(t, directory ? entry.inode() : parent)) {
       byte[] prefix =
           directory
               ? Table.SNAPSHOT_PROTECTIONS.key(entry.inode())
