@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Writes a cluster directory with one version of Ashlar, kills the cluster and zips the directory.
 # Add a fixture for each feature level; never regenerate that of a released version.
-# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots|4-s3
-# For 4-s3, the directory must also have the jars of the AWS SDK.
+# Usage, after compiling the tests: make-fixture.sh ASHLAR-COMMAND JAR-DIRECTORY FEATURE-LEVEL|4-mount|4-snapshots|4-s3|5-s3
+# For 4-s3 and 5-s3, the directory must also have the jars of the AWS SDK.
 set -euo pipefail
 ashlar=$1 jars=$2 level=$3 port=${PORT:-7420}
 here=$(cd "$(dirname "$0")" && pwd)
@@ -29,6 +29,8 @@ elif [ "$level" = 4-snapshots ]; then
   run FixtureSnapshots
 elif [ "$level" = 4-s3 ]; then
   run FixtureObjects
+elif [ "$level" = 5-s3 ]; then
+  run FixtureVersions
 else
   run FixtureFiles write "$level"
   if [ "$level" -ge 3 ]; then run FixtureJournal; fi

@@ -31,6 +31,7 @@ final class S3Case {
   private static final int WARM_UP_ROUNDS = 2;
   private static final int MAX_SMALL_OBJECTS = 10_000;
   private static final int PAGES = 200;
+  private static final int OLD_VERSIONS = 100;
 
   @FunctionalInterface
   private interface Request {
@@ -79,6 +80,7 @@ final class S3Case {
       S3Case bench = new S3Case(settings, cluster, out);
       bench.transfers(peer == null ? List.of(own) : List.of(own, peer));
       bench.listings(fs, own);
+      bench.versions(fs, own);
       out.accept(
           Result.of("gateway")
               .with("peak-MiB", ResourceUsage.peakResidentMib(cluster.process("s3").pid())));
@@ -188,6 +190,59 @@ final class S3Case {
               .with("p50-ms", Parallel.median(first.get(i)))
               .with("again-p50-ms", Parallel.median(again.get(i))));
     }
+  }
+
+  /** Overwrites the same keys with and without versioning, in turns, and then lists them. */
+  private void versions(AshlarFileSystem fs, S3Connection.Endpoint server) throws IOException {
+    List<String> buckets = List.of("plain", "versioned");
+    fs.mkdirs(S3Gateway.DEFAULT_ROOT + "/plain", 0755);
+    fs.objects(S3Gateway.DEFAULT_ROOT)
+        .versions()
+        .setVersioning(fs.mkdirs(S3Gateway.DEFAULT_ROOT + "/versioned", 0755).inode(), true);
+    int keys = Math.clamp(settings.files() / 1_000, 1, 1_000);
+    int rounds = WARM_UP_ROUNDS + settings.repeat();
+    int perRound = Math.min(10, Math.ceilDiv(OLD_VERSIONS, rounds));
+    List<List<Double>> rate = List.of(new ArrayList<>(), new ArrayList<>());
+    for (int turn = 0; turn < 2 * rounds; turn++) {
+      String prefix = "/" + buckets.get(turn % 2) + "/";
+      cluster.sync();
+      Parallel.Times puts =
+          each(
+              server,
+              settings.threads(),
+              perRound * keys,
+              (connection, i) -> connection.put(prefix + key(i % keys), pattern, SMALL_BYTES));
+      if (turn >= 2 * WARM_UP_ROUNDS) {
+        rate.get(turn % 2).add(puts.perSecond());
+      }
+    }
+    out.accept(compare("overwrite 16 KiB, per s", rate));
+
+    int missing = Math.max(0, OLD_VERSIONS + 1 - perRound * rounds);
+    var _ =
+        each(
+            server,
+            settings.threads(),
+            missing * keys,
+            (connection, i) -> connection.put("/versioned/" + key(i % keys), pattern, 0));
+    List<List<Double>> ms = List.of(new ArrayList<>(), new ArrayList<>());
+    try (S3Connection connection = new S3Connection(server)) {
+      for (int page = 0; page < 2 * PAGES; page++) {
+        long startNs = System.nanoTime();
+        var _ = connection.get("/" + buckets.get(page % 2), "list-type=2");
+        ms.get(page % 2).add((System.nanoTime() - startNs) / 1e6);
+      }
+    }
+    out.accept(compare("page with " + OLD_VERSIONS + " old versions per key, ms", ms));
+  }
+
+  private static Result compare(String job, List<List<Double>> figures) {
+    double plain = Parallel.median(figures.getFirst());
+    double versioned = Parallel.median(figures.getLast());
+    return Result.of(job)
+        .with("plain", plain)
+        .with("versioned", versioned)
+        .with("ratio", versioned / plain);
   }
 
   private static void fill(AshlarFileSystem fs, int keys) throws IOException {

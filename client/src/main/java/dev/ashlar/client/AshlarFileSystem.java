@@ -729,6 +729,15 @@ public final class AshlarFileSystem implements AutoCloseable {
     return masters.outage(atLeast);
   }
 
+  /**
+   * Makes a call fail once no leader has answered it for this long, instead of at the master
+   * deadline. That deadline still bounds other waits, such as those for a lease or for chunk
+   * servers.
+   */
+  public void limitOutageWait(Duration limit) {
+    masters.limitOutageWait(limit);
+  }
+
   public MasterReply.Space statfs() throws AshlarException {
     return masters.query(new MasterRequest.StatFs(), MasterReply.Space.class);
   }

@@ -7,18 +7,21 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The versions and locks of objects. Get this object from {@link ObjectStore#versions}. Below
- * feature level 5, each object has only the version "null", and the setters fail. Thread-safe.
+ * The versions, locks and lifecycle of objects. Get this object from {@link ObjectStore#versions}.
+ * Below feature level 5, each object has only the version "null", and the setters fail.
+ * Thread-safe.
  */
 @NullMarked
 public final class ObjectVersions {
@@ -72,7 +75,10 @@ public final class ObjectVersions {
   /** Fails unless the cluster's feature level has versions and locks. */
   public void requireSupport() throws AshlarException {
     if (!isSupported()) {
-      FeatureLevel.require(services.level().current(), FeatureLevel.OBJECT_VERSIONS, "Versioning");
+      FeatureLevel.require(
+          services.level().current(),
+          FeatureLevel.OBJECT_VERSIONS,
+          "Versioning, object lock or a lifecycle rule");
     }
   }
 
@@ -105,22 +111,87 @@ public final class ObjectVersions {
       long bucket, String key, String version, @Nullable Attr expected, boolean bypassGovernance)
       throws AshlarException {
     if (requireSupportFor(version)) {
-      return services
-          .masters()
-          .submit(
-              new ObjectCommand.Delete(
-                  bucket,
-                  key,
-                  version,
-                  ObjectStore.condition(expected),
-                  bypassGovernance,
-                  ClockReading.NONE),
-              ObjectReply.Deleted.class);
+      return delete(bucket, key, version, expected, false, bypassGovernance);
     }
+
     if (!store.remove(bucket, key, expected) && expected != null) {
       throw new AshlarException(ErrorCode.NOT_FOUND, key + ": no such object");
     }
     return new ObjectReply.Deleted(version, false);
+  }
+
+  /**
+   * Deletes a version permanently, unless it has changed or is the latest; that fails with EXISTS.
+   */
+  public void deleteOld(long bucket, String key, String version, Attr expected)
+      throws AshlarException {
+    var _ = delete(bucket, key, version, expected, true, false);
+  }
+
+  private ObjectReply.Deleted delete(
+      long bucket,
+      String key,
+      String version,
+      @Nullable Attr expected,
+      boolean onlyOld,
+      boolean bypass)
+      throws AshlarException {
+    return services
+        .masters()
+        .submit(
+            new ObjectCommand.Delete(
+                bucket,
+                key,
+                version,
+                ObjectStore.condition(expected),
+                onlyOld,
+                bypass,
+                ClockReading.NONE),
+            ObjectReply.Deleted.class);
+  }
+
+  /** See {@link ObjectCommand.SetLifecycle}. */
+  public void setLifecycle(long bucket, byte[] rules) throws AshlarException {
+    run(new ObjectCommand.SetLifecycle(bucket, rules));
+  }
+
+  public ObjectReply.Lifecycle lifecycle(long bucket) throws AshlarException {
+    return isSupported()
+        ? services
+            .masters()
+            .query(new ObjectRequest.GetLifecycle(bucket), ObjectReply.Lifecycle.class)
+        : new ObjectReply.Lifecycle(bucket, "", 0, new byte[0]);
+  }
+
+  /** Lists the buckets with lifecycle rules, below any root. */
+  public List<ObjectReply.Lifecycle> lifecycles() throws AshlarException {
+    List<ObjectReply.Lifecycle> all = new ArrayList<>();
+    for (boolean more = isSupported(); more; ) {
+      ObjectRequest next =
+          new ObjectRequest.ListLifecycles(all.isEmpty() ? 0 : all.getLast().bucket());
+      more = all.addAll(services.masters().query(next, ObjectReply.Lifecycles.class).buckets());
+    }
+    all.removeIf(lifecycle -> lifecycle.path().isEmpty());
+    return all;
+  }
+
+  /**
+   * Like {@link AshlarFileSystem#setPolicy}. A locked version may change too, to no less parity.
+   */
+  public void transition(long inode, String policy) throws AshlarException {
+    var _ =
+        services
+            .masters()
+            .change(new ExtentCommand.Transition(new ExtentCommand.SetFilePolicy(inode, policy)));
+  }
+
+  /** Whether all servers of the cluster require encrypted disks. */
+  public boolean isEncrypted() throws AshlarException {
+    return isSupported()
+        && services
+            .masters()
+            .query(new ObjectRequest.GetEncryption(), ObjectReply.Encryption.class)
+            .required();
   }
 
   public void setVersioning(long bucket, boolean enabled) throws AshlarException {

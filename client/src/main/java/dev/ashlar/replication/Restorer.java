@@ -131,7 +131,7 @@ public final class Restorer {
   }
 
   /** Refuses before the first change, because the masters would refuse half way. */
-  private static void requireNoObjectLock(AshlarFileSystem fs, String path, long inode)
+  static void requireNoObjectLock(AshlarFileSystem fs, String path, long inode)
       throws AshlarException {
     if (Calls.recover(
         () -> fs.getxattr(inode, ObjectLock.XATTR).length >= 0,
@@ -141,7 +141,7 @@ public final class Restorer {
       throw new AshlarException(
           ErrorCode.PERMISSION,
           path
-              + " has or may have locked S3 objects, which a restore cannot replace: restore another part of the snapshot, or copy files out of it");
+              + " has or may have locked S3 objects, which cannot be replaced: choose another directory, or copy files out of the snapshot");
     }
   }
 

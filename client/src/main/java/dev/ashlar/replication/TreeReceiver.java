@@ -106,6 +106,7 @@ public final class TreeReceiver implements Replica.Receiver {
     TreeReceiver receiver = null;
     try {
       receiver = new TreeReceiver(fs, world, path, header, notices, missing);
+      Restorer.requireNoObjectLock(fs, path, receiver.directory);
       receiver.prepare(force);
       return receiver;
     } catch (IOException | RuntimeException e) {

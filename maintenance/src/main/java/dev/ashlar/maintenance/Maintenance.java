@@ -1,6 +1,7 @@
 package dev.ashlar.maintenance;
 
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.s3.LifecycleJob;
 import org.jspecify.annotations.NullMarked;
 
 /** The jobs of a master's maintenance process. */
@@ -27,6 +28,9 @@ public final class Maintenance {
         (files, _) ->
             new ScheduledSnapshots(
                 () -> worker.assignment().hasSchedules(), files, RealWorld.INSTANCE));
+    worker.runOnPrimary(
+        "lifecycle",
+        (files, _) -> new LifecycleJob(files, System::nanoTime, files.admin()::trustedTime));
     worker.runEverywhere(
         "re-encoder",
         BackgroundReencoding.MEMORY_BYTES,

@@ -9,6 +9,7 @@ import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.s3.S3Gateway;
+import dev.ashlar.s3.rules.StorageClasses;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +17,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -29,7 +32,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 /** A cluster with a gateway for each test class, and a bucket for each test. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class S3Fixture {
-  private InProcessCluster cluster;
+  InProcessCluster cluster;
   private S3Gateway gateway;
   private int tests;
   AshlarFileSystem fs;
@@ -54,7 +57,9 @@ abstract class S3Fixture {
                 null,
                 Duration.ofHours(1),
                 HttpServer.Limits.DEFAULT,
-                true),
+                true,
+                new StorageClasses(
+                    new TreeMap<>(Map.of("STANDARD_IA", "mirror-3", "ONEZONE_IA", "mirror-1")))),
             InstantSource.system(),
             (_, _, _, _) -> {});
     endpoint = "127.0.0.1:" + gateway.port();

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.s3.S3Gateway;
+import dev.ashlar.s3.rules.StorageClasses;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -79,7 +80,9 @@ class S3GatewayTest {
             "",
             null,
             Duration.ofDays(1),
-            HttpServer.Limits.DEFAULT);
+            HttpServer.Limits.DEFAULT,
+            false,
+            StorageClasses.NONE);
     for (int i = 0; i < 2; i++) {
       GATEWAYS.add(new S3Gateway(host, settings, InstantSource.system(), (_, _, _, _) -> {}));
     }
@@ -300,7 +303,7 @@ class S3GatewayTest {
             s3.putObject(
                 b -> b.bucket(bucket).key("k").serverSideEncryption("AES256"),
                 RequestBody.fromString("x")));
-    fails("NotImplemented", () -> s3.putBucketPolicy(b -> b.bucket(bucket).policy("{}")));
+    fails("NotImplemented", () -> s3.getBucketWebsite(b -> b.bucket(bucket)));
     fails("InvalidKey", () -> put("a//b", "x"));
     assertEquals(0, s3.listObjectsV2(b -> b.bucket(bucket)).keyCount());
   }

@@ -12,6 +12,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.security.SignatureV4;
 import dev.ashlar.s3.S3Gateway;
+import dev.ashlar.s3.rules.StorageClasses;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import java.io.ByteArrayInputStream;
@@ -110,7 +111,15 @@ class S3HttpTest {
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     return new S3Gateway(
         fs,
-        new S3Gateway.Settings(address, root, DOMAIN, tls, expiry, limits),
+        new S3Gateway.Settings(
+            address,
+            root,
+            DOMAIN,
+            tls == null ? null : () -> tls,
+            expiry,
+            limits,
+            false,
+            StorageClasses.NONE),
         () -> Instant.now().plus(clockOffset),
         (_, _, _, _) -> {});
   }

@@ -1,14 +1,17 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.replication.Restorer;
@@ -76,6 +79,7 @@ class S3LocksTest extends S3Fixture {
               () -> fs.link(file, top, "link"),
               () -> fs.open(file, OpenMode.WRITE),
               () -> fs.truncate(file, 0),
+              () -> fs.setPolicy(file, "mirror-3"),
               () -> fs.setattr(file, AttrChange.NONE.mode(0)),
               () -> fs.setxattr(file, "user.s3.metadata", new byte[0], false, false),
               () -> fs.removexattr(file, "user.s3.version"),
@@ -139,6 +143,8 @@ class S3LocksTest extends S3Fixture {
   void legalHoldLastsUntilItIsRemoved() {
     String id = put("k", "text");
     s3.putObjectLegalHold(b -> b.bucket(bucket).key("k").legalHold(h -> h.status("ON")));
+    assertEquals(
+        "ON", s3.getObjectLegalHold(b -> b.bucket(bucket).key("k")).legalHold().statusAsString());
     fails("AccessDenied", () -> deleteWithBypass(id));
     s3.putObjectLegalHold(b -> b.bucket(bucket).key("k").legalHold(h -> h.status("OFF")));
     delete("k", id);
@@ -152,6 +158,13 @@ class S3LocksTest extends S3Fixture {
             .objectLockConfiguration(c ->
                 c.objectLockEnabled("Enabled")
                     .rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(1)))));
+    assertEquals(
+        1,
+        s3.getObjectLockConfiguration(b -> b.bucket(bucket))
+            .objectLockConfiguration()
+            .rule()
+            .defaultRetention()
+            .days());
     for (int size : List.of(0, 100, 3 << 20)) {
       String id = put("k", "x".repeat(size));
       fails("AccessDenied", () -> deleteWithBypass(id));
@@ -164,5 +177,33 @@ class S3LocksTest extends S3Fixture {
                     .destinationKey("copy"))
             .versionId();
     fails("AccessDenied", () -> delete("copy", copy));
+  }
+
+  @Test
+  void lockEndsAtItsDate() throws IOException {
+    String id = putLocked("k", "COMPLIANCE", Instant.now().plusSeconds(2));
+    Instant until =
+        s3.getObjectRetention(b -> b.bucket(bucket).key("k")).retention().retainUntilDate();
+    long top = attr("").inode();
+    InProcessCluster.await(
+        "the lock to end",
+        () ->
+            Calls.orElse(
+                () -> fs.objects("/buckets").versions().delete(top, "k", id, null, false) != null,
+                false,
+                ErrorCode.PERMISSION));
+    assertFalse(Instant.now().isBefore(until.minusSeconds(1)));
+    fails("NoSuchVersion", () -> get("k", id));
+  }
+
+  @Test
+  void lockedNullVersionCannotBeHidden() throws IOException {
+    put("source", "text");
+    fs.cloneFile(attr("source").inode(), attr("").inode(), "k", StageOptions.DEFAULT);
+    retain("COMPLIANCE", tomorrow, false);
+    put("k", "newer");
+    long archive = attr(".s3-versions/k").inode();
+    assertThrows(AshlarException.class, () -> fs.removexattr(archive, "user.s3-null-version"));
+    assertEquals("text", get("k", "null"));
   }
 }

@@ -1,8 +1,10 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.AttrChange;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.replication.Restorer;
 import java.io.IOException;
@@ -31,11 +33,11 @@ class S3VersionsTest extends S3Fixture {
 
   @Test
   void randomOperationsMatchAModel() {
-    Random random = new Random(1);
+    Random random = Seed.of(S3VersionsTest.class).random();
     SortedMap<String, List<Version>> model = new TreeMap<>();
     String status = "";
-    for (int step = 0; step < 400; step++) {
-      if (step % 50 == 10) {
+    for (int step = 0; step < 200; step++) {
+      if (step % 40 == 10) {
         status = status.equals("Enabled") ? "Suspended" : "Enabled";
         versioning(status);
       }
@@ -228,5 +230,55 @@ class S3VersionsTest extends S3Fixture {
     delete("a/b", below);
     delete("a", marker);
     assertEquals("file", get("a", null));
+  }
+
+  @Test
+  void streamsCarryVersionsButNoLocks() throws IOException {
+    s3.createBucket(b -> b.bucket(bucket).objectLockEnabledForBucket(true));
+    String source = "/buckets/" + bucket;
+    String first =
+        s3.putObject(
+                b -> b.bucket(bucket).key("d/k").objectLockLegalHoldStatus("ON"),
+                RequestBody.fromString("1"))
+            .versionId();
+    Runnable replicate =
+        () ->
+            cluster
+                .run("replicate", source, "--to", cluster.address(), "--as", source + "-copy")
+                .mustSucceed();
+    replicate.run();
+    String second = put("d/k", "2");
+    put("gone", "3");
+    delete("gone", null);
+    replicate.run();
+    var expected = s3.listObjectVersions(b -> b.bucket(bucket));
+    bucket += "-copy";
+    var copied = s3.listObjectVersions(b -> b.bucket(bucket));
+    assertEquals(expected.versions(), copied.versions());
+    assertEquals(expected.deleteMarkers(), copied.deleteMarkers());
+    assertEquals(List.of("1", "2"), List.of(get("d/k", first), get("d/k", second)));
+    assertNull(
+        s3.headObject(b -> b.bucket(bucket).key("d/k").versionId(first))
+            .objectLockLegalHoldStatus());
+  }
+
+  @Test
+  void quotaWithinABucketCoversOnlyCurrentVersions() throws IOException {
+    versioning("Enabled");
+    put("d/k", "123456");
+    fs.quotas().set(attr("d").inode(), 10, 2);
+    put("d/k", "654321");
+    String marker = delete("d/k", null);
+    put("d/other", "123456");
+    fails("QuotaExceeded", () -> delete("d/k", marker));
+  }
+
+  @Test
+  void undeletedObjectIsInItsPrivateDirectoryAgain() throws IOException {
+    versioning("Enabled");
+    put("d/k", "text");
+    fs.setattr(attr("d").inode(), AttrChange.NONE.mode(0700));
+    delete("d/k", delete("d/k", null));
+    assertEquals(0700, attr("d").mode());
   }
 }

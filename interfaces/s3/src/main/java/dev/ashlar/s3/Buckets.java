@@ -94,8 +94,10 @@ record Buckets(Storage storage) {
     }
     boolean locks =
         "true".equalsIgnoreCase(call.request().header("x-amz-bucket-object-lock-enabled"));
-    if (locks) {
+    if (locks || Acls.isPublic(call.request())) {
       call.access().requireWholeBucket();
+    }
+    if (locks) {
       storage.versions().requireSupport();
     }
     try {

@@ -6,6 +6,7 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.client.ObjectStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
@@ -46,7 +47,9 @@ record Copies(Storage storage) {
       if (name.equals(new Source(request.bucket(), request.key(), ""))
           && !newHeaders
           && !newTags
-          && algorithm == null) {
+          && algorithm == null
+          && !request.headers().contains(StorageClasses.HEADER)
+          && !request.headers().contains(Encryption.HEADER)) {
         throw S3Error.INVALID_REQUEST.because(
             "A copy of an object onto itself must replace its metadata");
       }
@@ -93,7 +96,7 @@ record Copies(Storage storage) {
           new Digest(
               md5Known
                   ? source.digest().etag()
-                  : Digest.identify(source.attr(), range.offset() + "+" + range.length()),
+                  : Digest.identify(source.node(), range.offset() + "+" + range.length()),
               algorithm == null
                   ? null
                   : checksum(call, algorithm, opened, range.offset(), range.length()),

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.wire.Algorithm;
@@ -42,7 +43,7 @@ record Digest(String etag, @Nullable Checksum checksum, String upload) {
     return isCurrent(attr, fields) && ETAG.matcher(etag).matches()
         ? new Digest(etag, checksum(fields), fields.getOrDefault("upload", ""))
         : new Digest(
-            identify(attr, "") + "-1", null, ""); // the dash tells clients that it is no MD5
+            identify(node, "") + "-1", null, ""); // the dash tells clients that it is no MD5
   }
 
   /** Whether a file is still as an S3 client wrote it. */
@@ -66,9 +67,19 @@ record Digest(String etag, @Nullable Checksum checksum, String upload) {
     return null;
   }
 
-  /** Returns an MD5-like ETag that identifies a version of a file, or a range of it. */
-  static String identify(Attr file, String range) {
-    String identity = file.inode() + " " + file.version() + " " + file.modifiedNs() + " " + range;
+  /** Returns an MD5-like ETag that identifies the content of a file, or a range of it. */
+  static String identify(ObjectReply.Node node, String range) {
+    Attr file = node.attr();
+    byte[] version = node.xattr(ObjectCommand.CONTENT_VERSION);
+    String identity =
+        file.inode()
+            + " "
+            + (version == null ? file.version() : new String(version, UTF_8))
+            + " "
+            + file.modifiedNs()
+            + " "
+            + range;
+
     return HexFormat.of().formatHex(Algorithm.digest("MD5").digest(identity.getBytes(UTF_8)));
   }
 

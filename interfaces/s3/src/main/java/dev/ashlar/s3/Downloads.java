@@ -3,6 +3,7 @@ package dev.ashlar.s3;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.ObjectStore;
 import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -63,7 +64,7 @@ record Downloads(Storage storage) {
     }
   }
 
-  private static void describe(Request request, StoredObject object, HttpHeaders headers)
+  private void describe(Request request, StoredObject object, HttpHeaders headers)
       throws S3Exception {
     Metadata metadata = Metadata.of(object.node());
     headers
@@ -73,6 +74,10 @@ record Downloads(Storage storage) {
         .set("Content-Type", "binary/octet-stream");
     metadata.headers().forEach(headers::set);
     Locks.describe(object.lock(), headers);
+    String storageClass = storage.classes().nameOf(object.attr().policy());
+    if (!storageClass.equals(StorageClasses.STANDARD)) {
+      headers.set(StorageClasses.HEADER, storageClass);
+    }
     if (!metadata.tags().isEmpty()) {
       headers.setInt("x-amz-tagging-count", metadata.tags().size());
     }
@@ -189,7 +194,11 @@ record Downloads(Storage storage) {
     XmlWriter xml =
         new XmlWriter("GetObjectAttributesResponse")
             .add("ETag", wanted.contains("ETag") ? object.digest().etag() : null)
-            .add("StorageClass", wanted.contains("StorageClass") ? "STANDARD" : null)
+            .add(
+                "StorageClass",
+                wanted.contains("StorageClass")
+                    ? storage.classes().nameOf(object.attr().policy())
+                    : null)
             .add("ObjectSize", wanted.contains("ObjectSize") ? object.size() : null);
     Checksum checksum = object.digest().checksum();
     if (checksum != null && wanted.contains("Checksum")) {

@@ -32,6 +32,7 @@ final class FormUpload {
 
   static void run(
       Storage storage,
+      Routes routes,
       Authenticator authenticator,
       Request head,
       Response response,
@@ -50,7 +51,7 @@ final class FormUpload {
             memory)) {
       call.access().requireBucket(request.bucket(), true);
       call.access().requireKey(request.key());
-      Routes.requireSupported(storage, call);
+      routes.requireSupported(call);
       var _ = call.payload().limitedTo(Puts.MAX_BYTES).withChecksum(null);
       String tagging = form.get("tagging");
       Metadata metadata =

@@ -137,7 +137,7 @@ record Listings(Storage storage) {
         .add("EncodingType", request.parameter("encoding-type").isEmpty() ? null : "url");
   }
 
-  private static void send(Call call, XmlWriter xml, Page page, String element, boolean withOwner)
+  private void send(Call call, XmlWriter xml, Page page, String element, boolean withOwner)
       throws IOException {
     UnaryOperator<String> encode = encoding(call.request());
     for (ObjectReply.Item item : page.items) {
@@ -154,7 +154,7 @@ record Listings(Storage storage) {
         if (!version.deleteMarker()) {
           xml.add("ETag", object.digest().quoted())
               .add("Size", object.size())
-              .add("StorageClass", "STANDARD");
+              .add("StorageClass", storage.classes().nameOf(object.attr().policy()));
         }
 
         (withOwner ? Call.addOwner(xml, "Owner") : xml).end();

@@ -7,6 +7,7 @@ import dev.ashlar.client.FileWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
@@ -48,6 +49,7 @@ record Multipart(Storage storage) {
                     ? metadata.toOptions().withXattr(Xattrs.ACL, Acls.PUBLIC)
                     : metadata.toOptions(),
                 lock,
+                storage.classes().policy(request.header(StorageClasses.HEADER)),
                 algorithm,
                 composite);
     if (algorithm != null) {
@@ -127,6 +129,7 @@ record Multipart(Storage storage) {
     boolean truncated = parts.size() > limit && parts.pollLastEntry() != null && limit > 0;
     XmlWriter xml =
         addOwners(head("ListPartsResult", request).add("UploadId", upload.id()))
+            .add("StorageClass", storage.classes().nameOf(upload.policy()))
             .add("ChecksumAlgorithm", upload.algorithm())
             .add("ChecksumType", upload.checksumType())
             .add("PartNumberMarker", marker)
@@ -144,7 +147,7 @@ record Multipart(Storage storage) {
   }
 
   private static XmlWriter addOwners(XmlWriter xml) {
-    return Call.addOwner(Call.addOwner(xml, "Initiator"), "Owner").add("StorageClass", "STANDARD");
+    return Call.addOwner(Call.addOwner(xml, "Initiator"), "Owner");
   }
 
   void listUploads(Call call) throws IOException {
@@ -170,10 +173,13 @@ record Multipart(Storage storage) {
     page.stream()
         .filter(upload -> !upload.id().isEmpty())
         .forEach(upload ->
-            addOwners(
-                    xml.start("Upload")
-                        .add("Key", encode.apply(upload.key()))
-                        .add("UploadId", upload.id()))
+            upload
+                .describe(
+                    addOwners(
+                        xml.start("Upload")
+                            .add("Key", encode.apply(upload.key()))
+                            .add("UploadId", upload.id())),
+                    storage.classes())
                 .addTime("Initiated", upload.started())
                 .end());
     page.stream()

@@ -3,6 +3,7 @@ package dev.ashlar.s3;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.rules.BucketPolicy;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;

@@ -53,7 +53,7 @@ final class RequestHandler implements HttpServer.Handler {
       cors.annotate(request, response);
       if (FormUpload.matches(request)) {
         operation = "PostObject";
-        FormUpload.run(storage, authenticator, request, response, memory);
+        FormUpload.run(storage, routes, authenticator, request, response, memory);
         return;
       }
       Signature signature = authenticator.authenticate(request);
@@ -68,7 +68,7 @@ final class RequestHandler implements HttpServer.Handler {
               : Access.of(signature.signer(), storage.clock().instant());
       try (Call call =
           new Call(request, access, Payload.of(request, signature, exchange), response, memory)) {
-        route.run(storage, call);
+        route.run(routes, call);
       }
     } catch (IOException | RuntimeException e) {
       S3Exception failure = translate(e);

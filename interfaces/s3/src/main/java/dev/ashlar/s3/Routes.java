@@ -23,7 +23,9 @@ final class Routes {
           "attributes",
           "cors",
           "delete",
+          "encryption",
           "legal-hold",
+          "lifecycle",
           "list-type",
           "location",
           "object-lock",
@@ -40,7 +42,7 @@ final class Routes {
 
   private static final List<String> UNSUPPORTED_HEADERS =
       List.of(
-          "x-amz-server-side-encryption",
+          "x-amz-server-side-encryption-",
           "x-amz-copy-source-server-side-encryption",
           "x-amz-grant-",
           "x-amz-website-redirect-location",
@@ -48,11 +50,10 @@ final class Routes {
           "x-amz-rename-",
           "x-amz-meta-snowball-");
 
-  /** The accepted values of these headers, which all request the gateway's default behavior. */
+  /** The accepted values of these headers. */
   private static final Map<String, Set<String>> SUPPORTED_VALUES =
       Map.of(
           "x-amz-acl", Set.of("", "private", "bucket-owner-full-control", "public-read"),
-          "x-amz-storage-class", Set.of("", "standard"),
           "x-amz-bucket-object-lock-enabled", Set.of("false", "true"),
           "x-amz-object-ownership", Set.of("bucketownerenforced"));
 
@@ -71,7 +72,7 @@ final class Routes {
    * @param parameters the known ones; null to allow any
    */
   record Route(String name, Operation operation, @Nullable Set<String> parameters) {
-    void run(Storage storage, Call call) throws IOException {
+    void run(Routes routes, Call call) throws IOException {
       Request request = call.request();
       call.access().require(name, request);
 
@@ -88,14 +89,19 @@ final class Routes {
         }
       }
 
-      requireSupported(storage, call);
+      routes.requireSupported(call);
       operation.run(call);
     }
   }
 
   private final Map<String, Route> table = new HashMap<>();
 
+  private final Storage storage;
+  private final Encryption encryption;
+
   Routes(Storage storage) {
+    this.storage = storage;
+    encryption = new Encryption(storage);
     Buckets buckets = new Buckets(storage);
     add(
         "GET /",
@@ -119,6 +125,13 @@ final class Routes {
     add("GET /bucket?policy", "GetBucketPolicy", policies::get);
     add("PUT /bucket?policy", "PutBucketPolicy", policies::put);
     add("DELETE /bucket?policy", "DeleteBucketPolicy", policies::delete);
+    Lifecycles lifecycles = new Lifecycles(storage);
+    add("GET /bucket?lifecycle", "GetBucketLifecycleConfiguration", lifecycles::get);
+    add("PUT /bucket?lifecycle", "PutBucketLifecycleConfiguration", lifecycles::put);
+    add("DELETE /bucket?lifecycle", "DeleteBucketLifecycle", lifecycles::delete);
+    add("GET /bucket?encryption", "GetBucketEncryption", encryption::get);
+    add("PUT /bucket?encryption", "PutBucketEncryption", encryption::put);
+    add("DELETE /bucket?encryption", "DeleteBucketEncryption", encryption::delete);
     Locks locks = new Locks(storage);
     add("GET /bucket?object-lock", "GetObjectLockConfiguration", locks::getConfiguration);
     add("PUT /bucket?object-lock", "PutObjectLockConfiguration", locks::putConfiguration);
@@ -232,7 +245,8 @@ final class Routes {
     return route;
   }
 
-  static void requireSupported(Storage storage, Call call) throws S3Exception {
+  void requireSupported(Call call) throws IOException {
+    encryption.negotiate(call);
     if (Acls.isPublic(call.request())) {
       PublicAccess.requireAllowed(storage);
     }

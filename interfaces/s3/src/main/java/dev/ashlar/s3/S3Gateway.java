@@ -12,6 +12,7 @@ import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.KeyCache;
+import dev.ashlar.s3.rules.StorageClasses;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -20,6 +21,7 @@ import java.time.InstantSource;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -31,13 +33,16 @@ public final class S3Gateway implements AutoCloseable {
 
   private static final Duration SWEEP_INTERVAL = Duration.ofMinutes(10);
 
+  /** Outlasts an election. After that, a client should get 503 and try again or elsewhere. */
+  private static final Duration MAX_OUTAGE_WAIT = Duration.ofSeconds(8);
+
   private final HttpServer server;
   private final JobReporter reporter;
   private final ScheduledExecutorService sweeper;
 
   /**
    * @param domain the base domain of virtual-hosted buckets; empty for none
-   * @param tls null for plain HTTP
+   * @param tls asked for each connection; null for plain HTTP
    * @param uploadExpiry how long a multipart upload stays without a new part
    * @param allowPublic whether unsigned requests can read what policies and ACLs make public
    */
@@ -45,32 +50,28 @@ public final class S3Gateway implements AutoCloseable {
       InetSocketAddress address,
       String root,
       String domain,
-      @Nullable SslContext tls,
+      @Nullable Supplier<SslContext> tls,
       Duration uploadExpiry,
       HttpServer.Limits limits,
-      boolean allowPublic) {
-    public Settings(
-        InetSocketAddress address,
-        String root,
-        String domain,
-        @Nullable SslContext tls,
-        Duration uploadExpiry,
-        HttpServer.Limits limits) {
-      this(address, root, domain, tls, uploadExpiry, limits, false);
-    }
-  }
+      boolean allowPublic,
+      StorageClasses classes) {}
 
-  /** Starts to listen. The caller closes the client afterwards. */
+  /**
+   * Starts to listen. The caller closes the client afterwards, whose waits for a leader become
+   * short.
+   */
   public S3Gateway(
       AshlarFileSystem fs, Settings settings, InstantSource clock, OperationObserver observer)
       throws IOException {
-    Storage storage = new Storage(fs, settings.root, clock, settings.allowPublic);
+    fs.limitOutageWait(MAX_OUTAGE_WAIT);
+    Storage storage = new Storage(fs, settings.root, clock, settings.allowPublic, settings.classes);
+    Supplier<SslContext> tls = settings.tls;
     Authenticator authenticator =
         new Authenticator(new KeyCache(fs.accessKeys()::authenticate, System::nanoTime), clock);
     server =
         new HttpServer(
             settings.address,
-            settings.tls == null ? null : settings.tls::newHandler,
+            tls == null ? null : buffers -> tls.get().newHandler(buffers),
             settings.limits,
             new RequestHandler(storage, authenticator, settings.domain, observer));
     JobRunner runner =

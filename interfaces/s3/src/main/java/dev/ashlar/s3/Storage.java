@@ -7,6 +7,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -25,7 +26,12 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** The gateway's cluster client and its root directory, with helpers that operations share. */
-record Storage(AshlarFileSystem fs, String root, InstantSource clock, boolean allowsPublic) {
+record Storage(
+    AshlarFileSystem fs,
+    String root,
+    InstantSource clock,
+    boolean allowsPublic,
+    StorageClasses classes) {
   private static final int PARALLEL_COMMANDS = 16;
 
   @FunctionalInterface

@@ -1,6 +1,7 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
@@ -13,12 +14,19 @@ import org.jspecify.annotations.Nullable;
 
 /** An existing S3 object or upload part: its file's metadata and its {@link Digest}. */
 record StoredObject(ObjectReply.Node node, Digest digest) {
-  static final List<String> DIGEST_ONLY = List.of(Xattrs.DIGEST);
+  static final List<String> DIGEST_ONLY = List.of(Xattrs.DIGEST, ObjectCommand.CONTENT_VERSION);
   static final List<String> WITHOUT_PARTS =
-      List.of(Xattrs.DIGEST, Xattrs.METADATA, Xattrs.TAGS, ObjectLock.XATTR, Xattrs.ACL);
+      List.of(
+          Xattrs.DIGEST,
+          ObjectCommand.CONTENT_VERSION,
+          Xattrs.METADATA,
+          Xattrs.TAGS,
+          ObjectLock.XATTR,
+          Xattrs.ACL);
   static final List<String> WITH_PARTS =
       List.of(
           Xattrs.DIGEST,
+          ObjectCommand.CONTENT_VERSION,
           Xattrs.METADATA,
           Xattrs.TAGS,
           Xattrs.PART_SIZES,

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -47,12 +48,15 @@ final class Target {
   private final ObjectLock lock;
   private final long modifiedNs;
 
+  /** Empty for that of the directory. */
+  private final String policy;
+
   Target(Storage storage, Call call) throws IOException {
     this(storage, call, null);
   }
 
   /**
-   * @param upload has the lock and the ACL of the object; null for those in the request
+   * @param upload has the lock, the policy and the ACL of the object; null for those in the request
    */
   Target(Storage storage, Call call, Uploads.@Nullable Upload upload) throws IOException {
     access = call.access();
@@ -65,6 +69,10 @@ final class Target {
     found = resolved.found();
     versioned = resolved.settings().versioning() == BucketSettings.Versioning.ENABLED;
     lock = upload == null ? new Locks(storage).requested(request, resolved) : upload.lock();
+    policy =
+        upload == null
+            ? storage.classes().policy(request.header(StorageClasses.HEADER))
+            : upload.policy();
     isPublic = upload == null ? Acls.isPublic(request) : Acls.isPublic(upload.node());
     if (!versioned && !isDirectory() && StoredObject.of(found) != null) {
       access.requireDelete();
@@ -110,6 +118,7 @@ final class Target {
   private StageOptions stageOptions() {
     return StageOptions.DEFAULT
         .withModified(modifiedNs)
+        .withPolicy(policy)
         .withReplace(
             StoredObject.of(found) != null
                 || (!preconditions.restrictsChange()

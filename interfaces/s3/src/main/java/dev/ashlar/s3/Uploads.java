@@ -9,11 +9,13 @@ import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Instant;
@@ -22,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -79,7 +80,22 @@ record Uploads(Storage storage) {
   }
 
   /** An upload in a listing. */
-  record Summary(String key, String id) {
+  record Summary(String key, String id, Map<String, String> fields) {
+    Summary(String key, String id) {
+      this(key, id, Map.of());
+    }
+
+    XmlWriter describe(XmlWriter xml, StorageClasses classes) {
+      String algorithm = fields.getOrDefault("algorithm", "");
+      if (!algorithm.isEmpty()) {
+        xml.addDisplayed("ChecksumAlgorithm", algorithm)
+            .add(
+                "ChecksumType",
+                "true".equals(fields.get("composite")) ? Checksum.COMPOSITE : Checksum.FULL_OBJECT);
+      }
+      return xml.add("StorageClass", classes.nameOf(fields.getOrDefault("policy", "")));
+    }
+
     Instant started() {
       return Instant.ofEpochMilli(HexFormat.fromHexDigitsToLong(id, 0, 16));
     }
@@ -90,6 +106,7 @@ record Uploads(Storage storage) {
       String key,
       CommitOptions options,
       ObjectLock lock,
+      String policy,
       @Nullable Algorithm algorithm,
       boolean composite)
       throws AshlarException {
@@ -109,6 +126,8 @@ record Uploads(Storage storage) {
                 algorithm == null ? "" : algorithm.name(),
                 "composite",
                 Boolean.toString(composite),
+                "policy",
+                policy,
                 "lock",
                 HexFormat.of().formatHex(lock.toBytes())));
     storage
@@ -138,7 +157,9 @@ record Uploads(Storage storage) {
             prefix,
             id,
             node,
-            target.policy(),
+            fields.getOrDefault("policy", "").isEmpty()
+                ? target.policy()
+                : fields.getOrDefault("policy", ""),
             algorithm.isEmpty() ? null : Algorithm.parse(algorithm),
             "true".equals(fields.get("composite")));
       }
@@ -178,7 +199,7 @@ record Uploads(Storage storage) {
   }
 
   /** Visits the uploads of a bucket, in the order of their start. */
-  void forEach(long bucket, Consumer<Summary> visitor) throws IOException {
+  void forEach(long bucket, Storage.Task<Summary> visitor) throws IOException {
     String prefix = bucket + "/";
     scan(
         area(),
@@ -187,8 +208,8 @@ record Uploads(Storage storage) {
           ObjectReply.Node node = item.node();
           String id = S3Names.path(item.key().substring(prefix.length()));
           if (node != null && ID.matcher(id).matches()) {
-            visitor.accept(
-                new Summary(Xattrs.read(node, Xattrs.DIGEST).getOrDefault("key", ""), id));
+            Map<String, String> fields = Xattrs.read(node, Xattrs.DIGEST);
+            visitor.run(new Summary(fields.getOrDefault("key", ""), id, fields));
           }
         });
   }
@@ -196,6 +217,10 @@ record Uploads(Storage storage) {
   /** Ends an upload, and frees its parts. */
   void discard(Upload upload) throws IOException {
     discard(upload.area, upload.prefix);
+  }
+
+  void discard(long bucket, Summary upload) throws IOException {
+    discard(area(), bucket + "/" + upload.id + "/");
   }
 
   private void discard(long area, String prefix) throws IOException {
@@ -224,6 +249,7 @@ record Uploads(Storage storage) {
   Map<String, Exception> discardIdle(String prefix, Instant since) throws IOException {
     Map<String, Exception> failures = new TreeMap<>();
     long area = area();
+
     String[] lastUpload = {""};
     scan(
         area,

@@ -26,6 +26,12 @@ public final class StorageChecks {
     encryptedServers.put(name, encrypted);
   }
 
+  /** Whether all servers that have reported require encryption. */
+  public boolean allEncrypted() {
+    return masters.values().stream().allMatch(Master::encrypted)
+        && !encryptedServers.containsValue(false);
+  }
+
   /** Forgets all but the present masters and chunk servers. */
   public List<HealthReason> reasons(Collection<String> members, Collection<String> servers) {
     masters.keySet().retainAll(members);

@@ -172,7 +172,9 @@ public final class Allocator {
       return journals.get().fill(open);
     }
     if (command instanceof Command.Extension extents) {
-      boolean writes = !(command instanceof ExtentCommand.SetFilePolicy);
+      boolean writes =
+          !(command instanceof ExtentCommand.SetFilePolicy
+              || command instanceof ExtentCommand.Transition);
       return ExtentAllocations.fill(
           extents,
           metadata,

@@ -142,6 +142,7 @@ public final class Leader {
             metadata, liveness, timing, () -> new ClusterStatusBuilder(config, metadata).of(this));
     jobs = new JobBoard(config.name(), world);
     health.register(_ -> jobs.reasons());
+    storage.recordMaster(config.name(), config.requireEncryption(), false);
     health.register(topology -> {
       storage.recordMaster(config.name(), config.requireEncryption(), config.isDiskFull());
       return storage.reasons(
@@ -239,7 +240,7 @@ public final class Leader {
             deleter);
   }
 
-  StorageChecks storage() {
+  public StorageChecks storage() {
     return storage;
   }
 

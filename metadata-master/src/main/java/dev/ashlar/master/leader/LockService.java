@@ -83,6 +83,7 @@ public final class LockService {
               m.key(),
               m.version(),
               m.condition(),
+              m.onlyOld(),
               m.bypassGovernance(),
               m.version().isEmpty() ? ClockReading.NONE : clocks.read().orElse(ClockReading.NONE));
       case ObjectCommand.SetRetention m -> {

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.KeyPath;
+import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -47,7 +48,8 @@ final class ObjectListing {
   private static final int MAX_REPLY_BYTES = 1 << 20;
   private static final int SCAN_ROWS = 128;
   private static final int PROBE_ROWS = 2;
-  private static final List<String> XATTRS = List.of(ObjectCommand.DIGEST);
+  private static final List<String> XATTRS =
+      List.of(ObjectCommand.DIGEST, ObjectCommand.CONTENT_VERSION);
 
   /** Longer digest attributes are left out of listings. Gateways never write them. */
   private static final int MAX_DIGEST_BYTES = 4096;
@@ -95,13 +97,20 @@ final class ObjectListing {
     byte[] next = null;
     for (Kind kind : List.of(Kind.OLD_VERSIONS, Kind.CURRENT_VERSIONS)) {
       ObjectReply.Page page = new ObjectListing(t, request, kind).page();
-      page.items().forEach(item -> merged.put(position(item), item));
+      page.items()
+          .forEach(item ->
+              merged.merge(
+                  position(item), item, (old, current) -> isLocked(t, old) ? old : current));
       if (page.next() != null && (next == null || Arrays.compareUnsigned(page.next(), next) < 0)) {
         next = page.next();
       }
     }
     return new ObjectReply.Page(
         List.copyOf((next == null ? merged : merged.headMap(next)).values()), next);
+  }
+
+  private static boolean isLocked(Tables t, ObjectReply.Item item) {
+    return item.node() != null && ObjectLocks.isLocked(t, item.node().attr().inode());
   }
 
   private static byte[] position(ObjectReply.Item item) {

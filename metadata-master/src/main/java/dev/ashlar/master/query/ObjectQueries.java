@@ -3,6 +3,7 @@ package dev.ashlar.master.query;
 import dev.ashlar.master.state.object.AccessKeyTable;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.KeyPath;
+import dev.ashlar.master.state.object.LifecycleTable;
 import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -38,6 +39,10 @@ public record ObjectQueries(Tables t) {
       case ObjectRequest.Verify m -> AccessKeyTable.verify(t, m);
       case ObjectRequest.Authenticate m -> AccessKeyTable.authenticate(t, m.signature());
       case ObjectRequest.ListKeyLimits _ -> AccessKeyTable.limits(t);
+      case ObjectRequest.GetLifecycle m -> LifecycleTable.get(t, m.bucket());
+      case ObjectRequest.ListLifecycles m -> LifecycleTable.list(t, m.after());
+      case ObjectRequest.GetEncryption _ ->
+          throw new IllegalArgumentException("Only the leader knows");
     };
   }
 

@@ -125,6 +125,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
       case PosixCommand.HoldFile m -> requireNotStaged(m.inode());
       case Command.BreakLease m -> requireNotStaged(m.inode());
       case ExtentCommand.SetFilePolicy m -> requireNotStaged(m.inode());
+      case ExtentCommand.Transition m -> requireNotStaged(m.change().inode());
       // These need the lease of the file.
       case Command.Allocate _,
           Command.Commit _,
@@ -173,6 +174,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           ObjectCommand.SetBucketLock _,
           ObjectCommand.SetRetention _,
           ObjectCommand.SetLegalHold _,
+          ObjectCommand.SetLifecycle _,
           ObjectCommand.CreateAccessKey _,
           ObjectCommand.CreateLimitedKey _,
           ObjectCommand.RemoveAccessKey _,

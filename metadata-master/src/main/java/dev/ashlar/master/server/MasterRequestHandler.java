@@ -326,6 +326,7 @@ final class MasterRequestHandler implements RpcHandler {
           JournalCommand.OpenJournal _,
           PosixCommand.CommitSmallFiles _,
           ExtentCommand.SetFilePolicy _,
+          ExtentCommand.Transition _,
           ExtentCommand.Relocate _,
           ExtentCommand.CommitExtents _ ->
           run(

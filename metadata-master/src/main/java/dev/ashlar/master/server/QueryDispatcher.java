@@ -67,6 +67,8 @@ record QueryDispatcher(IdentityService identities) {
       case TreeRequest tree -> node.metadata().read(txn -> new TreeQueries(txn, null).answer(tree));
       case ObjectRequest.Find m -> find(m, null, leader).found();
       case ObjectRequest.ResolveObject m -> find(m.find(), m.version(), leader);
+      case ObjectRequest.GetEncryption _ ->
+          new ObjectReply.Encryption(leader.storage().allEncrypted());
       case ObjectRequest m ->
           node.metadata().read(txn -> new ObjectQueries(new Tables(txn)).answer(m));
       case ScrubRequest.CorrectParity c ->

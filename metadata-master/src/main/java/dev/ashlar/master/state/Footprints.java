@@ -106,6 +106,9 @@ public final class Footprints {
           rename(m.rename(), tree -> tree.renameWithWhiteout(m.rename()), NEEDS_SPACE);
 
       // Attributes.
+      case ExtentCommand.Transition m ->
+          attributes(
+              m.change().inode(), "", new JournalWait.File(m.change().inode()), WORKS_WHEN_FULL);
       case Command.SetAttr m ->
           attributes(m.inode(), "", new JournalWait.File(m.inode()), WORKS_WHEN_FULL);
       case ExtentCommand.SetFilePolicy m ->
@@ -182,6 +185,9 @@ public final class Footprints {
           perFile(
               targets -> targets.key(m.bucket(), m.key()), MAY_DELETE, Event.NONE, WORKS_WHEN_FULL);
       case ObjectCommand.SetVersioning m -> attributes(m.bucket(), "", NO_WAIT, WORKS_WHEN_FULL);
+      case ObjectCommand.SetLifecycle m ->
+          attributes(
+              m.bucket(), "", NO_WAIT, m.rules().length == 0 ? WORKS_WHEN_FULL : NEEDS_SPACE);
       case ObjectCommand.SetBucketLock m ->
           new Footprint(
               List.of(m.bucket()),

@@ -27,6 +27,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.NodeReply;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import java.util.ArrayList;
 import java.util.List;
@@ -168,7 +169,7 @@ public final class NamespaceQueries {
   }
 
   /**
-   * Lists the extended attributes. A file's policy and lock are omitted because they cannot be set
+   * Lists the extended attributes. A file's reserved ones are omitted because they cannot be set
    * this way, which would break tools that copy all listed attributes.
    */
   public List<String> xattrs(long inode) throws AshlarException {
@@ -179,7 +180,7 @@ public final class NamespaceQueries {
         names.add(Attributes.POLICY);
       }
       t.keys(Table.XATTRS.key(inode), Integer.MAX_VALUE).forEach(k -> names.add(Keys.name(k, 1)));
-      names.remove(ObjectLock.XATTR);
+      names.removeAll(List.of(ObjectLock.XATTR, ObjectCommand.CONTENT_VERSION));
       return names;
     });
   }

@@ -52,7 +52,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
       case ObjectRequest.Find m -> recalls(targets -> targets.key(m));
       case ObjectRequest.ListObjects m -> recalls(targets -> targets.objects(m));
       case ObjectRequest.ResolveObject m -> of(m.find());
-      case ObjectRequest.ListVersions m -> recalls(targets -> targets.tree(m.range().bucket()));
+      case ObjectRequest.ListVersions m -> recalls(targets -> targets.versions(m.range()));
       case TreeRequest.GetTreeUsage m ->
           m.recall() ? recalls(targets -> targets.tree(m.directory())) : NONE;
       case TreeRequest.Compare m -> recalls(targets -> targets.tree(Math.min(m.from(), m.to())));
@@ -112,6 +112,9 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           ObjectRequest.Verify _,
           ObjectRequest.Authenticate _,
           ObjectRequest.ListKeyLimits _,
+          ObjectRequest.GetLifecycle _,
+          ObjectRequest.ListLifecycles _,
+          ObjectRequest.GetEncryption _,
           FeatureRequest _,
           JournalRequest _ ->
           NONE;

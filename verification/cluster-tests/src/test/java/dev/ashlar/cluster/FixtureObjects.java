@@ -11,6 +11,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.s3.S3Gateway;
+import dev.ashlar.s3.rules.StorageClasses;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -21,6 +22,7 @@ import java.time.InstantSource;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CORSRule;
@@ -34,12 +36,20 @@ final class FixtureObjects {
 
   private FixtureObjects() {}
 
-  private static S3Gateway gateway(AshlarFileSystem fs) throws IOException {
+  static S3Gateway gateway(AshlarFileSystem fs) throws IOException {
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     Duration never = Duration.ofDays(100_000);
     return new S3Gateway(
         fs,
-        new S3Gateway.Settings(address, "/buckets", "", null, never, HttpServer.Limits.DEFAULT),
+        new S3Gateway.Settings(
+            address,
+            "/buckets",
+            "",
+            null,
+            never,
+            HttpServer.Limits.DEFAULT,
+            true,
+            new StorageClasses(new TreeMap<>(Map.of("COLD", "mirror-2")))),
         InstantSource.system(),
         (_, _, _, _) -> {});
   }

@@ -32,7 +32,7 @@ final class HadoopDriver implements TreeDriver {
   @Override
   public Set<Kind> kinds() {
     Set<Kind> kinds = EnumSet.range(Kind.READ, Kind.DELETE_TREE);
-    kinds.removeAll(Set.of(Kind.PUT, Kind.PUT_BELOW, Kind.OVERWRITE, Kind.CLONE));
+    kinds.removeAll(Set.of(Kind.PUT, Kind.PUT_OBJECT, Kind.PUT_BELOW, Kind.OVERWRITE, Kind.CLONE));
     kinds.addAll(Set.of(Kind.SNAPSHOT, Kind.DELETE_SNAPSHOT));
     return kinds;
   }

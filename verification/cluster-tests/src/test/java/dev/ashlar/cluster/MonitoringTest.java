@@ -235,6 +235,10 @@ class MonitoringTest {
     browser.awaitText("tbody", "0 B of 1 MiB");
     browser.awaitText("tbody", "1 of 10");
     assertEquals(0, browser.count("main img"));
+    open("buckets?root=/projects");
+    browser.awaitText("tbody", MARKUP);
+    browser.awaitText("tbody", "1 MiB, 10 files");
+    assertEquals(0, browser.count("main img"));
     open("jobs");
     browser.awaitText("tbody", "maintenance of master-");
     browser.awaitText("tbody", "blocks left 0");

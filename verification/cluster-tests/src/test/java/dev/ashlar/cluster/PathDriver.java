@@ -26,7 +26,7 @@ record PathDriver(Path root, Closeable connection) implements TreeDriver {
   @Override
   public Set<Kind> kinds() {
     Set<Kind> kinds = EnumSet.range(Kind.READ, Kind.DELETE);
-    kinds.removeAll(Set.of(Kind.PUT, Kind.PUT_BELOW));
+    kinds.removeAll(Set.of(Kind.PUT, Kind.PUT_OBJECT, Kind.PUT_BELOW));
     return kinds;
   }
 

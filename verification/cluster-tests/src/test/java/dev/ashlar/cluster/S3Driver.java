@@ -21,7 +21,7 @@ record S3Driver(S3Client s3) implements TreeDriver {
     return EnumSet.of(
         Kind.READ,
         Kind.MKDIR,
-        Kind.PUT,
+        Kind.PUT_OBJECT,
         Kind.PUT_BELOW,
         Kind.CLONE,
         Kind.DELETE_OBJECT,
@@ -35,7 +35,7 @@ record S3Driver(S3Client s3) implements TreeDriver {
       switch (op.kind()) {
         case READ -> read(op.path());
         case MKDIR -> s3.putObject(b -> b.bucket(BUCKET).key(key + "/"), RequestBody.empty());
-        case PUT, PUT_BELOW ->
+        case PUT_OBJECT, PUT_BELOW ->
             s3.putObject(b -> b.bucket(BUCKET).key(key), RequestBody.fromBytes(op.data()));
         case CLONE ->
             s3.copyObject(b ->

@@ -14,11 +14,13 @@ import dev.ashlar.cluster.TreeOperation.Kind;
 import dev.ashlar.cluster.TreeWorkload.Actor;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.http.HttpServer;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.s3.S3Gateway;
+import dev.ashlar.s3.rules.StorageClasses;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -144,7 +146,9 @@ class SharedTreeTest {
             "",
             null,
             Duration.ofDays(1),
-            HttpServer.Limits.DEFAULT);
+            HttpServer.Limits.DEFAULT,
+            false,
+            StorageClasses.NONE);
     int port =
         closeLater(new S3Gateway(host, settings, InstantSource.system(), (_, _, _, _) -> {}))
             .port();
@@ -201,6 +205,11 @@ class SharedTreeTest {
     }
   }
 
+  @Test
+  void versionsAndLocksHoldThroughEveryInterface() throws IOException {
+    new VersionedTree(random, admin, actors).run();
+  }
+
   private void call(TreeWorkload.Call call) throws IOException {
     TreeOperation op = call.op();
     Outcome outcome = call.prediction().outcome();
@@ -253,11 +262,33 @@ class SharedTreeTest {
     Map<String, String> expected = new TreeMap<>(model.view());
     expected.remove("");
     Map<String, String> shown = reader.driver().view(model.roots());
+    if (reader.driver() instanceof S3Driver) { // which shows a directory only if it has objects
+      expected
+          .entrySet()
+          .removeIf(entry ->
+              entry.getValue().equals(TreeDriver.DIRECTORY) && !shown.containsKey(entry.getKey()));
+    }
     if (!shown.equals(expected)) {
       Map<String, String> surplus = new TreeMap<>(shown);
       surplus.entrySet().removeAll(expected.entrySet());
       expected.entrySet().removeAll(shown.entrySet());
       throw new IOException("It shows " + surplus + " instead of " + expected);
     }
+  }
+
+  @Test
+  void writerOfABucketCannotPublishItOrTakeOverItsVersions() throws IOException {
+    long bucket = inode("");
+    admin.setattr(bucket, AttrChange.NONE.mode(0777));
+    PeerIdentity member =
+        PeerIdentity.of("member", IdentityRole.CLIENT).withUser(TreeModel.USER, TreeModel.USER);
+    AshlarFileSystem user = closeLater(cluster.connect(cluster.issue(member)));
+    user.setxattr(bucket, "user.s3.tags", new byte[0], false, false);
+    for (String setting : List.of("policy", "acl", "versioning")) {
+      assertThrows(
+          AshlarException.class,
+          () -> user.setxattr(bucket, "user.s3." + setting, new byte[0], false, false));
+    }
+    assertThrows(AshlarException.class, () -> user.mkdir(bucket, ".s3-versions", 0777));
   }
 }

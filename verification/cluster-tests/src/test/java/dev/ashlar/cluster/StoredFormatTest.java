@@ -132,6 +132,16 @@ final class StoredFormatTest {
   }
 
   @Test
+  void opensStoredVersionsLocksAndLifecycleRules() throws Exception {
+    unpack("level-5-s3", true);
+    try (InProcessCluster cluster = storedCluster();
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      FixtureVersions.verify(fs);
+    }
+  }
+
+  @Test
   void level4DeletesTheLastObjectBelowAPrefixWhileAClientLeaseIsOpen() throws Exception {
     unpack("level-4-s3", true);
     try (InProcessCluster cluster = storedCluster();

@@ -197,6 +197,8 @@ final class TreeModel {
       case MKDIR -> directory ? skip() : add(uid, path, new Node(null, uid), false);
       case CREATE -> create(uid, path, op.data());
       case PUT -> directory ? skip() : add(uid, path, new Node(op.data(), uid), true);
+      case PUT_OBJECT ->
+          directory ? skip() : add(uid, path, new Node(op.data(), file ? node.uid : uid), true);
       case PUT_BELOW -> {
         Node above = new Node(null, uid);
         above.implicit = true;

@@ -19,6 +19,8 @@ record TreeOperation(Kind kind, String path, String target, int number, int file
     CREATE,
     /** Creates or replaces a file atomically. */
     PUT,
+    /** A PUT that keeps the owner of the file that it replaces. */
+    PUT_OBJECT,
     /** A PUT that also creates the parent directory. */
     PUT_BELOW,
     APPEND,

@@ -117,7 +117,7 @@ final class TreeWorkload {
     int files = 0;
     byte[] data = {};
     switch (kind) {
-      case CREATE, PUT, PUT_BELOW, APPEND, OVERWRITE, TRUNCATE -> {
+      case CREATE, PUT, PUT_OBJECT, PUT_BELOW, APPEND, OVERWRITE, TRUNCATE -> {
         path += kind == Kind.PUT_BELOW ? name() : "";
         number = random.nextInt(1 + model.usage(path).bytes());
         data = FixtureFiles.bytes(random.nextInt(), size());

@@ -58,6 +58,7 @@ public final class MasterClient implements AutoCloseable {
   private volatile long clientId;
   private volatile boolean closed;
   private volatile boolean delegating;
+  private volatile @Nullable Duration maxOutage;
 
   /** Emulates a query that older masters do not support. */
   public interface Fallback {
@@ -109,6 +110,11 @@ public final class MasterClient implements AutoCloseable {
   /** Why no master has served a request for at least this long; empty if one has. */
   public Optional<String> outage(Duration atLeast) {
     return outages.lasting(atLeast);
+  }
+
+  /** Ends a request before its deadline once no leader has answered it for this long. */
+  public void limitOutageWait(Duration limit) {
+    maxOutage = limit;
   }
 
   /**
@@ -353,7 +359,12 @@ public final class MasterClient implements AutoCloseable {
   private final class Attempts {
     private long startNs = world.nanoTime();
     private long lastStepNs = startNs;
+    private long answeredNs = startNs;
     private final Duration limit;
+
+    /** The limit that ends first. */
+    private Duration applied;
+
     private final boolean closing;
     private final Backoff backoff = new Backoff(10, 1_000);
 
@@ -381,6 +392,7 @@ public final class MasterClient implements AutoCloseable {
 
     Attempts(Duration limit, boolean closing) {
       this.limit = limit;
+      applied = limit;
       this.closing = closing;
     }
 
@@ -424,7 +436,10 @@ public final class MasterClient implements AutoCloseable {
           switch (e.code()) {
             case NOT_LEADER -> outages.failed("the masters have no leader");
             case UNAVAILABLE, TIMEOUT -> outages.failed(String.valueOf(e.getMessage()));
-            default -> outages.answered();
+            default -> {
+              outages.answered();
+              answeredNs = world.nanoTime();
+            }
           }
           pause(master, e);
         }
@@ -538,7 +553,7 @@ public final class MasterClient implements AutoCloseable {
             new AshlarException(
                 ErrorCode.TIMEOUT,
                 "No master confirmed the result within "
-                    + limit.toSeconds()
+                    + applied.toSeconds()
                     + " s, so the operation may or may not have happened ("
                     + (String.valueOf(last.getMessage()).isBlank()
                         ? last.code()
@@ -549,7 +564,7 @@ public final class MasterClient implements AutoCloseable {
             new AshlarException(
                 ErrorCode.UNAVAILABLE,
                 "The masters have had no leader for "
-                    + limit.toSeconds()
+                    + applied.toSeconds()
                     + " s: start enough of them for a majority (asked "
                     + finder.all()
                     + ")",
@@ -558,7 +573,7 @@ public final class MasterClient implements AutoCloseable {
             new AshlarException(
                 ErrorCode.UNAVAILABLE,
                 "No master could serve the request within "
-                    + limit.toSeconds()
+                    + applied.toSeconds()
                     + " s ("
                     + last.getMessage()
                     + "): check that the masters are running and reachable at "
@@ -574,7 +589,13 @@ public final class MasterClient implements AutoCloseable {
         startNs += nowNs - Math.max(lastStepNs, startNs);
       }
       lastStepNs = nowNs;
-      return limit.minusNanos(nowNs - startNs);
+      Duration outage =
+          limit.equals(deadline) ? maxOutage : null; // not for one that must be decided
+      Duration left = limit.minusNanos(nowNs - startNs);
+      Duration untilOutage =
+          outage == null ? left : outage.minusNanos(nowNs - Math.max(answeredNs, startNs));
+      applied = outage != null && untilOutage.compareTo(left) < 0 ? outage : limit;
+      return shorter(left, untilOutage);
     }
   }
 

@@ -152,6 +152,9 @@ public final class RoleTable {
         ObjectRequest.ListObjects.class,
         ObjectRequest.ResolveObject.class,
         ObjectRequest.ListVersions.class,
+        ObjectRequest.GetLifecycle.class,
+        ObjectRequest.ListLifecycles.class,
+        ObjectRequest.GetEncryption.class,
         MasterRequest.GetLayout.class,
         MasterRequest.Open.class,
         MasterRequest.KeepAlive.class,
@@ -183,6 +186,8 @@ public final class RoleTable {
         ObjectCommand.SetBucketLock.class,
         ObjectCommand.SetRetention.class,
         ObjectCommand.SetLegalHold.class,
+        ObjectCommand.SetLifecycle.class,
+        ExtentCommand.Transition.class,
         MonitorRequest.ReportJob.class,
         ObjectRequest.Verify.class,
         ObjectRequest.Authenticate.class);

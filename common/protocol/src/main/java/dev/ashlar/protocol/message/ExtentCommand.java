@@ -187,4 +187,11 @@ public sealed interface ExtentCommand extends Command.Extension {
    */
   @Tag(1005)
   record SetFilePolicy(long inode, String policy) implements ExtentCommand {}
+
+  /**
+   * Like {@link SetFilePolicy}, also for a locked object, which cannot get less parity. It needs
+   * feature level 5.
+   */
+  @Tag(4507)
+  record Transition(SetFilePolicy change) implements ExtentCommand {}
 }

@@ -15,6 +15,12 @@ public sealed interface ObjectCommand extends Command.Extension {
   /** The extended attribute that describes an object's content. Changing the content removes it. */
   String DIGEST = XATTR_PREFIX + "digest";
 
+  /**
+   * The hidden extended attribute with the version in which a file got its content, if a change of
+   * policy has raised its version since.
+   */
+  String CONTENT_VERSION = "ashlar.content-version";
+
   /** The extended attribute of a directory that goes away with its last object. */
   String IMPLICIT = "user.s3-implicit";
 
@@ -68,6 +74,7 @@ public sealed interface ObjectCommand extends Command.Extension {
    * deleted, unless there is a condition. Answered by {@link ObjectReply.Deleted}.
    *
    * @param version empty for the object
+   * @param onlyOld fails with EXISTS if the version is the latest
    * @param now leader fills
    */
   @Tag(4502)
@@ -76,6 +83,7 @@ public sealed interface ObjectCommand extends Command.Extension {
       String key,
       String version,
       CommitFiles.Condition condition,
+      boolean onlyOld,
       boolean bypassGovernance,
       ClockReading now)
       implements ObjectCommand {}
@@ -97,4 +105,15 @@ public sealed interface ObjectCommand extends Command.Extension {
   /** Like {@link CreateAccessKey}. Gateways that know no limits cannot use such a key. */
   @Tag(4505)
   record CreateLimitedKey(CreateAccessKey key, KeyLimits limits) implements ObjectCommand {}
+
+  /**
+   * Stores the lifecycle rules of a bucket. They apply while it stays in its present directory.
+   * Answered by Done.
+   *
+   * @param rules opaque to the masters; empty to remove them
+   */
+  @Tag(4506)
+  record SetLifecycle(long bucket, byte[] rules) implements ObjectCommand {
+    public static final int MAX_BYTES = 128 << 10;
+  }
 }

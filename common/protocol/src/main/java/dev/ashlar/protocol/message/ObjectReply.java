@@ -74,4 +74,21 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
   /** Two lists in the same order. */
   @Tag(4523)
   record LimitedKeys(List<String> ids, List<KeyLimits> limits) implements ObjectReply {}
+
+  /**
+   * @param path empty if the bucket has no rules, or has left the directory in which it got them
+   * @param revision changes with the rules
+   * @param rules empty if there are none, and in a list
+   */
+  @Tag(4524)
+  record Lifecycle(long bucket, String path, long revision, byte[] rules) implements ObjectReply {}
+
+  @Tag(4525)
+  record Lifecycles(List<Lifecycle> buckets) implements ObjectReply {}
+
+  /**
+   * @param required whether all masters and chunk servers refuse disks that are not encrypted
+   */
+  @Tag(4526)
+  record Encryption(boolean required) implements ObjectReply {}
 }

@@ -83,4 +83,19 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   /** Needs feature level 5. Answered by {@link ObjectReply.LimitedKeys}. */
   @Tag(4513)
   record ListKeyLimits() implements ObjectRequest {}
+
+  /** Needs feature level 5. Answered by {@link ObjectReply.Lifecycle}. */
+  @Tag(4514)
+  record GetLifecycle(long bucket) implements ObjectRequest {}
+
+  /**
+   * Lists the next buckets with lifecycle rules, by their inodes. It needs feature level 5.
+   * Answered by {@link ObjectReply.Lifecycles}, which is empty at the end.
+   */
+  @Tag(4515)
+  record ListLifecycles(long after) implements ObjectRequest {}
+
+  /** Answered by {@link ObjectReply.Encryption}. It needs feature level 5. */
+  @Tag(4516)
+  record GetEncryption() implements ObjectRequest {}
 }

@@ -54,12 +54,12 @@ class RoleTableTest {
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
-      ResolveObject ListVersions
+      ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption
       """;
 
   private static final String OBJECTS =
       "ReportJob PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
-          + "SetRetention SetLegalHold ";
+          + "SetRetention SetLegalHold SetLifecycle Transition ";
   private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
 
   @Test

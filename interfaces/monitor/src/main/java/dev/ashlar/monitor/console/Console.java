@@ -110,6 +110,9 @@ public final class Console {
     return switch (request.path()) {
       case "/api/status" -> StatusView.read(master, reader, logins != null);
       case "/api/volumes" -> VolumesView.read(reader.fs(), request.value("after", ""));
+      case "/api/buckets" ->
+          BucketsView.read(
+              reader.fs(), request.value("root", "/buckets"), request.value("after", ""));
       case "/api/files" ->
           FileView.read(
               reader.fs(),

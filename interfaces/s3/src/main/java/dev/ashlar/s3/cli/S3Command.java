@@ -15,16 +15,19 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.s3.S3Gateway;
-import io.netty.handler.ssl.SslContext;
-import io.netty.handler.ssl.SslContextBuilder;
+import dev.ashlar.s3.rules.StorageClasses;
 import java.io.File;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Locale;
-import javax.net.ssl.SSLException;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
@@ -82,6 +85,11 @@ public final class S3Command extends CompoundCommand {
             .addOption(
                 CommandOptions.flag(
                     "allow-public", "serve unsigned reads that a bucket policy or an ACL allows"))
+            .addOption(
+                CommandOptions.value(
+                    "storage-class",
+                    "NAME=POLICY,...",
+                    "offer these storage classes besides STANDARD"))
             .addOption(
                 CommandOptions.value(
                     "upload-expiry",
@@ -152,6 +160,11 @@ public final class S3Command extends CompoundCommand {
             "Without --tls-cert, anyone on the network can read the objects that are transferred");
       }
       GarbageLimit.start(GARBAGE_BYTES);
+      if (settings.tls() instanceof RenewedCertificate certificate) {
+        var _ =
+            Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory())
+                .scheduleWithFixedDelay(certificate::refresh, 1, 1, TimeUnit.SECONDS);
+      }
       ShutdownHook.await(() -> {
         try (fs) {
           gateway.close();
@@ -182,10 +195,31 @@ public final class S3Command extends CompoundCommand {
         tls(in),
         expiry,
         HttpServer.Limits.DEFAULT,
-        in.has("allow-public"));
+        in.has("allow-public"),
+        classes(in));
   }
 
-  private static @Nullable SslContext tls(Invocation in) throws UsageException, FailedException {
+  private static StorageClasses classes(Invocation in) throws UsageException {
+    SortedMap<String, String> policies = new TreeMap<>();
+    for (String pair :
+        in.has("storage-class") ? in.text("storage-class", "").split(",", -1) : new String[0]) {
+      String[] parts = pair.split("=", 2);
+      try {
+        if (parts.length < 2
+            || !parts[0].matches("(?!STANDARD$)[A-Z][A-Z0-9_]*")
+            || policies.put(parts[0], Policy.parse(parts[1]).toString()) != null) {
+          throw new UsageException(
+              "--storage-class takes different names in capitals with their policies, such as STANDARD_IA=rs-6-3");
+        }
+      } catch (IllegalArgumentException e) {
+        throw new UsageException("--storage-class: " + e.getMessage(), e);
+      }
+    }
+    return new StorageClasses(policies);
+  }
+
+  private static @Nullable RenewedCertificate tls(Invocation in)
+      throws UsageException, FailedException {
     String certificate = in.text("tls-cert");
     String key = in.text("tls-key");
     if ((certificate == null) != (key == null)) {
@@ -199,8 +233,9 @@ public final class S3Command extends CompoundCommand {
     try {
       return certificate == null
           ? null
-          : SslContextBuilder.forServer(new File(certificate), new File(key)).build();
-    } catch (SSLException | IllegalArgumentException e) {
+          : new RenewedCertificate(new File(certificate), new File(key));
+    } catch (IOException e) {
+
       throw new FailedException(
           "Cannot use "
               + certificate

@@ -1,5 +1,9 @@
 package dev.ashlar.s3.wire;
 
+import com.dynatrace.hash4j.hashing.HashSink;
+import com.dynatrace.hash4j.hashing.HashStream128;
+import com.dynatrace.hash4j.hashing.HashStream64;
+import com.dynatrace.hash4j.hashing.Hashing;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
@@ -15,7 +19,12 @@ public enum Algorithm {
   CRC32C(4, 0x82F63B78L),
   CRC64NVME(8, Crc64Nvme.POLYNOMIAL),
   SHA1(20, 0),
-  SHA256(32, 0);
+  SHA256(32, 0),
+  SHA512(64, 0),
+  MD5(16, 0),
+  XXHASH64(8, 0),
+  XXHASH3(8, 0),
+  XXHASH128(16, 0);
 
   public static final String HEADER_PREFIX = "x-amz-checksum-";
 
@@ -72,8 +81,23 @@ public enum Algorithm {
       case CRC32 -> running(new java.util.zip.CRC32());
       case CRC32C -> running(new java.util.zip.CRC32C());
       case CRC64NVME -> running(new Crc64Nvme());
-      case SHA1, SHA256 -> {
-        MessageDigest digest = digest(this == SHA1 ? "SHA-1" : "SHA-256");
+      case XXHASH64, XXHASH3 -> {
+        HashStream64 hash = (this == XXHASH64 ? Hashing.xxh64() : Hashing.xxh3_64()).hashStream();
+        yield running(hash, () -> toBytes(hash.getAsLong()));
+      }
+      case XXHASH128 -> {
+        HashStream128 hash = Hashing.xxh3_128().hashStream();
+        yield running(
+            hash,
+            () ->
+                ByteBuffer.allocate(bytes)
+                    .putLong(hash.get().getMostSignificantBits())
+                    .putLong(hash.get().getLeastSignificantBits())
+                    .array());
+      }
+      case SHA1, SHA256, SHA512, MD5 -> {
+        MessageDigest digest = digest(name().replace("SHA", "SHA-"));
+
         yield new Running(digest::update, digest::digest);
       }
     };
@@ -81,6 +105,19 @@ public enum Algorithm {
 
   private Running running(java.util.zip.Checksum crc) {
     return new Running(crc::update, () -> toBytes(crc.getValue()));
+  }
+
+  private static Running running(HashSink hash, Supplier<byte[]> finish) {
+    byte[] piece = new byte[8 << 10];
+    return new Running(
+        data -> {
+          while (data.hasRemaining()) {
+            int count = Math.min(piece.length, data.remaining());
+            data.get(piece, 0, count);
+            hash.putBytes(piece, 0, count);
+          }
+        },
+        finish);
   }
 
   private byte[] toBytes(long crc) {

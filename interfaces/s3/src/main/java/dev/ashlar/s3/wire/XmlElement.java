@@ -8,6 +8,7 @@ import java.nio.charset.CharacterCodingException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.MissingResourceException;
+import java.util.stream.Stream;
 import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamConstants;
 import javax.xml.stream.XMLStreamException;
@@ -63,6 +64,12 @@ public record XmlElement(String name, String text, List<XmlElement> children) {
         default -> {}
       }
     }
+  }
+
+  /** Returns a copy with another child. */
+  public XmlElement with(String child, String value) {
+    XmlElement added = new XmlElement(child, value, List.of());
+    return new XmlElement(name, text, Stream.concat(children.stream(), Stream.of(added)).toList());
   }
 
   public List<XmlElement> all(String child) {

@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the document of a response. */
@@ -42,6 +43,19 @@ public final class XmlWriter {
   /** Adds an element, unless the value is null. As in S3, control characters become references. */
   public XmlWriter add(String name, @Nullable Object value) {
     return value == null ? this : start(name).text(value.toString()).end();
+  }
+
+  /** Copies the content of an element, but only the descendants whose names pass a filter. */
+  public XmlWriter addChildren(XmlElement parent, Predicate<String> filter) {
+    for (XmlElement child : parent.children()) {
+      if (filter.test(child.name())) {
+        start(child.name())
+            .text(child.children().isEmpty() ? child.text() : "")
+            .addChildren(child, filter)
+            .end();
+      }
+    }
+    return this;
   }
 
   /** Adds a time in whole seconds, as headers have it. */

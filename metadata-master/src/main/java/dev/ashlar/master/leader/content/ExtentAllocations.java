@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentCommand.AllocateChunks;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.ExtentCommand.CommitExtents;
@@ -31,6 +32,10 @@ public final class ExtentAllocations {
       case CommitExtents c -> c.withNext(placedIfPossible(c.next(), metadata, chooser));
       case PosixCommand.CommitSmallFiles c ->
           c.withNext(placedIfPossible(c.next(), metadata, chooser));
+      case ExtentCommand.Transition t -> {
+        var _ = placed(Allocation.of(t.change().policy(), 0, 1, true), chooser, true);
+        yield t;
+      }
       case SetFilePolicy p -> {
         // A policy that cannot be placed would make the file unwritable.
         var _ = placed(Allocation.of(p.policy(), 0, 1, true), chooser, true);

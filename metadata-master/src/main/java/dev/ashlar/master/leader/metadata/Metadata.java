@@ -10,6 +10,7 @@ import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -22,6 +23,7 @@ import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.nio.ByteBuffer;
 import java.util.Optional;
@@ -106,11 +108,24 @@ public final class Metadata {
 
   /** Returns why a command that adds metadata must be rejected as the store is full, or else "". */
   public String noSpace(Command command) {
-    return noSpace(Footprints.of(command).store());
+    return !store.full().isEmpty() && addsMarker(command)
+        ? store.full()
+        : noSpace(Footprints.of(command).store());
   }
 
   public String noSpace(Allocation allocation) {
     return noSpace(Footprints.store(allocation));
+  }
+
+  /** Whether a command would add a delete marker, which frees nothing. */
+  private boolean addsMarker(Command command) {
+    long bucket =
+        switch (command) {
+          case ObjectCommand.Delete m when m.version().isEmpty() -> m.bucket();
+          case ObjectCommand.Remove m -> m.bucket();
+          default -> 0;
+        };
+    return bucket != 0 && read(txn -> BucketTable.of(new Tables(txn), bucket).isVersioned());
   }
 
   private String noSpace(Footprint.Store need) {

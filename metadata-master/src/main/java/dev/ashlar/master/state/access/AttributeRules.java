@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.SetAttr;
+import dev.ashlar.protocol.message.ObjectCommand;
 import java.time.Duration;
 
 /** The permissions for changing attributes and extended attributes, as on Linux. */
@@ -21,7 +22,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   private static final long NOW_TOLERANCE_NS = Duration.ofMinutes(5).toNanos();
 
   private static final String SUPERUSER_ONLY =
-      "only the superuser can change trusted and security attributes";
+      "only the superuser can change trusted and security attributes, or a bucket policy";
 
   /** Returns the command without the set-ID bits that the caller cannot set or keep. */
   SetAttr set(SetAttr m) {
@@ -79,7 +80,16 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   }
 
   private boolean needsSuperuser(String xattr) {
-    return caller.uid() != 0 && (xattr.startsWith("trusted.") || xattr.startsWith("security."));
+    return caller.uid() != 0
+        && (xattr.startsWith("trusted.")
+            || xattr.startsWith("security.")
+            || isS3Setting(xattr, "policy"));
+  }
+
+  /** A gateway ignores modes, so these attributes can publish or destroy the files of others. */
+  private boolean isS3Setting(String xattr, String setting) {
+    return c.level() >= FeatureLevel.OBJECT_VERSIONS
+        && xattr.equals(ObjectCommand.XATTR_PREFIX + setting);
   }
 
   /** A writer may remove the capabilities, as its write would. */
@@ -101,7 +111,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
         row.attr().isDirectory()
             ? (row.attr().mode() & Mode.STICKY) != 0
             : NodeType.of(row.attr()) != NodeType.FILE;
-    if (system || shared) {
+    if (system || shared || isS3Setting(name, "acl") || isS3Setting(name, "versioning")) {
       permissions.requireOwnerToChange(row, "change this attribute");
     }
     if (!system) {

@@ -223,6 +223,8 @@ public final class CommandGuard {
           ObjectCommand.SetBucketLock _,
           ObjectCommand.SetRetention _,
           ObjectCommand.SetLegalHold _,
+          ObjectCommand.SetLifecycle _,
+          ExtentCommand.Transition _,
           ObjectCommand.CreateAccessKey _,
           ObjectCommand.CreateLimitedKey _,
           ObjectCommand.RemoveAccessKey _ ->

@@ -4,12 +4,14 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
@@ -150,6 +152,11 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   private void requireUnreserved(long parent, String name) {
     if (permissions.scope().guarded() && ClusterDirectories.isReserved(parent, name)) {
       throw permissions.denied(name, Permissions.CLOSED);
+    }
+    if (parent != 0
+        && t.level() >= FeatureLevel.OBJECT_VERSIONS
+        && name.equals(ObjectVersion.DIRECTORY)) {
+      permissions.requireOwner(Inodes.directory(t, parent), "change its " + name);
     }
   }
 

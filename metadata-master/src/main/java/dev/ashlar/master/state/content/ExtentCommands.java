@@ -1,8 +1,11 @@
 package dev.ashlar.master.state.content;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import dev.ashlar.master.state.JournalLogCommand;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.Relocation;
+import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
@@ -25,6 +28,7 @@ import dev.ashlar.protocol.message.ExtentCommand.SetFilePolicy;
 import dev.ashlar.protocol.message.ExtentCommand.StageEdits;
 import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.Map;
 
 /** Validates and applies {@link ExtentCommand}s. */
@@ -48,7 +52,9 @@ public final class ExtentCommands {
       case StageEdits m -> stageEdits(client, m);
       case CloneRange m -> new Cloning(c, m).apply(client);
       case Relocate m -> relocate(client, m);
-      case SetFilePolicy m -> setPolicy(m);
+      case SetFilePolicy m -> setPolicy(m, c.nowNs());
+      case ExtentCommand.Transition m ->
+          setPolicy(m.change(), 0); // the ctime is its age for the lifecycle
       case CommitExtents _ ->
           throw new IllegalArgumentException("Old commits are applied elsewhere");
     };
@@ -110,7 +116,7 @@ public final class ExtentCommands {
   }
 
   /** The version rises because level-1 readers decode a whole version with a single policy. */
-  private MasterReply setPolicy(SetFilePolicy m) {
+  private MasterReply setPolicy(SetFilePolicy m, long nowNs) {
     InodeRow file = Inodes.file(c, m.inode());
     Attr old = file.attr();
     String policy = Inodes.requestedPolicy(c, m.policy()).toString();
@@ -121,6 +127,7 @@ public final class ExtentCommands {
     if (c.level() >= FeatureLevel.SNAPSHOT_LOCKS
         && Inodes.policy(policy).m() < Inodes.policy(old.policy()).m()) {
       ProtectionGuard.requireLowerParityAllowed(c, m.inode());
+      ObjectLocks.requireUnlocked(c, m.inode());
     }
     if (c.lease(m.inode()) != null) {
       c.put(
@@ -128,7 +135,11 @@ public final class ExtentCommands {
           new WriterPolicy(LeaseTable.writerPolicy(c, old).toString()));
     }
     ExtentEditor.keepContent(c, m.inode());
-    Attr attr = Inodes.policy(old, policy, c.nowNs());
+    byte[] contentVersion = Inodes.xattrKey(m.inode(), ObjectCommand.CONTENT_VERSION);
+    if (c.level() >= FeatureLevel.OBJECT_VERSIONS && c.bytes(contentVersion) == null) {
+      c.put(contentVersion, Long.toString(old.version()).getBytes(US_ASCII));
+    }
+    Attr attr = Inodes.policy(old, policy, nowNs);
     attr = Attrs.content(attr, old.size(), old.version() + 1, old.modifiedNs(), attr.changedNs());
     c.putAttr(file, attr);
     return new MasterReply.AttrReply(attr);

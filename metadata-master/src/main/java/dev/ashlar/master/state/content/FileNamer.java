@@ -25,6 +25,7 @@ import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
 import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.List;
+import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -65,7 +66,9 @@ public final class FileNamer {
       }
       var _ = check(name);
       ObjectWrite object = ObjectWrite.check(c, name);
-      if (object != null && object.mayLock() && !release) {
+      if (object != null
+          && object.mayLock()
+          && (!release || Holds.isHeld(c, file.attr().inode()))) {
         throw new Refusal(
             ErrorCode.INVALID, "In a bucket with object lock, a commit must end the lease");
       }
@@ -119,13 +122,18 @@ public final class FileNamer {
       Parents parents = resolve(name);
       long directory = parents.existing.attr().inode();
       ObjectWrite object = ObjectWrite.check(c, name);
-      boolean frees = parents.missing.isEmpty() && (object == null || !object.keepsReplaced());
-      EntryRow replaced = frees ? c.entry(directory, name.name()) : null;
-      if (replaced != null) {
+      EntryRow replaced = parents.missing.isEmpty() ? c.entry(directory, name.name()) : null;
+      // An old version leaves the quotas within its bucket, and stays in the others.
+      Set<Long> keeping = Set.of();
+      Quotas quotas = new Quotas(c);
+      if (object != null && object.keepsReplaced()) {
+        keeping = Quotas.above(c, name.parent()).keySet();
+        quotas.requireNewFile(
+            name.parent(), Set.of(), object.addedDirectories(), null, file, bytes);
+      } else if (replaced != null) {
         new LinkedFiles(c).requireUnlink(directory, name.name());
       }
-      int directories = parents.missing.size() + (object == null ? 0 : object.addedDirectories());
-      new Quotas(c).requireNewFile(directory, directories, replaced, file, bytes);
+      quotas.requireNewFile(directory, keeping, parents.missing.size(), replaced, file, bytes);
     }
   }
 

@@ -123,6 +123,10 @@ public final class BucketTable {
 
   /** Call before a directory is deleted. */
   public static void removed(Changes c, long directory) {
+    if (c.level() >= FeatureLevel.OBJECT_VERSIONS
+        && c.bytes(Table.LIFECYCLES.key(directory)) != null) {
+      c.delete(Table.LIFECYCLES.key(directory));
+    }
     if (c.has(FeatureLevel.OBJECT_VERSIONS) && lock(c, directory) != null) {
       ancestors(c, directory).forEach(at -> c.delete(Table.LOCK_BUCKETS.key(at, directory)));
     }

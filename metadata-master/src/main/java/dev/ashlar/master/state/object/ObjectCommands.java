@@ -39,6 +39,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       }
       case ObjectCommand.SetVersioning m -> BucketTable.setVersioning(c, m);
       case ObjectCommand.SetBucketLock m -> BucketTable.setLock(c, m);
+      case ObjectCommand.SetLifecycle m -> LifecycleTable.set(c, m);
       case ObjectCommand.SetRetention m -> ObjectLocks.setRetention(c, m);
       case ObjectCommand.SetLegalHold m -> ObjectLocks.setLegalHold(c, m);
       case ObjectCommand.CreateAccessKey m -> AccessKeyTable.create(c, m);

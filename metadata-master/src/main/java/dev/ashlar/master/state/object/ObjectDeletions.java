@@ -11,6 +11,7 @@ import dev.ashlar.master.state.tree.DirectorySettings;
 import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -21,6 +22,7 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 
 /** Deletes objects and their versions. An object that is a directory has no versions. */
@@ -34,7 +36,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     var _ =
         delete(
             new ObjectCommand.Delete(
-                m.bucket(), m.key(), "", m.condition(), false, ClockReading.NONE));
+                m.bucket(), m.key(), "", m.condition(), false, false, ClockReading.NONE));
   }
 
   ObjectReply.Deleted delete(ObjectCommand.Delete m) {
@@ -46,7 +48,8 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
       VersionChain chain = VersionChain.of(c, path);
       return m.version().isEmpty() ? hide(m, settings, chain) : deleteVersion(m, settings, chain);
     }
-    boolean named = VersionChain.namesUnversioned(m.version()) && !path.names().isEmpty();
+    boolean named =
+        VersionChain.namesUnversioned(m.version()) && !m.onlyOld() && !path.names().isEmpty();
     objects.require(m.condition(), named ? path.object(c) : null, m.key());
     Attr target = path.target();
     if (named && target != null) {
@@ -80,7 +83,8 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     Supersession supersession = new Supersession(c, settings, chain);
     if (path.target() == null) { // a full quota must not prevent the deletion of an object
       new Quotas(c)
-          .requireNewFile(m.bucket(), supersession.missingDirectories(), null, null, () -> 0);
+          .requireNewFile(
+              m.bucket(), Set.of(), supersession.missingDirectories(), null, null, () -> 0);
     } else {
       ProtectionGuard.requireSnapshotsIntact(c, path.deepestDirectory(), path.names().getLast());
     }
@@ -100,6 +104,9 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
       return new ObjectReply.Deleted(m.version(), false);
     }
     boolean latest = entry.equals(chain.find(""));
+    if (latest && m.onlyOld()) {
+      throw new Refusal(ErrorCode.EXISTS, m.key() + ": the version has become the latest");
+    }
     ProtectionGuard.requireSnapshotsIntact(c, entry.directory(), entry.name());
     ObjectLocks.requireDeletable(c, entry.attr().inode(), m.bypassGovernance(), m.now());
     new LinkedFiles(c).requireUnlink(entry.directory(), entry.name());
@@ -139,6 +146,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
               + Inodes.path(c, now.rows().getLast().attr().inode())
               + " is in its way: delete one of them first");
     }
+    new Quotas(c).requireMove(old.directory(), now.deepestDirectory(), old.attr().inode(), null);
     long parent = new FileNamer(c, entries).createParents(name, old.attr().uid(), old.attr().gid());
     ProtectionGuard.requireChangeable(c, parent, name.name());
     entries.move(
@@ -154,13 +162,21 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   private void prune(KeyPath path, int names) {
     for (int depth = names; depth > 0; depth--) {
       long directory = path.rows().get(depth).attr().inode();
-      if (!isImplicit(directory) || !isRemovable(directory)) {
+      if (!isImplicit(directory) || !isRemovable(directory) || guardsOldVersions(path, directory)) {
         return;
       }
       long parent = path.rows().get(depth - 1).attr().inode();
       String name = path.names().get(depth - 1);
       entries.remove(parent, name, Inodes.entry(c, parent, name));
     }
+  }
+
+  /** Whether a directory has rights of its own, which a version that comes back would lack. */
+  private boolean guardsOldVersions(KeyPath path, long directory) {
+    return BucketTable.of(c, path.bucket()).isVersioned()
+        && !VersionChain.isReserved(path.names())
+        && ((Inodes.existing(c, directory).attr().mode() & 0777) != 0755
+            || c.bytes(Inodes.xattrKey(directory, Acl.ACCESS)) != null);
   }
 
   private boolean isImplicit(long directory) {

@@ -128,15 +128,11 @@ public final class ObjectLocks {
   static void lockNew(Changes c, long inode, ObjectLock requested, DefaultRetention fallback) {
     LockClock clock = LockClock.of(c);
     long nowMs = c.nowNs() / 1_000_000;
-    ObjectLock lock =
-        requested.mode() != Mode.NONE || fallback.mode() == Mode.NONE
-            ? requested
-            : new ObjectLock(
-                fallback.mode(),
-                Math.max(nowMs, clock.reading().latestMs()) + fallback.termMs(),
-                requested.legalHold());
-    if (!lock.equals(ObjectLock.NONE)) {
-      store(c, inode, lock, LockTerm.until(clock, nowMs, lock.untilMs()));
+    if (requested.mode() == Mode.NONE && fallback.mode() != Mode.NONE) {
+      LockTerm term = LockTerm.lasting(clock, nowMs, fallback.termMs());
+      store(c, inode, new ObjectLock(fallback.mode(), term.dateMs(), requested.legalHold()), term);
+    } else if (!requested.equals(ObjectLock.NONE)) {
+      store(c, inode, requested, LockTerm.until(clock, nowMs, requested.untilMs()));
     }
   }
 

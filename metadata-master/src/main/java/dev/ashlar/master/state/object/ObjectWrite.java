@@ -196,6 +196,7 @@ public final class ObjectWrite {
       String xattr = Keys.name(key, 1);
       if (!xattr.startsWith(ObjectCommand.XATTR_PREFIX)
           && !xattr.equals(ObjectLock.XATTR)
+          && !xattr.equals(ObjectCommand.CONTENT_VERSION)
           && !xattr.equals(Attrs.CAPABILITY)
           && name.xattrs().stream().noneMatch(given -> given.name().equals(xattr))) {
         kept.put(xattr, Objects.requireNonNull(c.bytes(key)));

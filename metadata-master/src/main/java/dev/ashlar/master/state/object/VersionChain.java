@@ -31,7 +31,7 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
   static final String FILE_PREFIX = ObjectVersion.RESERVED + "-";
 
   /** The extended attribute of the archive's directory that has the id of its null version. */
-  static final String NULL_ID = "user.s3-null-version";
+  public static final String NULL_ID = "user.s3-null-version";
 
   /** Bounds the search for the newest version among files that a mount has put there. */
   private static final int MAX_STRAYS = 8;
@@ -125,16 +125,20 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
     return null;
   }
 
-  private @Nullable Entry old(long id) {
-    Attr directory = archive.target();
-    List<Entry> next = directory == null || id < 0 ? List.of() : old(t, directory.inode(), id, 1);
+  private static @Nullable Entry old(Tables t, long directory, long id) {
+    List<Entry> next = id < 0 ? List.of() : old(t, directory, id, 1);
     return next.isEmpty() || next.getFirst().version.id() != id ? null : next.getFirst();
   }
 
   @Nullable Entry oldNull() {
     Attr directory = archive.target();
-    byte[] id = directory == null ? null : t.bytes(Inodes.xattrKey(directory.inode(), NULL_ID));
-    Entry entry = id == null ? null : old(ObjectVersion.parseId(new String(id, US_ASCII)));
+    return directory == null ? null : oldNull(t, directory.inode());
+  }
+
+  public static @Nullable Entry oldNull(Tables t, long directory) {
+    byte[] id = t.bytes(Inodes.xattrKey(directory, NULL_ID));
+    Entry entry =
+        id == null ? null : old(t, directory, ObjectVersion.parseId(new String(id, US_ASCII)));
     return entry != null && entry.version.isNull() ? entry : null;
   }
 
@@ -157,7 +161,8 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
     }
     boolean isNull = version.equals(ObjectVersion.NULL);
     long id = ObjectVersion.parseId(version);
-    Entry old = isNull ? oldNull() : old(id);
+    Attr directory = archive.target();
+    Entry old = isNull || directory == null ? oldNull() : old(t, directory.inode(), id);
     boolean matches =
         current != null && (isNull ? current.version.isNull() : current.version.id() == id);
     return matches && (old == null || !ObjectLocks.isLocked(t, old.attr.inode())) ? current : old;

@@ -12,10 +12,12 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -88,6 +90,14 @@ public final class QueryTargets {
 
   public void objects(ObjectRequest.ListObjects m) {
     tree(KeyPath.of(t, m.bucket(), m.directoryKey()).deepestDirectory());
+  }
+
+  public void versions(ObjectRequest.ListObjects m) {
+    objects(m);
+    Attr archive = KeyPath.of(t, m.bucket(), ObjectVersion.DIRECTORY + "/").target();
+    if (archive != null) {
+      tree(archive.inode());
+    }
   }
 
   public void path(String path, boolean followLast) {

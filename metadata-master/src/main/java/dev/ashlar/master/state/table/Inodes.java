@@ -231,6 +231,9 @@ public final class Inodes {
     if (c.level() >= FeatureLevel.OBJECTS) {
       c.delete(xattrKey(inode, ObjectCommand.DIGEST));
     }
+    if (c.level() >= FeatureLevel.OBJECT_VERSIONS) {
+      c.delete(xattrKey(inode, ObjectCommand.CONTENT_VERSION));
+    }
   }
 
   public static byte[] xattrKey(long inode, String name) {

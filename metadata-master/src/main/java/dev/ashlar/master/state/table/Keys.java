@@ -158,8 +158,7 @@ public final class Keys {
     SEND_HOLDS(141),
     /** The {@link LockClock}. */
     LOCK_CLOCK(142),
-    /** (directory, bucket) of buckets with object lock at or below it, to the default retention. */
-    LOCK_BUCKETS(160),
+
     /** (directory) of unfinished transfers, to the id of their marker snapshot. */
     RECEIVES(149),
     /** (directory, volume name or nothing) of snapshot schedules. */
@@ -186,6 +185,10 @@ public final class Keys {
     ACCESS_KEYS(136),
     /** (id) of the keys that have limits. */
     KEY_LIMITS(161),
+    /** (directory, bucket) of buckets with object lock at or below it, to the default retention. */
+    LOCK_BUCKETS(160),
+    /** (bucket) of buckets with lifecycle rules. */
+    LIFECYCLES(162),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

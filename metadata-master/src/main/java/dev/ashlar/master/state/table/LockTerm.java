@@ -23,6 +23,15 @@ public record LockTerm(long dateMs, long minRunningMs, long maxRunningMs) {
   }
 
   /**
+   * Like {@link #starting}, by a stored clock that may be old by far less than a tenth of the term.
+   */
+  public static LockTerm lasting(LockClock stored, long logTimeMs, long termMs) {
+    LockTerm term = starting(stored, termMs);
+    return new LockTerm(
+        Math.max(term.dateMs, logTimeMs + termMs), term.minRunningMs, term.maxRunningMs);
+  }
+
+  /**
    * A term that ends at a date, by a stored clock that may be old. The clock's age only widens the
    * bounds.
    *

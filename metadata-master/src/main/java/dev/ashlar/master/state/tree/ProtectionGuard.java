@@ -3,6 +3,7 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectLocks;
+import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -85,6 +87,11 @@ public final class ProtectionGuard {
   public static boolean admits(Tables t, Command command, Footprint footprint) {
     switch (command) {
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
+      case ExtentCommand.Transition m when ObjectLocks.isLocked(t, m.change().inode()) -> {}
+      case Command.SetXattr m when m.name().equals(VersionChain.NULL_ID) ->
+          requireNullUnlocked(t, m.inode());
+      case Command.RemoveXattr m when m.name().equals(VersionChain.NULL_ID) ->
+          requireNullUnlocked(t, m.inode());
       case Command.SetXattr m when isExemptFromLock(t, m.inode(), m.name()) -> {}
       case Command.RemoveXattr m when isExemptFromLock(t, m.inode(), m.name()) -> {}
       case Command.SetXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
@@ -98,6 +105,15 @@ public final class ProtectionGuard {
       default -> footprint.changed().forEach(inode -> requireUnlocked(t, inode));
     }
     return true;
+  }
+
+  /** A locked null version is found only through an attribute of its directory. */
+  private static void requireNullUnlocked(Tables t, long inode) {
+    requireUnlocked(t, inode);
+    VersionChain.Entry version = VersionChain.oldNull(t, inode);
+    if (version != null) {
+      ObjectLocks.requireUnlocked(t, version.attr().inode());
+    }
   }
 
   /** As in S3, the tags and the ACL of a locked object can change. */

@@ -117,7 +117,7 @@ public final class Quotas {
   }
 
   /** Checks a rename against the quotas that apply only at its destination. */
-  void requireMove(long parent, long newParent, long moved, @Nullable EntryRow replaced) {
+  public void requireMove(long parent, long newParent, long moved, @Nullable EntryRow replaced) {
     List<Limit> limits = Limit.on(c, newParent);
     if (!limits.isEmpty()) {
       Set<Long> left = above(c, parent).keySet();
@@ -161,15 +161,20 @@ public final class Quotas {
    * Checks a file that gets its first name.
    *
    * @param directory the deepest directory of the name that exists
+   * @param skipped the directories whose quotas are not checked
    * @param file null unless it exists already, without a name
    */
   public void requireNewFile(
       long directory,
+      Set<Long> skipped,
       int newDirectories,
       @Nullable EntryRow replaced,
       @Nullable InodeRow file,
       LongSupplier bytes) {
-    List<Limit> limits = Limit.on(c, directory);
+    List<Limit> limits =
+        Limit.on(c, directory).stream()
+            .filter(limit -> !skipped.contains(limit.directory()))
+            .toList();
     if (limits.isEmpty()) {
       return;
     }

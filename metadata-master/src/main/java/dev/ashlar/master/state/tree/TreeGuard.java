@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply.Totals;
+import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -73,7 +74,7 @@ public final class TreeGuard {
 
   public void renameWithWhiteout(Command.Rename m) {
     rename(m);
-    quotas.requireNewFile(m.parent(), 0, null, null, () -> 0);
+    quotas.requireNewFile(m.parent(), Set.of(), 0, null, null, () -> 0);
   }
 
   public void create(long parent, String name) {
@@ -89,7 +90,7 @@ public final class TreeGuard {
     }
     if (file.attr().links() == 0) {
       long bytes = UsageLedger.charge(file.attr(), c.fileMap(m.inode())).allocatedBytes();
-      quotas.requireNewFile(m.parent(), 0, null, file, () -> bytes);
+      quotas.requireNewFile(m.parent(), Set.of(), 0, null, file, () -> bytes);
     } else {
       links.requireLink(file, m.parent());
     }

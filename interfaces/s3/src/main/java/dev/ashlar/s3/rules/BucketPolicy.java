@@ -1,4 +1,4 @@
-package dev.ashlar.s3;
+package dev.ashlar.s3.rules;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param readable patterns of keys, which may end with an asterisk
  * @param listable patterns of the prefixes of listings
  */
-record BucketPolicy(List<String> readable, List<String> listable, boolean showsLocation) {
+public record BucketPolicy(List<String> readable, List<String> listable, boolean showsLocation) {
   private static final JsonFactory JSON =
       JsonFactory.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
   private static final BucketPolicy NONE = new BucketPolicy(List.of(), List.of(), false);
@@ -28,7 +28,7 @@ record BucketPolicy(List<String> readable, List<String> listable, boolean showsL
   private static final int MAX_DEPTH = 8;
 
   /** Users can write the attribute, so a policy that is not valid allows nothing. */
-  static BucketPolicy stored(byte @Nullable [] document, String bucket) {
+  public static BucketPolicy stored(byte @Nullable [] document, String bucket) {
     try {
       return document == null ? NONE : parse(document, bucket);
     } catch (S3Exception e) {
@@ -36,11 +36,11 @@ record BucketPolicy(List<String> readable, List<String> listable, boolean showsL
     }
   }
 
-  boolean allowsRead(String key) {
+  public boolean allowsRead(String key) {
     return matches(readable, key);
   }
 
-  boolean allowsListing(String prefix) {
+  public boolean allowsListing(String prefix) {
     return matches(listable, prefix);
   }
 
@@ -52,7 +52,7 @@ record BucketPolicy(List<String> readable, List<String> listable, boolean showsL
                 : text.equals(pattern));
   }
 
-  static BucketPolicy parse(byte[] document, String bucket) throws S3Exception {
+  public static BucketPolicy parse(byte[] document, String bucket) throws S3Exception {
     Object root;
     try (JsonParser json = JSON.createParser(document)) {
       json.nextToken();
