@@ -5,11 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.AshlarException;
+import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
@@ -179,5 +183,23 @@ class S3OperationsTest extends S3Fixture {
     fails(
         "ServerSideEncryptionConfigurationNotFoundError",
         () -> s3.getBucketEncryption(b -> b.bucket(bucket)));
+  }
+
+  @Test
+  void gatewayWithoutAMasterGivesUpAfterEightSeconds() throws IOException {
+    cluster.stopMasters();
+    try (S3Client once =
+        S3GatewayTest.builder("http://" + endpoint, key)
+            .overrideConfiguration(c -> c.retryStrategy(AwsRetryStrategy.doNotRetry()))
+            .build()) {
+      var gatewayCall =
+          CompletableFuture.supplyAsync(
+              () -> assertThrows(S3Exception.class, () -> once.headBucket(b -> b.bucket(bucket))));
+      String message = assertThrows(AshlarException.class, () -> attr("")).getMessage();
+      assertTrue(message.contains(" 8 s"), message);
+      assertEquals(503, gatewayCall.join().statusCode());
+    } finally {
+      cluster.start();
+    }
   }
 }
