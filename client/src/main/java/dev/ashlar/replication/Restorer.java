@@ -134,7 +134,7 @@ public final class Restorer {
   static void requireNoObjectLock(AshlarFileSystem fs, String path, long inode)
       throws AshlarException {
     if (Calls.recover(
-        () -> fs.getxattr(inode, ObjectLock.XATTR).length >= 0,
+        () -> fs.getxattr(inode, ObjectLock.XATTR) != null,
         () -> false,
         ErrorCode.NO_ATTRIBUTE,
         ErrorCode.INVALID)) {

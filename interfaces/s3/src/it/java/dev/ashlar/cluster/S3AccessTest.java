@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 
+@SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3AccessTest extends S3Fixture {
   private static final RequestBody TEXT = RequestBody.fromString("text");
 
@@ -131,6 +132,8 @@ class S3AccessTest extends S3Fixture {
     }
     put("shared", "replaced");
     assertEquals(403, status("GET", "/shared"));
+    s3.putBucketAcl(b -> b.bucket(bucket).acl("public-read"));
+    assertEquals(List.of(404, 403), List.of(status("GET", "/missing"), status("GET", "/private")));
   }
 
   @Test
@@ -170,5 +173,11 @@ class S3AccessTest extends S3Fixture {
     assertEquals(200, status("GET", "/a%20b" + query));
     assertEquals(403, status("DELETE", "/a%20b" + query));
     assertEquals(403, status("GET", "/a%20b" + query + "&tagging"));
+
+    signature = mac.doFinal(("GET\n\n\n" + expires + "\n/" + bucket + "/").getBytes(UTF_8));
+    query =
+        query.replaceFirst(
+            "[^=]*$", URLEncoder.encode(Base64.getEncoder().encodeToString(signature), UTF_8));
+    assertEquals(200, status("GET", query));
   }
 }

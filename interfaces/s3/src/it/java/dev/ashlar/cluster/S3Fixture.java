@@ -59,7 +59,14 @@ abstract class S3Fixture {
                 HttpServer.Limits.DEFAULT,
                 true,
                 new StorageClasses(
-                    new TreeMap<>(Map.of("STANDARD_IA", "mirror-3", "ONEZONE_IA", "mirror-1")))),
+                    new TreeMap<>(
+                        Map.of(
+                            "STANDARD_IA",
+                            "mirror-3",
+                            "ONEZONE_IA",
+                            "mirror-1",
+                            "WIDE",
+                            "rs-6-3")))),
             InstantSource.system(),
             (_, _, _, _) -> {});
     endpoint = "127.0.0.1:" + gateway.port();

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -28,6 +29,7 @@ import software.amazon.awssdk.services.s3.model.ObjectVersion;
 import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.services.s3.model.Tag;
 
+@SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3LifecycleTest extends S3Fixture {
   @AfterEach
   void removeRules() {
@@ -284,5 +286,24 @@ class S3LifecycleTest extends S3Fixture {
     rule(r -> r.noncurrentVersionExpiration(e -> e.noncurrentDays(1).newerNoncurrentVersions(2)));
     after(2);
     assertEquals(3, versions().size());
+  }
+
+  @Test
+  void transitionThatLacksDisksStopsNoExpiry() throws IOException {
+    List.of("a", "z").forEach(key -> put(key, "text"));
+    s3.putBucketLifecycleConfiguration(b ->
+        b.bucket(bucket)
+            .lifecycleConfiguration(c ->
+                c.rules(
+                    r ->
+                        r.status("Enabled")
+                            .filter(f -> f.prefix("a"))
+                            .transitions(t -> t.date(Instant.EPOCH).storageClass("WIDE")),
+                    r ->
+                        r.status("Enabled")
+                            .filter(f -> f.prefix("z"))
+                            .expiration(e -> e.date(Instant.EPOCH)))));
+    assertEquals(Set.of("/buckets/" + bucket + "/a"), pass(Instant::now).keySet());
+    assertEquals(List.of("a"), keys());
   }
 }

@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import software.amazon.awssdk.core.sync.RequestBody;
 
+@SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3LocksTest extends S3Fixture {
   private final Instant tomorrow =
       Instant.now().plus(Duration.ofDays(1)).truncatedTo(ChronoUnit.SECONDS);

@@ -22,6 +22,7 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.services.s3.model.Tag;
 
 /** The operations and checksums that no other test uses. */
+@SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3OperationsTest extends S3Fixture {
   @Test
   void bucketIsListedAndDescribed() {

@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -280,5 +281,20 @@ class S3VersionsTest extends S3Fixture {
     fs.setattr(attr("d").inode(), AttrChange.NONE.mode(0700));
     delete("d/k", delete("d/k", null));
     assertEquals(0700, attr("d").mode());
+  }
+
+  @Test
+  void fileThatIsCopiedFromAnOldVersionIsTheNullVersion() throws IOException {
+    versioning("Enabled");
+    String first = put("k", "1");
+    String second = put("k", "2");
+    put("k", "3");
+    fs.setxattr(attr("k").inode(), "user.s3.version", first.getBytes(US_ASCII), false, false);
+    assertEquals(
+        List.of("null", second, first),
+        s3.listObjectVersions(b -> b.bucket(bucket)).versions().stream()
+            .map(version -> version.versionId())
+            .toList());
+    assertEquals(List.of("3", "1"), List.of(get("k", "null"), get("k", first)));
   }
 }

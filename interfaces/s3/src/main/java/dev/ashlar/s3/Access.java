@@ -13,10 +13,11 @@ import java.util.List;
  * What the sender of a request may do.
  *
  * @param needsPublicAcl whether an object may be read only if its own ACL is public
+ * @param seesMissing whether it may learn that a key does not exist
  */
-record Access(AccessKey key, KeyLimits limits, boolean needsPublicAcl) {
+record Access(AccessKey key, KeyLimits limits, boolean needsPublicAcl, boolean seesMissing) {
   static Access of(ObjectReply.Authenticated signer, Instant now) throws S3Exception {
-    Access access = new Access(signer.signer().key(), signer.limits(), false);
+    Access access = new Access(signer.signer().key(), signer.limits(), false, true);
     long expiresMs = signer.limits().expiresMs();
     if (expiresMs != 0 && now.toEpochMilli() >= expiresMs) {
       throw access.denied("expired at " + Instant.ofEpochMilli(expiresMs));
@@ -25,9 +26,12 @@ record Access(AccessKey key, KeyLimits limits, boolean needsPublicAcl) {
   }
 
   /** For a request that {@link PublicAccess} has allowed. */
-  static Access anonymous(String bucket, boolean needsPublicAcl) {
+  static Access anonymous(String bucket, boolean needsPublicAcl, boolean seesMissing) {
     return new Access(
-        new AccessKey("", "anonymous", List.of(bucket), true, 0), KeyLimits.NONE, needsPublicAcl);
+        new AccessKey("", "anonymous", List.of(bucket), true, 0),
+        KeyLimits.NONE,
+        needsPublicAcl,
+        seesMissing);
   }
 
   void require(String operation, Request request) throws S3Exception {

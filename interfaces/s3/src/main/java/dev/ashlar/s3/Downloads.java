@@ -40,7 +40,10 @@ record Downloads(Storage storage) {
                 storage.versions().find(request.bucket(), request.key(), version, xattrs).found(),
                 null)
             : storage.versions().open(request.bucket(), request.key(), version, xattrs)) {
-      if (call.access().needsPublicAcl() && !Acls.isPublic(opened.found().object())) {
+      boolean showsMissing = call.access().seesMissing() && StoredObject.of(opened.found()) == null;
+      if (call.access().needsPublicAcl()
+          && !Acls.isPublic(opened.found().object())
+          && !showsMissing) {
         throw Authenticator.anonymous();
       }
       StoredObject object = Versioning.require(call, opened.found());

@@ -104,7 +104,7 @@ public final class LifecycleJob implements Job {
       }
     } catch (IOException | RuntimeException e) {
       if (e instanceof AshlarException known && Retry.isOutage(known)) {
-        throw known;
+        var _ = time.run(); // ends the round, unless only this bucket is stuck
       }
       bucket.failures = Map.of(bucket.listed.path(), e);
     }

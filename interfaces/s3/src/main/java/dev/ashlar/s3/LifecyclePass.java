@@ -140,7 +140,7 @@ final class LifecyclePass {
       apply(version, nowMs);
     } catch (AshlarException e) {
       if (Retry.isOutage(e)) {
-        throw e;
+        var _ = storage.fs().getattr(bucket); // ends the page, unless only this file is stuck
       }
       boolean expected =
           e.reason() == ErrorReason.OBJECT_LOCKED

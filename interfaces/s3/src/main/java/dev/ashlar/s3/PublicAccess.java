@@ -40,13 +40,16 @@ record PublicAccess(Storage storage) {
         BucketPolicy.stored(bucket == null ? null : bucket.xattr(Xattrs.POLICY), request.bucket());
     switch (operation) {
       case "GetObject", "HeadObject" -> {
-        return Access.anonymous(request.bucket(), !policy.allowsRead(request.key()));
+        return Access.anonymous(
+            request.bucket(),
+            !policy.allowsRead(request.key()),
+            Acls.isPublic(bucket) || policy.allowsListing(request.key()));
       }
       case "ListObjects", "ListObjectsV2", "HeadBucket", "GetBucketLocation" -> {
         if (Acls.isPublic(bucket)
             || policy.allowsListing(request.parameter("prefix"))
             || (policy.showsLocation() && operation.equals("GetBucketLocation"))) {
-          return Access.anonymous(request.bucket(), true);
+          return Access.anonymous(request.bucket(), true, true);
         }
       }
       default -> {}

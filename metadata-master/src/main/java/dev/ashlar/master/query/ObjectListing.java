@@ -26,6 +26,7 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -295,7 +296,7 @@ final class ObjectListing {
         kind == Kind.OBJECTS
             ? null
             : versioned && !attr.isDirectory()
-                ? VersionChain.currentVersion(t, attr.inode())
+                ? Objects.requireNonNull(chain(key).current()).version()
                 : new ObjectVersion(0, true, false, true);
     if (Arrays.compareUnsigned(version == null ? key : position(key, version.id()), from) >= 0) {
       add(key, node(attr, version));
@@ -322,9 +323,7 @@ final class ObjectListing {
       boolean latest =
           version.deleteMarker()
               && entry.equals(old.getFirst())
-              && entry.equals(
-                  VersionChain.of(t, KeyPath.of(t, request.bucket(), new String(key, UTF_8)))
-                      .find(""));
+              && entry.equals(chain(key).find(""));
       add(
           key,
           node(
@@ -332,6 +331,10 @@ final class ObjectListing {
               new ObjectVersion(version.id(), version.isNull(), version.deleteMarker(), latest)));
     }
     return true;
+  }
+
+  private VersionChain chain(byte[] key) {
+    return VersionChain.of(t, KeyPath.of(t, request.bucket(), new String(key, UTF_8)));
   }
 
   /** The lowest id of a key whose position is not before {@link #from}; negative for none. */

@@ -20,6 +20,7 @@ import software.amazon.awssdk.services.s3.S3Client;
 /**
  * The fixture {@code level-5-s3}: versions, locks, the rules of a bucket, and a key with limits.
  */
+@SuppressWarnings("unchecked") // the SDK takes builders as varargs
 final class FixtureVersions {
   private static final String BUCKET = "bucket";
   private static final Instant UNTIL = Instant.parse("2200-01-01T00:00:00Z");

@@ -60,6 +60,9 @@ public final class MasterClient implements AutoCloseable {
   private volatile boolean delegating;
   private volatile @Nullable Duration maxOutage;
 
+  /** Whether a request has reached {@link #maxOutage}, and no leader has answered since. */
+  private volatile boolean leaderMissing;
+
   /** Emulates a query that older masters do not support. */
   public interface Fallback {
 
@@ -112,7 +115,10 @@ public final class MasterClient implements AutoCloseable {
     return outages.lasting(atLeast);
   }
 
-  /** Ends a request before its deadline once no leader has answered it for this long. */
+  /**
+   * Ends a request before its deadline once no leader has answered it for this long. Later ones
+   * wait a fifth of that, because their callers may have queued behind it.
+   */
   public void limitOutageWait(Duration limit) {
     maxOutage = limit;
   }
@@ -360,6 +366,7 @@ public final class MasterClient implements AutoCloseable {
     private long startNs = world.nanoTime();
     private long lastStepNs = startNs;
     private long answeredNs = startNs;
+    private final boolean brief = leaderMissing;
     private final Duration limit;
 
     /** The limit that ends first. */
@@ -412,6 +419,7 @@ public final class MasterClient implements AutoCloseable {
           outages.sending(master);
         }
         try (RpcReply reply = call(master, request)) {
+          leaderMissing = false;
           outages.answered();
           finder.answered(List.of());
           return reply.message();
@@ -439,6 +447,7 @@ public final class MasterClient implements AutoCloseable {
             default -> {
               outages.answered();
               answeredNs = world.nanoTime();
+              leaderMissing = false;
             }
           }
           pause(master, e);
@@ -532,6 +541,9 @@ public final class MasterClient implements AutoCloseable {
       }
       long pauseMs = wait ? backoff.nextMs(world.random()) : 0;
       if (remaining().toMillis() <= pauseMs) {
+        if (!applied.equals(limit)) {
+          leaderMissing = true;
+        }
         throw deadlineExceeded(e);
       }
       if (wait) {
@@ -593,7 +605,9 @@ public final class MasterClient implements AutoCloseable {
           limit.equals(deadline) ? maxOutage : null; // not for one that must be decided
       Duration left = limit.minusNanos(nowNs - startNs);
       Duration untilOutage =
-          outage == null ? left : outage.minusNanos(nowNs - Math.max(answeredNs, startNs));
+          outage == null
+              ? left
+              : outage.dividedBy(brief ? 5 : 1).minusNanos(nowNs - Math.max(answeredNs, startNs));
       applied = outage != null && untilOutage.compareTo(left) < 0 ? outage : limit;
       return shorter(left, untilOutage);
     }

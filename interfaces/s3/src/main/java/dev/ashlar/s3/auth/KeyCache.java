@@ -66,7 +66,7 @@ public final class KeyCache {
         case UNSUPPORTED_VERSION -> S3Exception.of(e);
         default ->
             S3Error.SERVICE_UNAVAILABLE.because(
-                "The gateway cannot check the signature: see its log", e);
+                "The gateway cannot reach the masters to check the signature: see its log", e);
       };
     }
   }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Locale;
@@ -110,17 +111,32 @@ public record SignatureV2(KeyCache keys, Instant now) {
                 date,
                 ""));
     amz.forEach((name, value) -> text.append(name).append(':').append(value).append('\n'));
-    text.append(request.resource());
+    StringBuilder query = new StringBuilder();
+
     char separator = '?';
     for (Map.Entry<String, String> parameter : request.query().entrySet()) {
       if (SIGNED.contains(parameter.getKey()) || parameter.getKey().startsWith("response-")) {
         String value = new String(parameter.getValue().getBytes(UTF_8), ISO_8859_1);
-        text.append(separator)
+        query
+            .append(separator)
             .append(parameter.getKey())
             .append(value.isEmpty() ? "" : "=" + value);
         separator = '&';
       }
     }
-    return new Signature(keys.verify(id, "", text.toString(), signature), date, "", signature);
+    String resource = request.resource();
+    try {
+      return new Signature(
+          keys.verify(id, "", text + resource + query, signature), date, "", signature);
+    } catch (S3Exception e) {
+      if (e.error() != S3Error.SIGNATURE_DOES_NOT_MATCH
+          || !request.key().isEmpty()
+          || resource.endsWith("/")) {
+        throw e;
+      }
+      // boto3 signs the path of a bucket with a final slash, and sends it without.
+      return new Signature(
+          keys.verify(id, "", text + resource + "/" + query, signature), date, "", signature);
+    }
   }
 }

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -33,7 +34,13 @@ public final class ExtentAllocations {
       case PosixCommand.CommitSmallFiles c ->
           c.withNext(placedIfPossible(c.next(), metadata, chooser));
       case ExtentCommand.Transition t -> {
-        var _ = placed(Allocation.of(t.change().policy(), 0, 1, true), chooser, true);
+        try {
+          var _ = placed(Allocation.of(t.change().policy(), 0, 1, true), chooser, true);
+        } catch (
+            AshlarException e) { // the next pass tries again, so the job need not wait for disks
+          throw new AshlarException(ErrorCode.CONFLICT, String.valueOf(e.getMessage()), e);
+        }
+
         yield t;
       }
       case SetFilePolicy p -> {

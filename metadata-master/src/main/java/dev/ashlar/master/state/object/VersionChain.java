@@ -74,18 +74,23 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
     return ObjectVersion.parse(t.bytes(Inodes.xattrKey(inode, ObjectVersion.XATTR)));
   }
 
-  /** The version of the file at a key. */
-  public static ObjectVersion currentVersion(Tables t, long inode) {
-    ObjectVersion version = stored(t, inode);
-    return new ObjectVersion(version.id(), version.isNull(), false, true);
-  }
-
-  @Nullable Entry current() {
+  /** A file that is copied here with the id of an older version counts as one without an id. */
+  public @Nullable Entry current() {
     Attr file = path.target();
-    return file == null
-        ? null
-        : new Entry(
-            path.deepestDirectory(), path.names().getLast(), file, currentVersion(t, file.inode()));
+    if (file == null) {
+      return null;
+    }
+    ObjectVersion version = stored(t, file.inode());
+    Entry newest = version.id() == 0 ? null : newestOld();
+    boolean copied =
+        newest != null
+            && newest.version.id() <= version.id()
+            && !ObjectLocks.isLocked(t, file.inode());
+    return new Entry(
+        path.deepestDirectory(),
+        path.names().getLast(),
+        file,
+        new ObjectVersion(copied ? 0 : version.id(), copied || version.isNull(), false, true));
   }
 
   /** Reads the old versions in a directory, from an id on. It may skip files that are none. */
