@@ -59,6 +59,7 @@ final class InProcessCluster implements AutoCloseable {
   private final Map<Integer, Worker> busyClients = new TreeMap<>();
   private boolean busy = true;
   private boolean prepared;
+  private boolean encrypted;
   private final List<String> fatal = new CopyOnWriteArrayList<>();
 
   /** Starts nothing. Masters and servers are numbered from 1. */
@@ -86,6 +87,13 @@ final class InProcessCluster implements AutoCloseable {
   InProcessCluster empty() {
     busy = false;
     return this;
+  }
+
+  /**
+   * Makes later masters report that they require encryption. Only their command checks the disk.
+   */
+  void claimEncryption() {
+    encrypted = true;
   }
 
   /** Issues new credentials, in a directory of their own. */
@@ -189,7 +197,9 @@ final class InProcessCluster implements AutoCloseable {
                 credentials(me.name(), IdentityRole.MASTER)),
             "timing",
             timing);
-    MasterServer master = MasterServer.start(config, (why, _) -> fatal.add(why));
+    MasterServer master =
+        MasterServer.start(
+            with(config, "requireEncryption", encrypted), (why, _) -> fatal.add(why));
     masters.put(number, master);
     if (busy) {
       busyClients.put(number, worker(master));
