@@ -224,6 +224,17 @@ class SharedTreeTest {
           FAILURE.matcher(refusal.toString()).find(), "the call failed instead of being refused");
     }
     call.prediction().effect().run();
+    if (outcome == Outcome.OVER_QUOTA
+        && model.view().containsKey(op.path())
+        && !model.view().get(op.path()).equals(TreeDriver.DIRECTORY)
+        && !op.path().contains(TreeModel.SNAPSHOTS)) {
+      // The kernel releases a file after close has returned, and a mount then tries the refused
+      // write
+      // once more. That must precede a call that makes room for it.
+      long file = inode(op.path());
+      InProcessCluster.await(
+          "the refused writer to leave", () -> admin.leaseHolder(file).isEmpty());
+    }
     if (outcome == Outcome.DONE && op.kind() == Kind.RESTORE) {
       model.nameNewestSnapshot(
           op.path(), admin.snapshots().list(inode(op.path())).getLast().name());
