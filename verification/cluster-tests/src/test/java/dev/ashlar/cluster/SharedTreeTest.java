@@ -214,7 +214,7 @@ class SharedTreeTest {
     TreeOperation op = call.op();
     Outcome outcome = call.prediction().outcome();
     history.add("  " + call.actor() + " " + op + " -> " + outcome);
-    InProcessCluster.await("closed files to stop counting", this::nothingIsPending);
+    InProcessCluster.await("closed files to stop counting", () -> nothingIsPending(op));
     if (outcome == Outcome.DONE) {
       call.actor().driver().apply(op);
     } else {
@@ -245,9 +245,15 @@ class SharedTreeTest {
    * A mount releases a closed file after a short delay, and the model does not count the data of
    * unlinked files.
    */
-  private boolean nothingIsPending() throws IOException {
+  private boolean nothingIsPending(TreeOperation next) throws IOException {
     List<TreeReply.Quota> quotas =
         admin.quotas().list().stream().filter(quota -> quota.directory() != Attr.ROOT).toList();
+    if (next.kind() == Kind.RENAME && !quotas.isEmpty()) { // a directory takes such data along
+      quotas = new ArrayList<>();
+      for (String top : TreeModel.TOP) {
+        quotas.add(new TreeReply.Quota(inode(top), top, 0, 0, TreeReply.Totals.NONE));
+      }
+    }
     return admin.quotas().pending(quotas).stream().allMatch(pending -> pending.unnamedBytes() == 0);
   }
 
