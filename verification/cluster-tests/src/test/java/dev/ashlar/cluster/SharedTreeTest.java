@@ -215,6 +215,9 @@ class SharedTreeTest {
     Outcome outcome = call.prediction().outcome();
     history.add("  " + call.actor() + " " + op + " -> " + outcome);
     InProcessCluster.await("closed files to stop counting", () -> nothingIsPending(op));
+    if (outcome == Outcome.DONE && op.kind() == Kind.RESTORE) {
+      awaitWriters(); // or the restore may ask to be run again
+    }
     if (outcome == Outcome.DONE) {
       call.actor().driver().apply(op);
     } else {
@@ -224,20 +227,25 @@ class SharedTreeTest {
           FAILURE.matcher(refusal.toString()).find(), "the call failed instead of being refused");
     }
     call.prediction().effect().run();
-    if (outcome == Outcome.OVER_QUOTA
-        && model.view().containsKey(op.path())
-        && !model.view().get(op.path()).equals(TreeDriver.DIRECTORY)
-        && !op.path().contains(TreeModel.SNAPSHOTS)) {
-      // The kernel releases a file after close has returned, and a mount then tries the refused
-      // write
-      // once more. That must precede a call that makes room for it.
-      long file = inode(op.path());
-      InProcessCluster.await(
-          "the refused writer to leave", () -> admin.leaseHolder(file).isEmpty());
+    if (outcome == Outcome.OVER_QUOTA) {
+      awaitWriters(); // the release tries the refused write again, and the next call may make room
     }
+
     if (outcome == Outcome.DONE && op.kind() == Kind.RESTORE) {
       model.nameNewestSnapshot(
           op.path(), admin.snapshots().list(inode(op.path())).getLast().name());
+    }
+  }
+
+  /** The kernel releases a file only after close has returned. */
+  private void awaitWriters() throws IOException {
+    for (Map.Entry<String, String> entry : model.view().entrySet()) {
+      if (!entry.getValue().equals(TreeDriver.DIRECTORY)
+          && !entry.getKey().contains(TreeModel.SNAPSHOTS)) {
+        long file = inode(entry.getKey());
+        InProcessCluster.await(
+            "the writer of " + entry.getKey(), () -> admin.leaseHolder(file).isEmpty());
+      }
     }
   }
 
