@@ -257,6 +257,9 @@ class S3LifecycleTest extends S3Fixture {
     fails("MalformedXML", () -> rule(r -> r.expiration(e -> e.days(1).date(Instant.EPOCH))));
     fails("InvalidRequest", () -> rule(r -> r.id("no action")));
     fails(
+        "MalformedXML",
+        () -> rule(r -> r.noncurrentVersionExpiration(e -> e.newerNoncurrentVersions(1))));
+    fails(
         "InvalidStorageClass",
         () -> rule(r -> r.transitions(t -> t.days(1).storageClass("GLACIER"))));
     assertEquals(List.of(valid), s3.getBucketLifecycleConfiguration(b -> b.bucket(bucket)).rules());

@@ -182,7 +182,7 @@ class S3LocksTest extends S3Fixture {
 
   @Test
   void lockEndsAtItsDate() throws IOException {
-    String id = putLocked("k", "COMPLIANCE", Instant.now().plusSeconds(2));
+    String id = putLocked("k", "COMPLIANCE", Instant.now().plusSeconds(6));
     Instant until =
         s3.getObjectRetention(b -> b.bucket(bucket).key("k")).retention().retainUntilDate();
     long top = attr("").inode();

@@ -170,9 +170,7 @@ public record LifecycleDocument(XmlElement root) {
     boolean keeps = action.optional("NewerNoncurrentVersions") != null;
     int kept = keeps ? count(action, "NewerNoncurrentVersions", 0) : 0;
     if (date == null) {
-      boolean atOnce = kept > 0 && action.optional(days) == null; // as in MinIO
-      return new Action(
-          atOnce ? 0 : count(action, days, policy.isEmpty() ? 1 : 0), 0, kept, minBytes, policy);
+      return new Action(count(action, days, policy.isEmpty() ? 1 : 0), 0, kept, minBytes, policy);
     }
     wellFormed(action.optional(days) == null, action.name() + " needs either Days or Date");
     try {
