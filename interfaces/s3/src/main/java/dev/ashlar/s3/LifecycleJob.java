@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class LifecycleJob implements Job {
   private static final Duration POLL = Duration.ofSeconds(2);
 
-  /** A bucket rests this many times as long as its pass took, within the following bounds. */
+  /** The pause after a pass is this multiple of its duration, within the following bounds. */
   private static final int REST_FACTOR = 50;
 
   private static final long MIN_REST_MS = Math.min(30_000, LifecycleRule.DAY_MS / 10);
@@ -118,7 +118,7 @@ public final class LifecycleJob implements Job {
   }
 
   /** Whether a pass is in progress. */
-  public boolean isBusy() {
+  private boolean isBusy() {
     return buckets.values().stream().anyMatch(bucket -> bucket.pass != null);
   }
 

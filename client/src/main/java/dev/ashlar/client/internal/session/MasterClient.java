@@ -601,8 +601,8 @@ public final class MasterClient implements AutoCloseable {
         startNs += nowNs - Math.max(lastStepNs, startNs);
       }
       lastStepNs = nowNs;
-      Duration outage =
-          limit.equals(deadline) ? maxOutage : null; // not for one that must be decided
+      // A command that is retried until its outcome is known has no outage limit.
+      Duration outage = limit.equals(deadline) ? maxOutage : null;
       Duration left = limit.minusNanos(nowNs - startNs);
       Duration untilOutage =
           outage == null

@@ -51,7 +51,7 @@ final class RenewedCertificate implements Supplier<SslContext> {
     try {
       seen = read();
     } catch (IOException e) {
-      seen = List.of("", "");
+      seen = List.of("", ""); // a renewal may be in progress; if not, loading reports it
     }
     if (seen.equals(before) && !seen.equals(loaded)) {
       loaded = seen;

@@ -162,7 +162,8 @@ public final class S3Command extends CompoundCommand {
       GarbageLimit.start(GARBAGE_BYTES);
       if (settings.tls() instanceof RenewedCertificate certificate) {
         var _ =
-            Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory())
+            Executors.newSingleThreadScheduledExecutor(
+                    Thread.ofVirtual().name("s3-certificate-reload").factory())
                 .scheduleWithFixedDelay(certificate::refresh, 1, 1, TimeUnit.SECONDS);
       }
       ShutdownHook.await(() -> {

@@ -36,8 +36,8 @@ public final class ExtentAllocations {
       case ExtentCommand.Transition t -> {
         try {
           var _ = placed(Allocation.of(t.change().policy(), 0, 1, true), chooser, true);
-        } catch (
-            AshlarException e) { // the next pass tries again, so the job need not wait for disks
+        } catch (AshlarException e) {
+          // CONFLICT is not retried, so the job does not wait for disks. Its next pass tries again.
           throw new AshlarException(ErrorCode.CONFLICT, String.valueOf(e.getMessage()), e);
         }
 

@@ -13,9 +13,8 @@ import dev.ashlar.protocol.message.ObjectReply;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The lifecycle rules of buckets. They are no extended attribute, because the maintenance job
- * deletes with the rights of a master: no copy of a bucket and no owner of a directory may bring
- * rules along.
+ * The lifecycle rules of buckets. The maintenance job deletes with the rights of a master, so the
+ * rules are not stored in an extended attribute, which users could set or copy.
  */
 @NullMarked
 public final class LifecycleTable {
