@@ -12,7 +12,10 @@ import java.util.stream.IntStream;
  */
 final class GroupSize {
   private static final int COMMITS_PER_PERIOD = 12;
-  private static final int MIN_PERIODS_BETWEEN_TRIALS = 8;
+
+  /** A change is soon tried again, because other work may have slowed the periods before it. */
+  private static final int MIN_PERIODS_BETWEEN_TRIALS = 2;
+
   private static final int MAX_PERIODS_BETWEEN_TRIALS = 32;
 
   private record Commit(int writers, long endNs) {}

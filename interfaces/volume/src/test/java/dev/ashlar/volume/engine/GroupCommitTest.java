@@ -107,11 +107,28 @@ final class GroupCommitTest {
     assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
     assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 48), 30);
     assertEquals(
-        24,
+        36,
         wholeGroups(new GroupSize(), writers -> writers == 8 ? 120 : 100, 400),
-        "the first period and one trial");
+        "the first period and two trials");
     var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
     assertEquals(40, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
+  }
+
+  @Test
+  void trialThatWonByChanceIsSoonReversed() {
+    GroupSize size = new GroupSize();
+    IntToLongFunction usual = writers -> writers == 8 ? 120 : 100;
+    var _ = wholeGroups(size, usual, 12);
+    var _ = wholeGroups(size, _ -> 10, 12); // two groups win their first trial
+    while (wholeGroups(size, usual, 12) == 0) {
+      // until the next trial of one group, which loses
+    }
+    while (size.wanted() < 8) {
+      var _ = wholeGroups(size, usual, 12);
+      size.observe(8);
+    }
+    var _ = wholeGroups(size, _ -> 10, 12); // this one falls into a quiet moment
+    assertEquals(36, wholeGroups(size, usual, 120), 12);
   }
 
   @Test
