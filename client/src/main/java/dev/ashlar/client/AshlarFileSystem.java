@@ -645,6 +645,13 @@ public final class AshlarFileSystem implements AutoCloseable {
     masters.run(new Command.BreakLease(inode, xattr, expected));
   }
 
+  /** Sends the command with which the CSI driver detaches a volume. Needs feature level 5. */
+  public void detach(Command.Detach command) throws AshlarException {
+    FeatureLevel.require(
+        featureLevel(), FeatureLevel.CONDITIONAL_DETACH, "Detaching a volume from a node");
+    masters.run(command);
+  }
+
   /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */
   public int featureLevel() throws AshlarException {
     return services.level().current();

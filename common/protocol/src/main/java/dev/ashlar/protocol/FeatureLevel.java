@@ -117,6 +117,9 @@ public final class FeatureLevel {
   /** Buckets can have versions and object locks, and a replaced object keeps its attributes. */
   public static final int OBJECT_VERSIONS = 5;
 
+  /** One command ends the attachment of a volume to a node, and fences that node. */
+  public static final int CONDITIONAL_DETACH = 5;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 5;
 

@@ -3,16 +3,20 @@ package dev.ashlar.volume;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 
@@ -142,11 +146,49 @@ final class Attacher {
 
   /** Fences the writer of a volume, alive or not, and disconnects the clients that may write. */
   void detachByForce(VolumeName name) throws AshlarException {
+    fence(name, this::setAttributes);
+  }
+
+  /** See {@link Volumes#detachByForce(VolumeName, long, String, long)}. */
+  void detachByForce(VolumeName name, Command.Unlink link, long linkInode) throws AshlarException {
+    if (fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
+      fence(name, (log, xattrs) -> fs.detach(new Command.Detach(link, linkInode, log, xattrs)));
+      return;
+    }
+    detachByForce(name);
+    if (fs.lookup(link.parent(), link.name()).inode() == linkInode) {
+      fs.unlink(link.parent(), link.name());
+    }
+  }
+
+  @FunctionalInterface
+  private interface AttributeChange {
+    void apply(long inode, List<CommitFiles.Xattr> xattrs) throws AshlarException;
+  }
+
+  private void setAttributes(long inode, List<CommitFiles.Xattr> xattrs) throws AshlarException {
+    for (CommitFiles.Xattr xattr : xattrs) {
+      fs.setxattr(inode, xattr.name(), xattr.value(), false, false);
+    }
+  }
+
+  /** No step after {@code change} can affect a later writer, however long this process pauses. */
+  private void fence(VolumeName name, AttributeChange change) throws AshlarException {
     Volumes.requireKind(name, false);
     long inode = catalog.get(name).inode();
     WriterToken marker = WriterToken.detached(catalog.newToken());
-    catalog.setAttribute(inode, Catalog.WRITER, marker.toString());
-    new ClientRegistry(catalog).detachAll(inode);
+    List<String> clientLists = new ClientRegistry(catalog).writableEntries(inode);
+    change.apply(
+        inode,
+        List.of(
+            new CommitFiles.Xattr(
+                Catalog.WRITER, marker.toString().getBytes(StandardCharsets.UTF_8)),
+            new CommitFiles.Xattr(
+                ClientRegistry.DETACHED, catalog.newToken().getBytes(StandardCharsets.UTF_8))));
+    for (String entry : clientLists) {
+      catalog.removeAttribute(inode, entry);
+    }
+
     // Until then, the old writer may serve reads that a successor's writes would make stale.
     Deadline trusted = new Deadline(world, LeasedLog.TOKEN_TRUST);
     Deadline deadline = new Deadline(world, TAKEOVER_WAIT);

@@ -109,13 +109,11 @@ record ClientRegistry(Catalog catalog) {
     }
   }
 
-  /** Tells all gateways to disconnect the clients that may write, and stops listing those. */
-  void detachAll(long inode) throws AshlarException {
-    catalog.setAttribute(inode, DETACHED, catalog.newToken());
-    for (LockConflict lock : locks(inode)) {
-      if (lock.start() >= WRITABLE) {
-        catalog.removeAttribute(inode, attribute(lock.start()));
-      }
-    }
+  /** The attributes that list the clients that may write. */
+  List<String> writableEntries(long inode) throws AshlarException {
+    return locks(inode).stream()
+        .filter(lock -> lock.start() >= WRITABLE)
+        .map(lock -> attribute(lock.start()))
+        .toList();
   }
 }

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -143,6 +144,16 @@ public final class Volumes {
    */
   public void detachByForce(VolumeName name) throws AshlarException {
     attacher.detachByForce(name);
+  }
+
+  /**
+   * Like {@link #detachByForce(VolumeName)}, and removes a symbolic link that stands for the
+   * writer's right to the volume. From feature level 5 on, that is one change, which fails with
+   * CONFLICT unless the link still has this inode.
+   */
+  public void detachByForce(VolumeName name, long directory, String link, long linkInode)
+      throws AshlarException {
+    attacher.detachByForce(name, new Command.Unlink(directory, link), linkInode);
   }
 
   Attacher attacher() {

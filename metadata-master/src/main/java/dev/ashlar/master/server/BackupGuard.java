@@ -124,6 +124,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
       }
       case PosixCommand.HoldFile m -> requireNotStaged(m.inode());
       case Command.BreakLease m -> requireNotStaged(m.inode());
+      case Command.Detach m -> requireNotStaged(m.log());
       case ExtentCommand.SetFilePolicy m -> requireNotStaged(m.inode());
       case ExtentCommand.Transition m -> requireNotStaged(m.change().inode());
       // These need the lease of the file.

@@ -99,6 +99,15 @@ public final class Footprints {
               tree -> tree.unlink(m.parent(), m.name()),
               targets -> targets.directory(m.parent()),
               MAY_DELETE);
+      case Command.Detach m ->
+          new Footprint(
+              List.of(m.link().parent(), m.log()),
+              tree -> tree.unlink(m.link().parent(), m.link().name()),
+              targets -> targets.directory(m.link().parent()).inode(m.log()),
+              NO_REVOCATION,
+              NO_WAIT,
+              Event.NONE,
+              WORKS_WHEN_FULL);
       case Command.Rmdir m ->
           removal(m.parent(), NO_GROWTH, targets -> targets.entry(m.parent(), m.name()), NO_WAIT);
       case Command.Rename m -> rename(m, tree -> tree.rename(m), WORKS_WHEN_FULL);

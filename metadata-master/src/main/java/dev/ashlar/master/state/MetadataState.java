@@ -171,6 +171,7 @@ public final class MetadataState {
           case ExtentCommand m -> new ExtentCommands(c).apply(client, m);
           case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);
           case Command.Unlink m -> namespace.unlink(m);
+          case Command.Detach m -> namespace.detach(m);
           case Command.Rmdir m -> namespace.rmdir(m);
           case Command.Rename m -> namespace.rename(m);
           case Command.Symlink m -> namespace.symlink(m);

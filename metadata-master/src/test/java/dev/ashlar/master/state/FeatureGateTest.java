@@ -6,6 +6,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.security.IdentityRole;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** The feature level that a command requires. */
@@ -22,5 +23,7 @@ final class FeatureGateTest {
   void aCommandWithItsSenderNeedsTheLevelsOfBoth() {
     assertEquals(FeatureLevel.JOURNAL, levelWithCredentials(new Command.Unlink(1, "a")));
     assertEquals(4, levelWithCredentials(new Command.BreakLease(2, "", new byte[0])));
+    assertEquals(
+        5, levelWithCredentials(new Command.Detach(new Command.Unlink(1, "a"), 2, 3, List.of())));
   }
 }

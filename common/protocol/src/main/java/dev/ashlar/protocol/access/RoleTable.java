@@ -107,6 +107,7 @@ public final class RoleTable {
         CommitFiles.class,
         Command.ReleaseLease.class,
         Command.BreakLease.class,
+        Command.Detach.class,
         Command.Truncate.class,
         Command.Unlink.class,
         Command.Rmdir.class,

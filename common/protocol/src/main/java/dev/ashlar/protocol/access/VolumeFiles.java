@@ -10,6 +10,9 @@ public final class VolumeFiles {
   /** A gateway whose clients may write holds a shared lock on the log at or beyond this offset. */
   public static final long CLIENT_LOCKS_START = 1L << 62;
 
+  /** Begins the names of the extended attributes of a log. */
+  public static final String ATTRIBUTE_PREFIX = "system.volume.";
+
   /** Begins the names of the extended attributes in which gateways list their clients. */
   public static final String CLIENTS_ATTRIBUTE_PREFIX = "system.volume.clients.";
 

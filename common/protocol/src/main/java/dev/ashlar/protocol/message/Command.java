@@ -236,4 +236,15 @@ public sealed interface Command {
    */
   @Tag(3000)
   record BreakLease(long inode, String attribute, byte[] expected) implements Command {}
+
+  /**
+   * Removes the symbolic link that attaches a volume to a node, and sets the attributes that fence
+   * the volume's writer. It does both or neither. Answered by Done.
+   *
+   * @param expected CONFLICT unless the link exists and has this inode
+   * @param log the inode of the volume's log
+   */
+  @Tag(4600)
+  record Detach(Unlink link, long expected, long log, List<CommitFiles.Xattr> xattrs)
+      implements Command {}
 }

@@ -5,6 +5,9 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.LockOptions;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.volume.internal.attachment.Attachments;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -78,7 +81,7 @@ public final class VolumeCommand extends CompoundCommand {
               call -> call.volumes().rename(call.volume(0), call.volume(1))),
           VolumeAction.of(
               "detach NAME",
-              "with --force: take a volume from its writer and its clients",
+              "with --force: take a volume from its writer, its clients and its Kubernetes nodes",
               VolumeCommand::detach,
               VolumeAction.flag("force", "required, because the clients lose their disk")),
           ImageImport.ACTION,
@@ -194,6 +197,10 @@ public final class VolumeCommand extends CompoundCommand {
           "A volume is detached when its clients disconnect; to take it from them, add --force");
     }
     call.volumes().detachByForce(call.volume(0));
+    // Limited credentials cannot see the attachments of Kubernetes.
+    Calls.attempt(
+        new Attachments(call.fs(), call.volumes(), call.volume(0))::detachAll,
+        ErrorCode.PERMISSION);
   }
 
   private static VolumeReport report(VolumeCall call) throws UsageException, IOException {

@@ -215,7 +215,8 @@ public final class CommandGuard {
       case Command.RemoveXattr m -> attributes.removeXattr(m);
       case ExtentCommand.SetFilePolicy m ->
           permissions.requireOwner(permissions.visible(m.inode()), "change its policy");
-      case TreeCommand.SetQuota _,
+      case Command.Detach _,
+          TreeCommand.SetQuota _,
           ObjectCommand.PutDirectory _,
           ObjectCommand.Remove _,
           ObjectCommand.Delete _,

@@ -13,9 +13,11 @@ import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.AttrReply;
@@ -26,6 +28,8 @@ import dev.ashlar.protocol.message.MasterReply.Done;
  * changes anything.
  */
 public final class Namespace {
+  private static final int MAX_FENCE_XATTRS = 4;
+
   /** Longest target of a symbolic link in bytes, as on Linux. */
   private static final int MAX_TARGET_BYTES = 4095;
 
@@ -121,6 +125,25 @@ public final class Namespace {
     ProtectionGuard.requireChangeable(c, u.parent(), u.name());
     names.remove(u.parent(), u.name(), entry);
     return new Done();
+  }
+
+  public MasterReply detach(Command.Detach d) {
+    c.requireLevel(FeatureLevel.CONDITIONAL_DETACH, "Detaching a volume from a node");
+    EntryRow link = Inodes.entryIfValid(c, d.link().parent(), d.link().name());
+    if (link == null || link.inode() != d.expected() || link.type() != FileType.SYMLINK) {
+      throw new Refusal(ErrorCode.CONFLICT, "The attachment has already ended");
+    }
+    if (d.xattrs().size() > MAX_FENCE_XATTRS
+        || !d.xattrs().stream().allMatch(x -> x.name().startsWith(VolumeFiles.ATTRIBUTE_PREFIX))) {
+      throw new Refusal(ErrorCode.INVALID, "A detach can set only a few attributes of a volume");
+    }
+    Inodes.file(c, d.log());
+    for (CommitFiles.Xattr x : d.xattrs()) {
+      var _ =
+          new Attributes(c)
+              .setXattr(new Command.SetXattr(d.log(), x.name(), x.value(), false, false));
+    }
+    return unlink(d.link());
   }
 
   public MasterReply rmdir(Command.Rmdir r) {

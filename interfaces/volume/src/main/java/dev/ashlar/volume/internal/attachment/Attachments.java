@@ -1,0 +1,169 @@
+package dev.ashlar.volume.internal.attachment;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.ClusterDirectories;
+import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * The attachments of one volume to Kubernetes nodes. An exclusive one is a symbolic link to its
+ * node's name. The others are links in a directory that has the same name instead, so the masters
+ * never admit both kinds.
+ */
+public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volume) {
+  private static final String TABLE = ClusterDirectories.CSI + "/attachments";
+  private static final int PAGE = 100;
+  private static final Duration RACE_TIMEOUT = Duration.ofSeconds(10);
+  private static final Set<ErrorCode> RACES =
+      Set.of(ErrorCode.EXISTS, ErrorCode.NOT_FOUND, ErrorCode.NOT_EMPTY, ErrorCode.NOT_DIRECTORY);
+
+  /** What a node may do. The names of the last two are stored. */
+  public enum Access {
+    EXCLUSIVE,
+    READ,
+    WRITE
+  }
+
+  /** The right of one node, and the link that records it. */
+  public record Attachment(String node, Access access, long directory, String name, long inode) {}
+
+  private String key() {
+    return "block:" + volume;
+  }
+
+  private static String keyOf(String node) {
+    return UUID.nameUUIDFromBytes(node.getBytes(UTF_8)).toString();
+  }
+
+  /** The path of the link of an attachment that is not exclusive. */
+  public String sharedPath(String node) {
+    return TABLE + "/" + key() + "/" + keyOf(node);
+  }
+
+  /** Up to {@value #PAGE} attachments. */
+  public List<Attachment> some() throws AshlarException {
+    return read(directory ->
+        fs.readdir(directory, "", PAGE).entries().stream().map(MasterReply.Entry::name).toList());
+  }
+
+  public Optional<Attachment> of(String node) throws AshlarException {
+    return read(_ -> List.of(keyOf(node))).stream()
+        .filter(found -> found.node.equals(node))
+        .findAny();
+  }
+
+  @FunctionalInterface
+  private interface Selection {
+    List<String> names(long directory) throws AshlarException;
+  }
+
+  /** Reads the exclusive attachment, or those of the others that are selected. */
+  private List<Attachment> read(Selection selection) throws AshlarException {
+    List<Attachment> found = new ArrayList<>();
+    Calls.Action<AshlarException> reading =
+        () -> {
+          long table = fs.resolve(TABLE).attr().inode();
+          Attr entry = fs.lookup(table, key());
+          if (!entry.isDirectory()) {
+            found.add(
+                new Attachment(
+                    fs.readlink(entry.inode()), Access.EXCLUSIVE, table, key(), entry.inode()));
+            return;
+          }
+          for (String name : selection.names(entry.inode())) {
+            Calls.attempt(() -> found.add(shared(entry.inode(), name)), ErrorCode.NOT_FOUND);
+          }
+        };
+    Calls.attempt(reading, ErrorCode.NOT_FOUND);
+    return found;
+  }
+
+  private Attachment shared(long directory, String name) throws AshlarException {
+    long inode = fs.lookup(directory, name).inode();
+    String[] fields = fs.readlink(inode).split(" ", 2);
+    return new Attachment(fields[1], Access.valueOf(fields[0]), directory, name, inode);
+  }
+
+  /** Returns the node's attachment, which may be an earlier one, or else one that keeps it out. */
+  public Attachment attach(String node, Access access) throws AshlarException {
+    return new Retry(RealWorld.INSTANCE, RACE_TIMEOUT, e -> RACES.contains(e.code()))
+        .call(() -> tryAttach(node, access));
+  }
+
+  private Attachment tryAttach(String node, Access access) throws AshlarException {
+    Optional<Attachment> present = of(node);
+    if (present.isEmpty()) {
+      present =
+          some().stream()
+              .filter(other -> access == Access.EXCLUSIVE || other.access == Access.EXCLUSIVE)
+              .findAny();
+    }
+    if (present.isPresent()) {
+      return present.get();
+    }
+    long table = fs.mkdirs(TABLE, 0755).inode();
+    if (access == Access.EXCLUSIVE) {
+      removeEmptyDirectory();
+      return new Attachment(node, access, table, key(), fs.symlink(table, key(), node).inode());
+    }
+    Calls.attempt(() -> fs.mkdir(table, key(), 0755), ErrorCode.EXISTS);
+    long directory = fs.lookup(table, key()).inode();
+    long inode = fs.symlink(directory, keyOf(node), access + " " + node).inode();
+    return new Attachment(node, access, directory, keyOf(node), inode);
+  }
+
+  /**
+   * Ends an attachment, unless it has ended already. An exclusive node is always fenced, because a
+   * partitioned one looks like one that has let go. The gateway of any other watches its link.
+   */
+  public void detach(Attachment attachment) throws AshlarException {
+    if (attachment.access == Access.EXCLUSIVE && exists()) {
+      Calls.attempt(
+          () ->
+              volumes.detachByForce(
+                  volume, attachment.directory, attachment.name, attachment.inode),
+          ErrorCode.CONFLICT,
+          ErrorCode.NOT_FOUND);
+    } else {
+      Calls.attempt(() -> fs.unlink(attachment.directory, attachment.name), ErrorCode.NOT_FOUND);
+      removeEmptyDirectory();
+    }
+  }
+
+  public void detachAll() throws AshlarException {
+    List<Attachment> page;
+    do {
+      page = some();
+      for (Attachment attachment : page) {
+        detach(attachment);
+      }
+    } while (page.size() == PAGE);
+  }
+
+  private boolean exists() throws AshlarException {
+    return Calls.attempt(() -> volumes.identity(volume), ErrorCode.NOT_FOUND);
+  }
+
+  private void removeEmptyDirectory() throws AshlarException {
+    Calls.attempt(
+        () -> fs.rmdir(fs.resolve(TABLE).attr().inode(), key()),
+        ErrorCode.NOT_FOUND,
+        ErrorCode.NOT_EMPTY,
+        ErrorCode.NOT_DIRECTORY);
+  }
+}

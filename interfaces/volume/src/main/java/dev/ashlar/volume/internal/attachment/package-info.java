@@ -1,0 +1,5 @@
+/** The records that say which Kubernetes nodes may use a volume. */
+@NullMarked
+package dev.ashlar.volume.internal.attachment;
+
+import org.jspecify.annotations.NullMarked;
