@@ -23,7 +23,9 @@ record DiskFile(String name, LoopDriver.Disk disk, long size)
   private static final int DIRECTORY_MODE = 0040700;
   private static final int FILE_MODE = 0100600;
   private static final Duration TTL = Duration.ofDays(1);
-  private static final int READERS = 16;
+
+  /** Each has a buffer for the largest request, and a process may serve many devices. */
+  private static final int READERS = 2;
 
   FuseFileSystem fileSystem() {
     return new FuseFileSystem(
@@ -37,7 +39,7 @@ record DiskFile(String name, LoopDriver.Disk disk, long size)
             failure instanceof AshlarException e && e.code() == ErrorCode.NO_SPACE
                 ? Errno.ENOSPC
                 : Errno.EIO,
-        EnumSet.of(FuseFileSystem.Feature.ASYNC_DIRECT_IO),
+        EnumSet.of(FuseFileSystem.Feature.ASYNC_DIRECT_IO, FuseFileSystem.Feature.BOUNDED_MEMORY),
         READERS);
   }
 

@@ -8,6 +8,7 @@ import dev.ashlar.linux.Libc;
 import dev.ashlar.mount.fuse.FuseDevice;
 import dev.ashlar.mount.linux.MountOptions;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -88,9 +89,11 @@ public final class LoopDriver {
   }
 
   private static void awaitEnd(FuseDevice fuse, Runnable onDetach) {
-    try {
+    try (fuse) {
       fuse.awaitUnmount();
       onDetach.run();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -42,6 +42,11 @@ public record FuseFileSystem(
     /** A signal to the caller may interrupt the thread of its operation. */
     INTERRUPTS,
     /** Direct I/O runs in parallel. Safe only for files that bypass the page cache. */
-    ASYNC_DIRECT_IO
+    ASYNC_DIRECT_IO,
+    /**
+     * Requests beyond a {@link RequestBudget} stay in the kernel. Safe only if none waits for a
+     * later one.
+     */
+    BOUNDED_MEMORY
   }
 }

@@ -6,7 +6,6 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import dev.ashlar.linux.Errno;
 import dev.ashlar.protocol.FileNames;
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
 /** One raw FUSE request. Offsets count from the end of its fuse_in_header. */
@@ -82,9 +81,5 @@ record FuseRequest(MemorySegment bytes) {
       case GETXATTR, LISTXATTR -> Math.max(Long.BYTES, intAt(0));
       default -> 4096;
     };
-  }
-
-  FuseRequest copy() {
-    return new FuseRequest(Arena.ofAuto().allocate(bytes.byteSize(), Long.BYTES).copyFrom(bytes));
   }
 }

@@ -33,6 +33,7 @@ final class RequestLoop {
   private final boolean interruptible;
   private final RunningRequests running = new RunningRequests();
   private final Semaphore inline;
+  private final @Nullable RequestBudget budget;
   private volatile @Nullable FuseObserver observer;
   private final Semaphore lockWaits = new Semaphore(MAX_LOCK_WAITS);
   private final CountDownLatch ended = new CountDownLatch(1);
@@ -52,6 +53,8 @@ final class RequestLoop {
     dispatcher = new Dispatcher(fs);
     interruptible = fs.features().contains(FuseFileSystem.Feature.INTERRUPTS);
     inline = new Semaphore(fs.readers() - 1);
+    budget =
+        fs.features().contains(FuseFileSystem.Feature.BOUNDED_MEMORY) ? new RequestBudget() : null;
   }
 
   /** Answers INIT, then starts the readers. */
@@ -60,7 +63,7 @@ final class RequestLoop {
     if (init == null) {
       throw new IOException("The file system was unmounted while it was starting");
     }
-    answer(init, FuseDevice.message(init.replyBytes()));
+    answer(init);
     for (int i = 0; i < fs.readers(); i++) {
       threads.execute(this::read);
     }
@@ -69,7 +72,6 @@ final class RequestLoop {
   private void read() {
     try {
       MemorySegment in = Arena.ofAuto().allocate(BUFFER_BYTES, FuseDevice.PAGE);
-      ByteBuffer out = FuseDevice.message(FuseDevice.MAX_IO_BYTES);
       for (FuseRequest request = device.receive(in);
           request != null;
           request = device.receive(in)) {
@@ -88,33 +90,48 @@ final class RequestLoop {
             }
           }
           default -> {
-            if (request.replyBytes() <= FuseDevice.MAX_IO_BYTES && inline.tryAcquire()) {
-              if (!answer(request, out) && request.opcode() == Opcode.READ) {
-                out =
-                    FuseDevice.message(FuseDevice.MAX_IO_BYTES); // abandoned I/O may still fill it
-              }
+            if (inline.tryAcquire()) {
+              answer(request);
               inline.release();
-            } else {
+            } else if (budget == null) {
               handOff(request, () -> {});
+            } else {
+              int bytes = (int) request.bytes().byteSize() + request.replyBytes();
+              budget.acquire(bytes);
+              handOff(request, () -> budget.release(bytes));
             }
           }
         }
       }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     } finally {
       ended.countDown();
     }
   }
 
   private void handOff(FuseRequest request, Runnable onDone) {
-    FuseRequest copy = request.copy();
-    ByteBuffer out = FuseDevice.message(copy.replyBytes());
+    int bytes = (int) request.bytes().byteSize();
+    ByteBuffer in = RequestBuffers.take(bytes).limit(bytes);
+    FuseRequest copy = new FuseRequest(MemorySegment.ofBuffer(in).copyFrom(request.bytes()));
     threads.execute(() -> {
-      answer(copy, out);
+      if (answer(copy)) {
+        RequestBuffers.give(in);
+      }
       onDone.run();
     });
   }
 
-  /** Returns whether the request succeeded. */
+  /** Returns whether the request succeeded. If not, abandoned I/O may still use its buffers. */
+  private boolean answer(FuseRequest request) {
+    ByteBuffer out = RequestBuffers.take(FuseDevice.OUT_HEADER + request.replyBytes());
+    boolean succeeded = answer(request, out);
+    if (succeeded || request.opcode() != Opcode.READ) {
+      RequestBuffers.give(out);
+    }
+    return succeeded;
+  }
+
   private boolean answer(FuseRequest request, ByteBuffer out) {
     out.limit(FuseDevice.OUT_HEADER + request.replyBytes()).position(FuseDevice.OUT_HEADER);
     FuseObserver measuring = observer;
