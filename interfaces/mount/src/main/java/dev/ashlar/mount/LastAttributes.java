@@ -25,6 +25,9 @@ final class LastAttributes {
   private final SequencedMap<Long, Attr> special = new LinkedHashMap<>();
   private final Map<Long, Open> openDirectories = new HashMap<>();
 
+  /** The top of the mount, which is never displaced. */
+  volatile @Nullable Attr root;
+
   synchronized void put(Attr attr) {
     SequencedMap<Long, Attr> table = NodeType.of(attr).isSpecial() ? special : ordinary;
     table.putLast(attr.inode(), attr);

@@ -3,9 +3,11 @@ package dev.ashlar.mount;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.linux.Errno;
 import dev.ashlar.mount.fuse.AttributeOperations;
 import dev.ashlar.mount.fuse.FuseCaller;
+import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -21,6 +23,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /** Reads and sets attributes. The kernel has checked the caller's permissions. */
 record MountAttributes(
@@ -32,6 +35,8 @@ record MountAttributes(
     MountVolumes volumes)
     implements AttributeOperations {
   private static final Duration RECENT = Duration.ofMillis(100);
+  private static final Duration LONG_TIMEOUT = Duration.ofHours(1);
+  private static final Duration ROOT_WAIT = Duration.ofSeconds(5);
 
   /** There is no fixed limit, but programs take zero for a full file system. */
   private static final long FREE_INODES = 1_000_000_000;
@@ -46,9 +51,38 @@ record MountAttributes(
     if (open != null && age.compareTo(RECENT) < 0) {
       return inodes.describe(open.file().attr(), Duration.ZERO, Inodes.TTL.minus(age));
     }
+    boolean bounded = node == FuseFileSystem.ROOT && retry.timeout().compareTo(LONG_TIMEOUT) > 0;
     return inodes.describe(
         ErrorNumbers.unlessRemoved(
-            () -> posix.getattr(inode), () -> inodes.last().ofRemoved(inode)));
+            () -> bounded ? rootAttributes(inode) : posix.getattr(inode),
+            () -> inodes.last().ofRemoved(inode)));
+  }
+
+  /**
+   * Falls back to the last known attributes during an outage. The kubelet calls stat on a mount
+   * point before it has it unmounted, and would otherwise wait as long as I/O does.
+   */
+  private Attr rootAttributes(long inode) throws AshlarException {
+    Attr last = inodes.last().root;
+    CompletableFuture<Attr> answer = new CompletableFuture<>();
+    Thread asking =
+        Thread.startVirtualThread(() -> {
+          try {
+            answer.complete(posix.getattr(inode));
+          } catch (AshlarException | RuntimeException e) {
+            answer.completeExceptionally(e);
+          }
+        });
+    try {
+      boolean answered =
+          Waits.await(
+              RealWorld.INSTANCE, answer, last == null ? Long.MAX_VALUE : ROOT_WAIT.toNanos());
+      Attr root = answered || last == null ? answer.join() : last;
+      inodes.last().root = root;
+      return root;
+    } finally {
+      asking.interrupt();
+    }
   }
 
   @Override
