@@ -52,7 +52,12 @@ final class Commands {
             new ConsoleCommand(),
             new MountCommand(HttpOption.INSTANCE),
             new UmountCommand(),
-            new VolumeCommand(List.of(MapAction.ACTION, MappedDevices.UNMAP, MappedDevices.MAPPED)),
+            new VolumeCommand(
+                List.of(
+                    MapAction.ACTION,
+                    MappedDevices.UNMAP,
+                    MappedDevices.MAPPED,
+                    MappedDevices.RESUME)),
             new NbdCommand(HttpOption.INSTANCE),
             new S3Command(HttpOption.INSTANCE),
             new InitCommand(),

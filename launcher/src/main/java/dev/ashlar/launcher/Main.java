@@ -7,6 +7,7 @@ import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.host.server.MaintenanceProcess;
 import dev.ashlar.volume.internal.mapping.ClientShutdown;
+import dev.ashlar.volume.internal.mapping.MappingProcesses;
 import java.util.List;
 
 /**
@@ -40,6 +41,9 @@ public final class Main {
     }
     if (arguments.length == 1 && arguments[0].equals(ClientShutdown.COMMAND)) {
       return ClientShutdown.run(terminal);
+    }
+    if (arguments.length > 0 && MappingProcesses.COMMANDS.contains(arguments[0])) {
+      return MappingProcesses.run(List.of(arguments), terminal);
     }
     return program(terminal).run(arguments);
   }

@@ -174,6 +174,10 @@ public final class Libc {
     callLong("getxattr", path, name, MemorySegment.NULL, 0);
   }
 
+  public static void removeXattr(Path path, String name) {
+    callInt("removexattr", path, name);
+  }
+
   public static void mount(String source, Path target, String type, long flags, String options) {
     callInt("mount", source, target, type, flags, options);
   }

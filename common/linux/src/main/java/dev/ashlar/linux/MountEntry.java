@@ -14,8 +14,19 @@ import java.util.List;
  * @param device MAJOR:MINOR
  * @param type such as ext4 or fuse.ashlar
  * @param source such as /dev/sda1
+ * @param root the file or directory of the file system that is mounted
+ * @param options those of this mount, such as ro and noexec
+ * @param superOptions those of the file system
  */
-public record MountEntry(int id, String device, String point, String type, String source) {
+public record MountEntry(
+    int id,
+    String device,
+    String point,
+    String type,
+    String source,
+    String root,
+    List<String> options,
+    List<String> superOptions) {
   private static final Path TABLE = Path.of("/proc/self/mountinfo");
 
   /**
@@ -41,7 +52,10 @@ public record MountEntry(int id, String device, String point, String type, Strin
                 fields.get(2),
                 fields.get(4).translateEscapes(),
                 fields.get(separator + 1),
-                fields.get(separator + 2)));
+                fields.get(separator + 2),
+                fields.get(3).translateEscapes(),
+                List.of(fields.get(5).split(",", -1)),
+                List.of(fields.getLast().split(",", -1))));
       }
     }
     return entries;

@@ -30,6 +30,13 @@ public final class Programs {
    * open. After {@link #TIMEOUT}, the cause of the failure is a {@link TimeoutException}.
    */
   public static Result run(List<String> command) throws IOException, InterruptedException {
+    return run(command, TIMEOUT);
+  }
+
+  /** Like {@link #run(List)}, with another timeout. */
+  public static Result run(List<String> command, Duration timeout)
+      throws IOException, InterruptedException {
+
     Path output = temporaryFile();
     Path errors = temporaryFile();
     try {
@@ -39,7 +46,7 @@ public final class Programs {
               .redirectError(errors.toFile())
               .start();
       process.getOutputStream().close();
-      if (!process.waitFor(TIMEOUT)) {
+      if (!process.waitFor(timeout)) {
         process.destroyForcibly();
         throw new IOException(command + " did not end", new TimeoutException());
       }

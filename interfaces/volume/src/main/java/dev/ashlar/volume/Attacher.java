@@ -65,8 +65,9 @@ final class Attacher {
     return new Retry(world, ioTimeout);
   }
 
-  ClientRegistration register(long inode, boolean writable) throws AshlarException {
-    return new ClientRegistration(catalog, inode, writable, endpoint, process);
+  ClientRegistration register(long inode, boolean writable, long attachment)
+      throws AshlarException {
+    return new ClientRegistration(catalog, inode, writable, attachment, endpoint, process);
   }
 
   /**

@@ -32,6 +32,9 @@ final class Catalog {
   /** A random token and a description of the latest writer. */
   static final String WRITER = "system.volume.writer";
 
+  /** Set by a gateway that waits for its turn to write. */
+  static final String WANTED = "system.volume.wanted";
+
   /** The name of the snapshot that a clone was made from. */
   static final String ORIGIN = "system.volume.origin";
 

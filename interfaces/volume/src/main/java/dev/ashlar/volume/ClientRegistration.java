@@ -3,7 +3,9 @@ package dev.ashlar.volume;
 import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.security.Credentials;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -24,6 +26,7 @@ final class ClientRegistration implements AutoCloseable {
 
   private final Catalog catalog;
   private final long inode;
+  private final long attachment;
   private final GatewayEndpoint endpoint;
   private final String token;
   private final long lockedByte;
@@ -35,9 +38,18 @@ final class ClientRegistration implements AutoCloseable {
   private String published = "";
   private boolean closed;
 
+  /**
+   * @param attachment see {@link VolumeHost#connectMapping}
+   */
   ClientRegistration(
-      Catalog catalog, long inode, boolean writable, GatewayEndpoint endpoint, String process)
+      Catalog catalog,
+      long inode,
+      boolean writable,
+      long attachment,
+      GatewayEndpoint endpoint,
+      String process)
       throws AshlarException {
+    this.attachment = attachment;
     this.catalog = catalog;
     this.inode = inode;
     this.endpoint = endpoint;
@@ -67,7 +79,9 @@ final class ClientRegistration implements AutoCloseable {
 
   /** Whether the volume was detached by force since this entry was created. */
   boolean wasDetached() throws AshlarException {
-    return !catalog.attribute(inode, ClientRegistry.DETACHED).equals(lastDetach);
+    return !catalog.attribute(inode, ClientRegistry.DETACHED).equals(lastDetach)
+        || (attachment != 0
+            && !Calls.attempt(() -> catalog.fs.getattr(attachment), ErrorCode.NOT_FOUND));
   }
 
   /** Stores changes, and restores an entry that has expired. Sends nothing if there are none. */

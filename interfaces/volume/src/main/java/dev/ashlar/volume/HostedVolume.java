@@ -7,6 +7,7 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -16,14 +17,22 @@ final class HostedVolume {
   private static final Logger LOG = LoggerFactory.getLogger(HostedVolume.class);
   private static final long POLL_NS = 1_000_000_000;
 
+  /** A volume counts as busy for this long after a request. */
+  private static final long BUSY_NS = 30_000_000_000L;
+
   enum Mode {
     WRITABLE,
-
+    /** Writable in turns with the clients of other gateways. */
+    SHARED,
     /** One version, read-only. */
     FIXED,
 
     /** For clients that reconnect after a forced detach: they can read, but never write. */
-    DETACHED
+    DETACHED;
+
+    boolean writes() {
+      return this == WRITABLE || this == SHARED;
+    }
   }
 
   /** Guarded by the host's monitor. */
@@ -34,10 +43,13 @@ final class HostedVolume {
   private final VolumeName name;
   private final long inode;
   private final Mode mode;
+  private final long attachment;
   private final FragmentedRanges fragmented;
   private final World.Signal closing;
   private final CompletableFuture<String> revoked = new CompletableFuture<>();
   private volatile @Nullable Parts parts;
+  private volatile long lastChangeNs;
+  private volatile boolean busy;
 
   /** Exactly one of {@code shared} and {@code fixed} is under the device. */
   private record Parts(
@@ -46,7 +58,8 @@ final class HostedVolume {
       @Nullable SharedVolume shared,
       @Nullable AttachedVolume fixed) {}
 
-  HostedVolume(VolumeHost host, VolumeName name, long inode, Mode mode) {
+  HostedVolume(VolumeHost host, VolumeName name, long inode, Mode mode, long attachment) {
+    this.attachment = attachment;
     this.host = host;
     this.name = name;
     this.inode = inode;
@@ -54,6 +67,7 @@ final class HostedVolume {
     attacher = host.attacher();
     fragmented = host.defragmenter.rangesOf(inode);
     closing = attacher.catalog().world.signal();
+    lastChangeNs = attacher.catalog().world.nanoTime() - BUSY_NS;
     var _ =
         revoked.thenAccept(reason -> LOG.warn("Disconnecting the clients of {}: {}", name, reason));
   }
@@ -88,14 +102,22 @@ final class HostedVolume {
     if (opened != null) {
       return opened;
     }
-    ClientRegistration registration = attacher.register(inode, mode == Mode.WRITABLE);
+    ClientRegistration registration = attacher.register(inode, mode.writes(), attachment);
+    LongSupplier memoryBytes = () -> host.memoryShare(busy);
     if (mode == Mode.FIXED) {
-      AttachedVolume fixed = host.volumes.attachReadOnly(name, host::memoryShare);
+      AttachedVolume fixed = host.volumes.attachReadOnly(name, memoryBytes);
       opened = new Parts(registration, fixed, null, fixed);
     } else {
       SharedVolume shared =
           new SharedVolume(
-              attacher, name, inode, host::memoryShare, registration, fragmented, revoked);
+              attacher,
+              name,
+              inode,
+              memoryBytes,
+              registration,
+              fragmented,
+              revoked,
+              mode == Mode.SHARED);
       opened =
           new Parts(
               registration, host.writeThrough ? new WriteThrough(shared) : shared, shared, null);
@@ -109,12 +131,14 @@ final class HostedVolume {
   private void watch(Parts watched) {
     try {
       while (!closing.await(POLL_NS) && !isRevoked()) {
+        long since = attacher.catalog().world.nanoTime() - BUSY_NS;
+        setBusy(mode == Mode.FIXED || lastChangeNs - since > 0 || fragmented.wasReadSince(since));
         try {
           if (watched.shared != null) {
             watched.shared.poll();
             requestDefragmentation(watched.shared);
           }
-          if (mode == Mode.WRITABLE && watched.registration.wasDetached()) {
+          if (mode.writes() && watched.registration.wasDetached()) {
             revoked.complete(VolumeHost.DETACHED);
           }
         } catch (AshlarException e) {
@@ -124,12 +148,19 @@ final class HostedVolume {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    } finally {
+      setBusy(false);
     }
+  }
+
+  private void setBusy(boolean now) {
+    host.busyVolumes.addAndGet(Boolean.compare(now, busy));
+    busy = now;
   }
 
   /** Requests background defragmentation, unless a writer holds the lease and does it itself. */
   private void requestDefragmentation(SharedVolume shared) {
-    if (mode == Mode.WRITABLE && !isRevoked() && !shared.holdsLease() && !fragmented.isEmpty()) {
+    if (mode.writes() && !isRevoked() && !shared.holdsLease() && !fragmented.isEmpty()) {
       host.defragmenter.request(name, inode, fragmented);
     }
   }
@@ -191,6 +222,7 @@ final class HostedVolume {
                 + VolumeHost.RECONNECT_WINDOW.toSeconds()
                 + " seconds after the detach");
       }
+      lastChangeNs = attacher.catalog().world.nanoTime();
       if (!writing) {
         startWriting();
       }

@@ -1,5 +1,6 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
@@ -22,6 +23,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * following --first write--> writing --the last client that wrote leaves--> following
  * writing   --only the background cleaner took over, and nothing is unflushed--> following
+ * writing   --it takes turns, and another gateway waits--> following
  * any       --fenced, detached by force, or removed--> revoked, which is final
  * </pre>
  */
@@ -36,12 +38,14 @@ final class SharedVolume implements BlockDevice {
   private final FragmentedRanges fragmented;
   private final FollowingVolume follower;
   private final CompletableFuture<String> revoked;
+  private final boolean takesTurns;
 
   /** Held while the lease is acquired or released. Taken before this object's monitor. */
   private final ReentrantLock transition = new ReentrantLock();
 
   private volatile @Nullable AttachedVolume writer;
   private volatile long size;
+  private volatile boolean handingOver;
 
   /** Guarded by {@code transition}. */
   private int writingClients;
@@ -57,6 +61,7 @@ final class SharedVolume implements BlockDevice {
 
   /**
    * @param revoked completed with a reason, by this object or its owner, to end all I/O
+   * @param takesTurns whether to ask for the lease, and to hand it over when asked
    */
   SharedVolume(
       Attacher attacher,
@@ -65,7 +70,9 @@ final class SharedVolume implements BlockDevice {
       LongSupplier memoryBytes,
       ClientRegistration registration,
       FragmentedRanges fragmented,
-      CompletableFuture<String> revoked) {
+      CompletableFuture<String> revoked,
+      boolean takesTurns) {
+    this.takesTurns = takesTurns;
     this.fragmented = fragmented;
     this.attacher = attacher;
     this.name = name;
@@ -182,10 +189,13 @@ final class SharedVolume implements BlockDevice {
   AttachedVolume requireWriter() throws AshlarException {
     requireNotRevoked();
     AttachedVolume current = writer;
-    if (current != null) {
+    if (current != null && !handingOver) {
       return current;
     }
-    Deadline deadline = new Deadline(attacher.catalog().world, Attacher.TAKEOVER_WAIT);
+    Deadline deadline =
+        new Deadline(
+            attacher.catalog().world,
+            takesTurns ? attacher.retry().timeout() : Attacher.TAKEOVER_WAIT);
     try {
       do {
         if (attacher.retry().call(this::tryAttach) && (current = writer) != null) {
@@ -205,13 +215,20 @@ final class SharedVolume implements BlockDevice {
       if (writer != null) {
         return true;
       }
-      if (registration.wasDetached()) {
-        revoked.complete(VolumeHost.DETACHED);
-        requireNotRevoked();
-      }
+      requireAttached();
+
       LeasedLog log = attacher.tryLease(name, inode).orElse(null);
       if (log == null) {
+        if (takesTurns && !isWanted()) {
+          attacher.catalog().setAttribute(inode, Catalog.WANTED, "");
+        }
         return false;
+      }
+      try {
+        requireAttached(); // this process may have paused since the check
+      } catch (AshlarException | RuntimeException e) {
+        log.close();
+        throw e;
       }
       follower.release();
       writer = attacher.serve(name, log, memoryBytes, false, fragmented);
@@ -219,6 +236,13 @@ final class SharedVolume implements BlockDevice {
       return true;
     } finally {
       transition.unlock();
+    }
+  }
+
+  private void requireAttached() throws AshlarException {
+    if (registration.wasDetached()) {
+      revoked.complete(VolumeHost.DETACHED);
+      requireNotRevoked();
     }
   }
 
@@ -267,13 +291,44 @@ final class SharedVolume implements BlockDevice {
     return writer != null;
   }
 
-  /** Notices a takeover while the clients are idle. */
-  void poll() {
+  /** Notices a takeover while the clients are idle, and another gateway's request for the lease. */
+  void poll() throws AshlarException {
     AttachedVolume current = writer;
-    if (current != null) {
-      var _ = wasReplaced(current);
+    if (current != null && !wasReplaced(current) && takesTurns && isWanted()) {
+      handOver();
     }
     follower.releaseIfIdle();
+  }
+
+  private boolean isWanted() throws AshlarException {
+    return attacher.catalog().attribute(inode, Catalog.WANTED).isPresent();
+  }
+
+  /** Holds new changes back, releases the lease, and leaves the other gateway time to take it. */
+  private void handOver() throws AshlarException {
+    transition.lock();
+    try {
+      handingOver = true;
+      for (AttachedVolume current = writer; current != null; current = writer) {
+        flush();
+        if (tryStopWriting(current)) {
+          detach(current);
+        }
+      }
+      attacher.catalog().removeAttribute(inode, Catalog.WANTED);
+      Waits.sleep(attacher.catalog().world, 2 * Deadline.MAX_PAUSE_MS);
+    } finally {
+      handingOver = false;
+      transition.unlock();
+    }
+  }
+
+  private synchronized boolean tryStopWriting(AttachedVolume current) {
+    if (flushedChanges < changes) {
+      return false;
+    }
+    stopWriting(current);
+    return true;
   }
 
   /** A client must call this before its first change. */

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The volumes that one gateway serves. Connections to a volume in the same mode share one device,
- * from the first to the last of them, and the devices share the memory equally. Thread-safe.
+ * from the first to the last of them, and the devices share the memory. Thread-safe.
  */
 public final class VolumeHost {
   static final String DETACHED = "it was detached with 'volume detach --force'";
@@ -22,12 +22,13 @@ public final class VolumeHost {
   /** Connections that arrive this soon after a forced detach are taken for its old clients. */
   static final Duration RECONNECT_WINDOW = Duration.ofSeconds(30);
 
-  private static final long MIN_VOLUME_MEMORY_BYTES = 2 << 20;
+  private static final long MIN_VOLUME_MEMORY_BYTES = 1 << 20;
 
   final Volumes volumes;
   final boolean writeThrough;
   final IdleDefragmenter defragmenter;
   final AtomicBoolean flushFailed = new AtomicBoolean();
+  final AtomicInteger busyVolumes = new AtomicInteger();
   private final World world;
   private final long memoryBytes;
   private volatile Attacher attacher;
@@ -43,7 +44,10 @@ public final class VolumeHost {
    */
   private record Revocation(HostedVolume volume, long ns, AtomicInteger connections) {}
 
-  private record Key(long inode, HostedVolume.Mode mode) {}
+  /**
+   * @param attachment see {@link #connectMapping}
+   */
+  private record Key(long inode, HostedVolume.Mode mode, long attachment) {}
 
   /**
    * @param writeThrough whether a change returns only once it is durable
@@ -74,17 +78,38 @@ public final class VolumeHost {
   public VolumeConnection connect(VolumeName name, boolean readOnly, String client)
       throws AshlarException {
     long inode = attacher.catalog().get(name).inode();
-    Key key = new Key(inode, mode(inode, readOnly));
+    Key key = new Key(inode, mode(inode, readOnly), 0);
+    try {
+      return connect(name, key, client);
+    } catch (AshlarException e) {
+      if (!readOnly && e.code() == ErrorCode.DATA_LOST) {
+        return connect(name, true, client); // falls back to an earlier state, and logs that
+      }
+      throw e;
+    }
+  }
+
+  private VolumeConnection connect(VolumeName name, Key key, String client) throws AshlarException {
     HostedVolume volume = join(name, key);
     try {
       return volume.connect(client, () -> leave(key, volume));
     } catch (AshlarException | RuntimeException e) {
       leave(key, volume);
-      if (!readOnly && e instanceof AshlarException known && known.code() == ErrorCode.DATA_LOST) {
-        return connect(name, true, client); // falls back to an earlier state, and logs that
-      }
       throw e;
     }
+  }
+
+  /**
+   * Connects a writer that then checks the {@link VolumeIdentity}, and so may write even right
+   * after a forced detach. Fails with DATA_LOST if the volume needs salvaging.
+   *
+   * @param shared hand the lease to another such writer that waits for it
+   * @param attachment the inode of a file whose removal detaches this writer; 0 for none
+   */
+  public VolumeConnection connectMapping(
+      VolumeName name, boolean shared, long attachment, String client) throws AshlarException {
+    HostedVolume.Mode mode = shared ? HostedVolume.Mode.SHARED : HostedVolume.Mode.WRITABLE;
+    return connect(name, new Key(attacher.catalog().get(name).inode(), mode, attachment), client);
   }
 
   private HostedVolume.Mode mode(long inode, boolean readOnly) throws AshlarException {
@@ -103,13 +128,13 @@ public final class VolumeHost {
   }
 
   private synchronized @Nullable Revocation recentRevocation(long inode) {
-    revocations.values().removeIf(old -> world.nanoTime() - old.ns > RECONNECT_WINDOW.toNanos());
-    noteRevocation(inode, hosted.get(new Key(inode, HostedVolume.Mode.WRITABLE)));
+    noteRevocation(inode, hosted.get(new Key(inode, HostedVolume.Mode.WRITABLE, 0)));
     return revocations.get(inode);
   }
 
   /** Call under the monitor, before the first of a revoked volume's connections leaves. */
   private void noteRevocation(long inode, @Nullable HostedVolume volume) {
+    revocations.values().removeIf(old -> world.nanoTime() - old.ns > RECONNECT_WINDOW.toNanos());
     Revocation known = revocations.get(inode);
     if (volume != null && volume.isRevoked() && (known == null || known.volume != volume)) {
       revocations.put(
@@ -127,7 +152,7 @@ public final class VolumeHost {
               + " volumes; raise its --memory or start another gateway");
     }
     if (volume == null || volume.isRevoked()) {
-      volume = new HostedVolume(this, name, key.inode, key.mode);
+      volume = new HostedVolume(this, name, key.inode, key.mode, key.attachment);
       hosted.put(key, volume);
     }
     volume.connections++;
@@ -158,6 +183,16 @@ public final class VolumeHost {
 
   long memoryShare() {
     return memoryBytes / Math.max(1, hosted.size());
+  }
+
+  /**
+   * Busy volumes divide half of the memory among themselves, so that many idle ones cost little.
+   */
+  long memoryShare(boolean busy) {
+    int sharers = busyVolumes.get();
+    return sharers == 0
+        ? memoryShare()
+        : memoryShare() / 2 + (busy ? memoryBytes / 2 / sharers : 0);
   }
 
   /** Whether completed writes have been dropped without a flush since the last call. */

@@ -24,11 +24,16 @@ public final class VolumeIdentity {
     return inode + "/" + detached + "/" + LeasedLog.storedToken(catalog, inode).lastWriter();
   }
 
+  /** Whether two identities differ by nothing but the writer. */
+  public static boolean continuesShared(String earlier, String current) {
+    return earlier.startsWith(current.substring(0, current.lastIndexOf('/') + 1));
+  }
+
   /** Whether two identities differ by nothing but a writer that listened on {@code gateway}. */
   public static boolean continues(String earlier, String current, SocketAddress gateway) {
     int writer = current.lastIndexOf('/') + 1;
     return current.equals(earlier)
-        || (earlier.startsWith(current.substring(0, writer))
+        || (continuesShared(earlier, current)
             && GatewayEndpoint.of(gateway).hasIssued(current.substring(writer)));
   }
 }

@@ -174,6 +174,7 @@ class VolumeGuestTest {
           kill -9 $(pid gateway); wait $writer
           kill -9 $(pid supervisor) $(pid gateway); write third & writer=$!
           [ "$(volume map vm1)" = $device ]; wait $writer
+          kill -9 $(pid supervisor); volume resume; write fourth
           volume resize vm1 128m; volume map vm1; echo "grown $(blockdev --getsize64 $device)"
           mount --bind /mnt /host/mnt; chroot /host /sbin/resize2fs $device; umount /host/mnt
           if volume unmap vm1; then exit 1; fi
@@ -201,7 +202,7 @@ class VolumeGuestTest {
       }
       rig.volume("export vm1 ./copy");
       rig.sh(
-          "e2fsck -fn copy; for file in first second third; do debugfs -R \"cat $file\" copy | cmp - <(seq 100000); done");
+          "e2fsck -fn copy; for file in first second third fourth; do debugfs -R \"cat $file\" copy | cmp - <(seq 100000); done");
     }
   }
 }

@@ -187,6 +187,103 @@ class VolumeMapTest {
   }
 
   @Test
+  void mappingsShareTheirProcessesAndEndOneByOne() {
+    rig.sh("for v in one two three; do ./ashlar volume create $v 8m; done");
+    String one = map("one");
+    String two = map("two");
+    String view = map("three --read-only");
+    String processes = mapped("pid, .[].gatewayPid");
+    assertEquals(2, processes.lines().distinct().count(), processes);
+    rig.sh(
+        """
+        exec 5< %1$s
+        ./ashlar volume detach --force one
+        if dd if=data of=%1$s bs=1M oflag=direct conv=notrunc,nocreat; then exit 1; fi
+        ./ashlar volume unmap --force one
+        dd if=data of=$(./ashlar volume map --driver loop one) bs=1M oflag=direct
+        if dd if=%1$s of=/dev/null count=1 iflag=direct; then exit 1; fi
+        dd if=data of=%2$s bs=1M oflag=direct
+        ./ashlar volume unmap two
+        cmp -n 4M /dev/zero %3$s
+        """
+            .formatted(one, two, view));
+    assertEquals(
+        processes.lines().distinct().toList(),
+        mapped("pid, .[].gatewayPid").lines().distinct().toList());
+    rig.sh("./ashlar volume unmap one; ./ashlar volume unmap three; [ \"$(ls m)\" = lock ]");
+  }
+
+  @Test
+  void unmountWritesTheCacheOfAPartitionAndSparesOtherMounts() {
+    rig.volume("create parted 64m");
+    String device = map("parted");
+    rig.sh(
+        """
+        addpart %1$s 1 2048 100000; mkfs.ext4 -q %1$sp1
+        mkdir other; mount %1$sp1 mnt; mount %1$sp1 other; cp data other/
+        if ./ashlar volume unmap parted --unmount other; then exit 1; fi
+        cp data mnt/last; ./ashlar volume unmap parted --unmount mnt
+        ./ashlar volume export parted ./copy; mount -o loop,offset=1M copy mnt; cmp data mnt/last
+        """
+            .formatted(device));
+    rig.volume("create unshared 8m");
+    map("unshared");
+    rig.mustFail("./ashlar volume map unshared --shared", "unmap it first");
+  }
+
+  @Test
+  void stalledMappingDelaysNoOther() throws IOException {
+    rig.sh("./ashlar volume create stalled 256m; ./ashlar volume create quick 8m");
+    String stalled = map("stalled");
+    String quick = map("quick");
+    rig.gateway("holder");
+    VolumeRig.Job holder =
+        rig.background(
+            "exec qemu-io -f raw -c 'write 0 4k' -c 'sleep 600000' $(uri holder stalled)");
+    Await.until(
+        "the lease",
+        VolumeRig.LIMIT,
+        () ->
+            !rig.sh("./ashlar volume info stalled --json | jq -r .servedBy")
+                .strip()
+                .equals("null"));
+    rig.background("exec dd if=/dev/zero of=" + stalled + " bs=200M count=1 oflag=direct");
+    String waiting =
+        "[ $(awk '{ print $2 }' /sys/block/"
+            + stalled.substring("/dev/".length())
+            + "/inflight) != 0 ]";
+    rig.sh("until " + waiting + "; do sleep 0.1; done");
+    rig.sh(
+        "dd if=data of=" + quick + " bs=1M oflag=direct; ./ashlar volume unmap quick; " + waiting);
+    holder.signal("KILL");
+  }
+
+  @Test
+  void sharedMappingsWriteInTurnsUntilTheirFileIsRemoved() {
+    rig.volume("create turns 8m");
+    rig.sh("sed 's|$d/m |$d/n |' ashlar > elsewhere; ./ashlar put data /right");
+    String here = map("turns --shared");
+    try {
+      String there =
+          rig.sh("sh elsewhere volume map --driver loop turns --shared --while /right").strip();
+      rig.sh(
+          """
+          exec 5< %2$s
+          put() { dd if=data of=$1 bs=64k skip=$2 seek=$2 count=$3 oflag=direct conv=notrunc,nocreat; }
+          put %1$s 0 1; put %2$s 1 1; put %1$s 2 1
+          put %1$s 3 30 & put %2$s 33 31; wait $!
+          for device in %1$s %2$s; do dd if=$device bs=1M count=4 iflag=direct | cmp - data; done
+          put %1$s 0 1; ./ashlar rm /right
+          if put %2$s 0 1; then exit 1; fi
+          put %1$s 0 1
+          """
+              .formatted(here, there));
+    } finally {
+      rig.attempt("sh elsewhere volume unmap --force turns");
+    }
+  }
+
+  @Test
   void badInputLeavesNoMapping() {
     rig.tryVolume("import - short", new byte[] {1}).mustSucceed();
     rig.mustFail("./ashlar volume map missing", "does not exist");

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** Starts a mount or a mapping in a process that outlives the command. */
@@ -21,9 +22,15 @@ public final class BackgroundProcess {
    * @param kind "mount" or "mapping"
    * @param subject the mount point or the volume
    * @param ready recognises the line that reports success
+   * @param onReady receives that line
    */
   public static int start(
-      String kind, String subject, List<String> command, Predicate<String> ready, Terminal terminal)
+      String kind,
+      String subject,
+      List<String> command,
+      Predicate<String> ready,
+      Consumer<String> onReady,
+      Terminal terminal)
       throws IOException, InterruptedException {
     ProcessBuilder builder = new ProcessBuilder(ClientUnits.inScope(kind, subject, command));
     if (System.getProperty("java.class.path").startsWith("/")) {
@@ -42,7 +49,7 @@ public final class BackgroundProcess {
       for (String line = output.readLine(); line != null; line = output.readLine()) {
         if (ready.test(line)) {
           Runtime.getRuntime().removeShutdownHook(cancel);
-          terminal.out().println(line);
+          onReady.accept(line);
           return ExitCode.GOOD;
         }
         terminal.err().println(line);

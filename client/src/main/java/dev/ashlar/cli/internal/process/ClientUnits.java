@@ -26,7 +26,7 @@ public final class ClientUnits {
    */
   static List<String> inScope(String kind, String subject, List<String> command)
       throws IOException, InterruptedException {
-    if (!isManaged() || isShuttingDown() || !startUnmountService()) {
+    if (!prepareScope()) {
       return command;
     }
     List<String> wrapped =
@@ -35,6 +35,11 @@ public final class ClientUnits {
     wrapped.add("--description=Ashlar " + kind + " " + subject);
     wrapped.addAll(command);
     return wrapped;
+  }
+
+  /** Returns whether a process that starts now gets a scope of its own. */
+  public static boolean prepareScope() throws IOException, InterruptedException {
+    return isManaged() && !isShuttingDown() && startUnmountService();
   }
 
   /** A container may see the host's /run, but its process ids mean nothing to that systemd. */

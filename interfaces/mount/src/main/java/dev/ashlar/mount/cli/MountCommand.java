@@ -251,6 +251,7 @@ public final class MountCommand extends DescribedCommand {
         JavaCommand.server(JavaCommand.Kind.FULL, MEMORY, arguments),
         line ->
             line.startsWith(READY) || (in.has("wait-in-background") && line.startsWith(WAITING)),
+        in.terminal().out()::println,
         in.terminal());
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.mount.linux;
 
 import dev.ashlar.linux.Errno;
+import dev.ashlar.linux.FileStat;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
 import java.io.IOException;
@@ -58,6 +59,24 @@ public record KernelMount(Path target, String type, String device) {
         .filter(entry -> entry.point().equals(target.toString()))
         .map(entry -> new KernelMount(target, entry.type(), entry.device()))
         .reduce((_, upper) -> upper);
+  }
+
+  /**
+   * Replaces a directory on which nothing is mounted here by a new one. That removes the mounts
+   * that other namespaces have on it.
+   */
+  public static void removeCopies(Path directory) throws IOException {
+    try {
+      FileStat stat = Libc.stat(directory);
+      Libc.rmdir(directory);
+      Libc.mkdir(directory, 0700);
+      Libc.chown(directory, stat.uid(), stat.gid());
+      Libc.chmod(directory, stat.mode() & 07777);
+    } catch (Errno e) {
+      if (e.number() != Errno.ENOENT && e.number() != Errno.ENOTEMPTY) {
+        throw new IOException("Cannot " + e.getMessage(), e);
+      }
+    }
   }
 
   /** Whether the process that served this mount has ended. */

@@ -34,6 +34,11 @@ public record MountSet(List<Path> devices, Set<String> types) {
     return members;
   }
 
+  /** The mount points in this namespace. */
+  public List<Path> points() throws IOException {
+    return select(MountEntry.all()).stream().map(entry -> Path.of(entry.point())).toList();
+  }
+
   /** The source may be a link, as in /dev/mapper. btrfs does not report its device's number. */
   private boolean matches(MountEntry entry) {
     String name = link(Path.of("/sys/dev/block", entry.device())).replaceAll(".*/", "/dev/");

@@ -147,7 +147,8 @@ public final class VolumeCommand extends CompoundCommand {
         "bin/ashlar volume send vm1@tuesday --since monday > vm1.stream",
         "bin/ashlar volume receive vm1 < vm1.stream",
         "bin/ashlar volume unmap vm1",
-        "bin/ashlar volume mapped");
+        "bin/ashlar volume mapped",
+        "bin/ashlar volume resume");
     this.extraActions = List.copyOf(extraActions);
   }
 

@@ -1,5 +1,7 @@
 package dev.ashlar.volume.nbd;
 
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.ProtocolException;
@@ -17,7 +19,10 @@ public record OpenExport(SocketChannel socket, long size, int flags) {
   private static final int REPLY_HEADER_BYTES = 20;
   private static final int MAX_REPLY_BYTES = 1 << 16;
 
-  /** Negotiates an export on a blocking socket, and closes the socket if that fails. */
+  /**
+   * Negotiates an export on a blocking socket, and closes the socket if that fails. A refusal by
+   * the server's policy has the code PERMISSION.
+   */
   public static OpenExport negotiate(SocketChannel socket, String export) throws IOException {
     try {
       if (receive(socket, GREETING_BYTES).getLong() != Nbd.INIT_MAGIC) {
@@ -49,7 +54,9 @@ public record OpenExport(SocketChannel socket, long size, int flags) {
       } else if (type == Nbd.REP_ACK && export != null) {
         return export;
       } else {
-        throw new IOException(StandardCharsets.UTF_8.decode(body).toString());
+        throw new AshlarException(
+            type == Nbd.REP_ERR_POLICY ? ErrorCode.PERMISSION : ErrorCode.UNAVAILABLE,
+            StandardCharsets.UTF_8.decode(body).toString());
       }
     }
   }

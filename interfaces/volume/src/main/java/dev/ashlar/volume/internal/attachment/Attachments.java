@@ -5,11 +5,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -132,17 +134,20 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
    * partitioned one looks like one that has let go. The gateway of any other watches its link.
    */
   public void detach(Attachment attachment) throws AshlarException {
-    if (attachment.access == Access.EXCLUSIVE && exists()) {
-      Calls.attempt(
-          () ->
-              volumes.detachByForce(
-                  volume, attachment.directory, attachment.name, attachment.inode),
-          ErrorCode.CONFLICT,
-          ErrorCode.NOT_FOUND);
-    } else {
-      Calls.attempt(() -> fs.unlink(attachment.directory, attachment.name), ErrorCode.NOT_FOUND);
-      removeEmptyDirectory();
-    }
+    Long log = Calls.orNull(() -> volumes.identity(volume), ErrorCode.NOT_FOUND);
+    Command.Unlink link = new Command.Unlink(attachment.directory, attachment.name);
+    Calls.Action<AshlarException> change =
+        () -> {
+          if (log != null && attachment.access == Access.EXCLUSIVE) {
+            volumes.detachByForce(volume, link.parent(), link.name(), attachment.inode);
+          } else if (log != null && fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
+            fs.detach(new Command.Detach(link, attachment.inode, log, List.of()));
+          } else {
+            fs.unlink(link.parent(), link.name());
+          }
+        };
+    Calls.attempt(change, ErrorCode.CONFLICT, ErrorCode.NOT_FOUND);
+    removeEmptyDirectory();
   }
 
   public void detachAll() throws AshlarException {
@@ -153,10 +158,6 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
         detach(attachment);
       }
     } while (page.size() == PAGE);
-  }
-
-  private boolean exists() throws AshlarException {
-    return Calls.attempt(() -> volumes.identity(volume), ErrorCode.NOT_FOUND);
   }
 
   private void removeEmptyDirectory() throws AshlarException {

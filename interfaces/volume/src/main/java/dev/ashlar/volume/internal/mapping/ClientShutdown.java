@@ -97,8 +97,10 @@ public final class ClientShutdown {
           obstacle.get() + "; the clients keep running. Release it, then stop them again");
     }
     for (Mapping mapping : mappings) {
-      try (Mapping.Lock _ = Mapping.lock(mapping.directory())) {
-        mapping.remove(false);
+      try (MappingLock _ = MappingLock.of(mapping.directory())) {
+        if (mapping.isCurrent()) {
+          mapping.remove(false);
+        }
       }
     }
   }

@@ -4,11 +4,8 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.process.BackgroundProcess;
-import dev.ashlar.cli.internal.process.JavaCommand;
+import dev.ashlar.cli.internal.process.ClientUnits;
 import dev.ashlar.cli.internal.process.Logs;
-import dev.ashlar.cli.internal.process.ShutdownHook;
-import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.mount.block.LocalDevice;
@@ -27,8 +24,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -42,20 +39,21 @@ public final class MapAction {
               VolumeAction.flag("read-only", "refuse writes, and show the volume as it is now"),
               VolumeAction.option(
                   "driver", "DRIVER", "nbd or loop; default: nbd if the kernel has it"),
-              VolumeAction.option(
-                  "io-timeout",
-                  "DURATION",
-                  "how long I/O waits for the cluster or the gateway; default 10m"),
+              MappingProcesses.IO_TIMEOUT,
               VolumeAction.option(
                   "link",
                   "PATH",
                   "create a symbolic link that leads to the device while it is mapped"),
-              VolumeAction.flag("foreground", "keep running until unmapped, and log to stderr"),
-              VolumeAction.option("log", "FILE", "default ~/.local/state/ashlar/map-NAME.log")),
+              VolumeAction.flag(
+                  "shared", "let several hosts map it, and write in turns; use only with O_DIRECT"),
+              VolumeAction.option(
+                  "while",
+                  "PATH",
+                  "with --shared: fail all I/O once this file of the cluster is removed"),
+              VolumeAction.flag(
+                  "foreground", "share no process, keep running until unmapped, and log to stderr"),
+              MappingProcesses.LOG),
           call -> new MapAction(call).run());
-
-  private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(256, 8, 512);
-  private static final Duration DEFAULT_IO_TIMEOUT = Duration.ofMinutes(10);
 
   /** Long enough for the lease of a dead writer to expire. */
   private static final Duration WRITER_WAIT = Duration.ofSeconds(20);
@@ -63,25 +61,26 @@ public final class MapAction {
   private final VolumeCall call;
   private final Invocation in;
   private final VolumeName name;
-  private final String cluster;
+  private final MappingProcesses.Settings settings;
   private final boolean readOnly;
-  private final Duration ioTimeout;
+
   private final String driver;
   private final @Nullable Path link;
+  private @Nullable GroupSupervisor foreground;
 
   private MapAction(VolumeCall call) throws UsageException, IOException {
     this.call = call;
     in = call.invocation();
     name = call.name(0);
-    cluster = String.join(",", Connection.config(in).masters());
+    settings = MappingProcesses.Settings.of(in);
     Credentials credentials = CredentialsOption.loadForServing(in);
     readOnly =
         in.has("read-only")
             || name.isSnapshot()
             || (credentials != null && credentials.identity().readOnly());
-    ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
-    if (ioTimeout.toSeconds() < 1) {
-      throw new UsageException("--io-timeout must be at least 1s");
+
+    if (in.has("while") && !in.has("shared")) {
+      throw new UsageException("--while needs --shared");
     }
     driver = in.text("driver", "auto");
     if (!List.of("auto", "nbd", "loop").contains(driver)) {
@@ -107,86 +106,67 @@ public final class MapAction {
 
   private int run() throws UsageException, IOException, InterruptedException {
     requireRoot();
-    if (!in.has("foreground")) {
-      List<String> arguments =
-          new ArrayList<>(
-              List.of(
-                  "volume",
-                  "map",
-                  name.toString(),
-                  "--foreground",
-                  "--driver=" + driver,
-                  "--log=" + logFile()));
-      arguments.addAll(gatewayOptions());
-      if (link != null) {
-        arguments.add("--link=" + link);
-      }
-      return BackgroundProcess.start(
-          "mapping",
-          name.toString(),
-          JavaCommand.server(JavaCommand.Kind.MASTER, MEMORY, arguments),
-          line -> line.startsWith("/dev/"),
-          in.terminal());
-    }
-    if (in.has("log")) {
-      Logs.toFile(logFile());
-    } else {
-      Logs.toStandardError();
-    }
     String recorded = recordedCluster();
     Path directory =
-        Mapping.directory(Mapping.root(in.terminal()), recorded, name.toString(), readOnly);
-    MappingSupervisor supervisor;
-    try (Mapping.Lock _ = Mapping.lock(directory)) {
-      Mapping mapping = new Mapping(directory, recorded, name.toString(), readOnly, identity());
-      Optional<LocalDevice> device = mapping.device();
-      if (device.isPresent() && mapping.supervisor().process().isPresent()) {
-        if (!continuesRecord(mapping)) {
-          throw new FailedException(
-              device.get().path()
-                  + " shows an earlier state of "
-                  + name
-                  + "; run 'ashlar volume unmap "
-                  + device.get().path()
-                  + "' first");
-        }
-        if (!readOnly) {
-          try (call) {
-            device.get().grow(mapping.label(), call.volumes().info(name).sizeBytes());
-          }
-        }
-        publish(mapping, device.get());
-        return ExitCode.GOOD;
+        Mapping.directory(root(), List.of(recorded, name.toString(), String.valueOf(readOnly)));
+    try (call;
+        MappingLock _ = MappingLock.ofCommands(directory);
+        MappingLock _ = MappingLock.of(directory)) {
+      Mapping mapping = Mapping.load(directory).orElse(null);
+      if (mapping == null || !reuse(mapping)) {
+        mapping = create(directory, recorded);
       }
-      supervisor =
-          new MappingSupervisor(
-              mapping, new MappingGateway(mapping, gatewayOptions()), this::identity, ioTimeout);
       publish(
           mapping,
-          device.isPresent() && isResumable(mapping, device.get())
-              ? resume(mapping, supervisor)
-              : create(mapping, supervisor));
-      ShutdownHook.onStop(supervisor::terminate);
-      ShutdownHook.install();
+          mapping
+              .device()
+              .orElseThrow(() ->
+                  new FailedException("The new device is not listed in /sys/block; mount /sys")));
     }
-    supervisor.awaitEnd();
-    supervisor.stop();
+    if (foreground != null) {
+      foreground.awaitEnd();
+    }
     return ExitCode.GOOD;
   }
 
-  private static boolean continuesRecord(Mapping mapping) throws IOException {
-    return Mapping.load(mapping.directory())
-        .filter(previous -> previous.continuesAs(mapping.identity()))
-        .isPresent();
+  private Path root() {
+    return Mapping.root(in.terminal());
   }
 
-  /** Decides about the device of a mapping whose supervisor died. One that is idle is replaced. */
-  private boolean isResumable(Mapping mapping, LocalDevice device) throws IOException {
-    if (device.driver() == LocalDevice.Driver.NBD && continuesRecord(mapping)) {
+  /** Keeps or resumes an earlier mapping if that is possible, and otherwise removes it. */
+  private boolean reuse(Mapping earlier) throws UsageException, IOException, InterruptedException {
+    LocalDevice device = earlier.device().orElse(null);
+    boolean served = earlier.supervisor().process().isPresent();
+    if (device != null
+        && (served || device.driver() == LocalDevice.Driver.NBD)
+        && earlier.continues(call.fs())) {
+      if (in.has("shared") && !readOnly && !earlier.access().equals(access())) {
+        throw new FailedException(
+            name
+                + " is mapped as "
+                + device.path()
+                + " with another --shared or --while; unmap it first");
+      }
+      if (!served) {
+        serve(earlier);
+      }
+      if (!readOnly) {
+        device.grow(earlier.label(), call.volumes().info(name).sizeBytes());
+      }
       return true;
     }
-    Optional<String> usage = device.usage();
-    if (usage.isPresent()) {
+    if (device != null && served) {
+      throw new FailedException(
+          device.path()
+              + " shows an earlier state of "
+              + name
+              + "; run 'ashlar volume unmap "
+              + device.path()
+              + "' first");
+    }
+    Optional<String> usage = device == null ? Optional.empty() : device.usage();
+    if (device != null && usage.isPresent()) {
+      device.detach(); // ends the I/O that an NBD device holds back
       throw new FailedException(
           "The earlier mapping of "
               + name
@@ -196,28 +176,75 @@ public final class MapAction {
               + usage.get()
               + "; release it, then map again");
     }
+    earlier.remove(true);
     return false;
   }
 
-  private static LocalDevice resume(Mapping mapping, MappingSupervisor supervisor)
-      throws IOException, InterruptedException {
-    mapping.supervisor().claim();
-    return supervisor.start(LocalDevice.Driver.NBD);
-  }
-
-  private LocalDevice create(Mapping mapping, MappingSupervisor supervisor)
+  private Mapping create(Path directory, String recordedCluster)
       throws UsageException, IOException, InterruptedException {
     LocalDevice.Driver chosen = chooseDriver();
-    mapping.remove(false);
-    requireMappable(mapping);
-    mapping.save();
+    MappingGroup group =
+        new MappingGroup(in.has("foreground") ? directory : Mapping.directory(root(), groupKey()));
+    requireMappable(group);
+
+    Mapping mapping =
+        new Mapping(
+            directory,
+            recordedCluster,
+            name.toString(),
+            access(),
+            VolumeIdentity.of(call.fs(), name, !readOnly),
+            directory.getFileName() + "-" + UUID.randomUUID().toString().substring(0, 8),
+            chosen,
+            group);
     try {
-      mapping.supervisor().claim();
-      return supervisor.start(chosen);
+      serve(mapping);
+      requireOnlyWriter(
+          group, Duration.ZERO); // another host may have passed the check at the same time
+      return mapping;
     } catch (IOException | RuntimeException e) {
       mapping.remove(true);
       throw e;
     }
+  }
+
+  private Mapping.Access access() throws UsageException, IOException {
+    long attachment =
+        in.has("while") ? call.fs().resolve(in.text("while", ""), false).attr().inode() : 0;
+    return new Mapping.Access(readOnly, in.has("shared"), attachment);
+  }
+
+  /**
+   * What mappings must have in common to share their processes. Without a scope of their own, those
+   * end with the service that has started them.
+   */
+  private List<String> groupKey() throws IOException, InterruptedException {
+    List<String> key = new ArrayList<>(settings.arguments());
+    key.add(in.has("log") ? MappingProcesses.logFile(in).toString() : "");
+    key.add(System.getProperty("java.class.path"));
+    key.add(Files.readSymbolicLink(Path.of("/proc/self/ns/net")).toString());
+    key.add(ClientUnits.prepareScope() ? "" : Files.readString(Path.of("/proc/self/cgroup")));
+    return key;
+  }
+
+  private void serve(Mapping mapping) throws UsageException, IOException, InterruptedException {
+    MappingGroup group = mapping.group();
+    if (mapping.hasOwnProcesses() && in.has("foreground")) {
+      if (in.has("log")) {
+        Logs.toFile(MappingProcesses.logFile(in));
+      } else {
+        Logs.toStandardError();
+      }
+      mapping.save();
+      foreground = new GroupSupervisor(group, settings);
+      foreground.serve(mapping);
+      return;
+    }
+    try (MappingLock _ = mapping.hasOwnProcesses() ? null : MappingLock.of(group.directory())) {
+      mapping.save();
+      MappingProcesses.requireSupervisor(group, in);
+    }
+    group.send(MappingGroup.Request.SERVE, mapping);
   }
 
   private LocalDevice.Driver chooseDriver() throws FailedException, InterruptedException {
@@ -232,86 +259,70 @@ public final class MapAction {
   }
 
   /** Without this check, a second writer would learn of the first only from I/O errors. */
-  private void requireMappable(Mapping mapping) throws UsageException, IOException {
-    try (call) {
-      VolumeInfo info = call.volumes().info(name);
-      if (info.sizeBytes() % LocalDevice.SECTOR_BYTES != 0) {
-        long rounded =
-            Math.ceilDiv(info.sizeBytes(), LocalDevice.SECTOR_BYTES) * LocalDevice.SECTOR_BYTES;
-        throw new FailedException(
-            "The size of "
-                + name
-                + " is not a multiple of 512 bytes, so a block device would hide its end; run 'ashlar volume resize "
-                + name.volume()
-                + " "
-                + rounded
-                + "' first");
+  private void requireMappable(MappingGroup group) throws UsageException, IOException {
+    VolumeInfo info = call.volumes().info(name);
+    if (info.sizeBytes() % LocalDevice.SECTOR_BYTES != 0) {
+      long rounded =
+          Math.ceilDiv(info.sizeBytes(), LocalDevice.SECTOR_BYTES) * LocalDevice.SECTOR_BYTES;
+      throw new FailedException(
+          "The size of "
+              + name
+              + " is not a multiple of 512 bytes, so a block device would hide its end; run 'ashlar volume resize "
+              + name.volume()
+              + " "
+              + rounded
+              + "' first");
+    }
+    requireOnlyWriter(group, WRITER_WAIT);
+  }
+
+  private void requireOnlyWriter(MappingGroup group, Duration wait)
+      throws UsageException, IOException {
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, wait);
+    while (!readOnly) {
+      Optional<String> writer = otherWriter(call.volumes().info(name), group);
+      if (writer.isEmpty()) {
+        return;
       }
-      Deadline deadline = new Deadline(RealWorld.INSTANCE, WRITER_WAIT);
-      for (Optional<String> writer = otherWriter(info, mapping);
-          !readOnly && writer.isPresent();
-          writer = otherWriter(call.volumes().info(name), mapping)) {
-        if (!deadline.pause()) {
-          throw new FailedException(
-              "Volume "
-                  + name
-                  + " is attached by "
-                  + writer.get()
-                  + "; disconnect its clients first, or add --read-only");
-        }
+      if (!deadline.pause()) {
+        throw new FailedException(
+            "Volume "
+                + name
+                + " is attached by "
+                + writer.get()
+                + "; disconnect its clients first, or add --read-only");
       }
     }
   }
 
   /** Finds another writer. A writable mapping counts even without a lease, due to its cache. */
-  private static Optional<String> otherWriter(VolumeInfo info, Mapping mapping) {
+  private Optional<String> otherWriter(VolumeInfo info, MappingGroup group) {
+    List<String> sharers =
+        info.clients().stream()
+            .filter(client ->
+                in.has("shared")
+                    && String.valueOf(client.address()).endsWith(MappingExports.SHARED_CLIENT))
+            .map(VolumeInfo.Client::gateway)
+            .toList();
     Stream<String> mappings =
         info.clients().stream()
             .filter(client -> !client.readOnly())
             .map(VolumeInfo.Client::gateway)
-            .filter(Mapping::isPrivateGateway);
+            .filter(MappingGroup::isPrivateGateway);
     return Stream.concat(Stream.ofNullable(info.servedBy()), mappings)
-        .filter(gateway -> !gateway.contains(mapping.label()))
+        .filter(gateway -> !gateway.contains(group.name()) && !sharers.contains(gateway))
         .findFirst();
   }
 
   /** The masters under which the volume is mapped already. Some may have changed since. */
   private String recordedCluster() throws IOException {
-    List<String> masters = List.of(cluster.split(",", -1));
-    return Mapping.all(Mapping.root(in.terminal())).stream()
+    List<String> masters = List.of(settings.cluster().split(",", -1));
+    return Mapping.all(root()).stream()
         .filter(mapping -> mapping.volume().equals(name.toString()))
         .map(Mapping::cluster)
         .filter(known -> Stream.of(known.split(",", -1)).anyMatch(masters::contains))
         .findFirst()
-        .orElse(cluster);
-  }
-
-  /** Fetches the volume's identity and disconnects, because only the gateway needs the cluster. */
-  private String identity() throws IOException {
-    try (call) {
-      return VolumeIdentity.of(call.fs(), name, !readOnly);
-    } catch (UsageException e) {
-      throw new IllegalStateException("The options were checked at the start", e);
-    }
-  }
-
-  /** Returns the gateway's options, with absolute paths: it has another working directory. */
-  private List<String> gatewayOptions() {
-    List<String> options =
-        new ArrayList<>(
-            List.of(
-                "--cluster=" + cluster,
-                "--credentials=" + Objects.toString(CredentialsOption.directoryForServing(in), ""),
-                "--io-timeout=" + ioTimeout.toSeconds() + "s"));
-    if (readOnly) {
-      options.add("--read-only");
-    }
-    return options;
-  }
-
-  private Path logFile() throws FailedException {
-    return Logs.prepareFile(
-        Logs.chosenFile(in, "map-" + name + (in.has("read-only") ? "-read-only" : "") + ".log"));
+        .orElse(settings.cluster());
   }
 
   private void publish(Mapping mapping, LocalDevice device) throws IOException {

@@ -5,7 +5,11 @@ import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.Programs;
 import dev.ashlar.mount.block.LocalDevice;
+import dev.ashlar.mount.linux.KernelMount;
+import dev.ashlar.mount.linux.MountSet;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.cli.VolumeAction;
 import dev.ashlar.volume.cli.VolumeCall;
@@ -17,9 +21,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** {@code volume unmap} and {@code volume mapped}. Neither needs the cluster. */
+/**
+ * {@code volume unmap}, {@code volume mapped} and {@code volume resume}. None needs the cluster.
+ */
 public final class MappedDevices {
   public static final VolumeAction UNMAP =
       VolumeAction.of(
@@ -27,7 +34,11 @@ public final class MappedDevices {
           "remove a block device that is not in use",
           MappedDevices::unmap,
           VolumeAction.flag(
-              "force", "also if the device is in use; data in the kernel's cache is lost"));
+              "force", "also if the device is in use; data in the kernel's cache is lost"),
+          VolumeAction.option(
+              "unmount",
+              "DIR",
+              "unmount DIR and write the cache; then only a mount of this namespace keeps the device"));
   public static final VolumeAction MAPPED =
       VolumeAction.of(
           "mapped",
@@ -35,8 +46,18 @@ public final class MappedDevices {
           MappedDevices::list,
           VolumeCall.JSON);
 
+  public static final VolumeAction RESUME =
+      VolumeAction.of(
+          "resume",
+          "reconnect the NBD devices whose supervisor has died",
+          MappedDevices::resume,
+          MappingProcesses.IO_TIMEOUT,
+          MappingProcesses.LOG);
+
   /** udev opens a device briefly after each writer has closed it. */
   private static final Duration IDLE_WAIT = Duration.ofSeconds(3);
+
+  private static final Duration FLUSH_TIMEOUT = Duration.ofDays(30);
 
   /**
    * A mapping as {@code mapped} prints it.
@@ -56,7 +77,7 @@ public final class MappedDevices {
     static Row of(Mapping mapping) throws IOException {
       Optional<LocalDevice> device = mapping.device();
       Long pid = mapping.supervisor().process().map(ProcessHandle::pid).orElse(null);
-      Long gatewayPid = mapping.gateway().process().map(ProcessHandle::pid).orElse(null);
+      Long gatewayPid = mapping.group().gateway().process().map(ProcessHandle::pid).orElse(null);
       String state =
           pid == null
               ? "stopped"
@@ -65,7 +86,7 @@ public final class MappedDevices {
           mapping.volume(),
           device.map(found -> found.path().toString()).orElse(null),
           device.map(found -> found.driver().toString()).orElse(null),
-          mapping.readOnly(),
+          mapping.access().readOnly(),
           state,
           pid,
           gatewayPid,
@@ -103,26 +124,80 @@ public final class MappedDevices {
     }
   }
 
+  private static void resume(VolumeCall call)
+      throws UsageException, IOException, InterruptedException {
+    MapAction.requireRoot();
+    for (Mapping mapping : Mapping.all(Mapping.root(call.terminal()))) {
+      try (MappingLock _ = MappingLock.of(mapping.group().directory())) {
+        if (mapping.isCurrent() && mapping.hasNbdDevice()) {
+          MappingProcesses.requireSupervisor(mapping.group(), call.invocation());
+        }
+      }
+    }
+  }
+
   private static void unmap(VolumeCall call)
       throws UsageException, IOException, InterruptedException {
     MapAction.requireRoot();
     Mapping mapping = select(call);
-    try (Mapping.Lock _ = Mapping.lock(mapping.directory())) {
-      Optional<LocalDevice> device = mapping.device();
-      if (device.isPresent() && !call.has("force")) {
-        awaitIdle(device.get());
+    boolean force = call.has("force");
+    try (MappingLock _ = force ? null : MappingLock.ofCommands(mapping.directory())) {
+      LocalDevice device = mapping.device().orElse(null);
+      if (device != null && call.has("unmount")) {
+        unmount(device, Path.of(call.invocation().text("unmount", "")), call.terminal());
+      } else if (device != null
+          && !force
+          && !Deadline.await(IDLE_WAIT, () -> device.usage().isEmpty())) {
+        throw inUse(device);
       }
-      mapping.remove(call.has("force"));
+      try (MappingLock _ = MappingLock.of(mapping.directory())) {
+        if (mapping.isCurrent()) {
+          mapping.remove(force || call.has("unmount"));
+        }
+      }
     }
   }
 
-  private static void awaitIdle(LocalDevice device) throws IOException, InterruptedException {
-    if (!Deadline.await(IDLE_WAIT, () -> device.usage().isEmpty())) {
-      throw new FailedException(
-          device.path()
-              + " is in use: it is "
-              + device.usage().orElse("open")
-              + ". Release it first, or add --force");
+  private static FailedException inUse(LocalDevice device) throws IOException {
+    return new FailedException(
+        device.path()
+            + " is in use: it is "
+            + device.usage().orElse("open")
+            + ". Release it first, or add --force");
+  }
+
+  /**
+   * The mount is gone at once, but this waits until the cluster has everything that was written.
+   */
+  private static void unmount(LocalDevice device, Path directory, Terminal terminal)
+      throws IOException, InterruptedException {
+    MountSet mounts = new MountSet(device.withDependents(), Set.of());
+    Optional<KernelMount> mount = KernelMount.at(directory);
+    if (mount.isPresent() && mounts.points().contains(mount.get().target())) {
+      int root = Libc.open(directory, Libc.O_PATH, 0); // the unmount waits for its close
+      try {
+        Libc.unmount(directory, Libc.MNT_DETACH);
+        KernelMount.removeCopies(directory);
+        flush(terminal, "sync", "-f", "/proc/" + ProcessHandle.current().pid() + "/fd/" + root);
+      } finally {
+        Libc.close(root);
+      }
+    }
+    if (!mounts.points().isEmpty()) {
+      throw inUse(device);
+    }
+    for (Path node :
+        mounts.devices().reversed()) { // includes a file system that is mounted elsewhere
+      flush(terminal, "blockdev", "--flushbufs", node.toString());
+    }
+  }
+
+  /** A failure is final, and so must not keep the device. */
+  private static void flush(Terminal terminal, String... command)
+      throws IOException, InterruptedException {
+    Programs.Result result = Programs.run(List.of(command), FLUSH_TIMEOUT);
+    if (result.exitCode() != 0) {
+      terminal.err().println("Cached writes may be lost: " + Terminal.harmless(result.errors()));
     }
   }
 

@@ -3,24 +3,26 @@ package dev.ashlar.volume.internal.mapping;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.BootId;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.KernelMount;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeIdentity;
+import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.StringWriter;
-import java.net.UnixDomainSocketAddress;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,23 +32,31 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.UUID;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The record of a mapped volume: a directory that outlives the mapping's processes. The name of the
- * directory is also the label of the block device.
+ * The record of a mapped volume: a directory that outlives the mapping's processes.
  *
  * @param identity of the volume when it was mapped; see {@link VolumeIdentity}
+ * @param label of the block device. It is unique, because the device of an earlier mapping may
+ *     still be held open
  */
-record Mapping(Path directory, String cluster, String volume, boolean readOnly, String identity) {
+record Mapping(
+    Path directory,
+    String cluster,
+    String volume,
+    Access access,
+    String identity,
+    String label,
+    LocalDevice.Driver driver,
+    MappingGroup group) {
   private static final String ROOT_VARIABLE = "ASHLAR_MAPPINGS";
   private static final String DEFAULT_ROOT = "/run/ashlar-mappings";
   private static final String FILE = "mapping.properties";
-  private static final Pattern SOCKET = Pattern.compile("/ashlar-\\p{XDigit}+/private/nbd ");
-  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(5);
+
+  /** See {@link VolumeHost#connectMapping} for the last two. */
+  record Access(boolean readOnly, boolean shared, long attachment) {}
 
   static Path root(Terminal terminal) {
     return Path.of(Objects.requireNonNullElse(terminal.variable(ROOT_VARIABLE), DEFAULT_ROOT))
@@ -55,49 +65,14 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
   }
 
   /**
-   * The same arguments lead to the same directory, but only on this machine: its name distinguishes
-   * this mapping's gateway from those of other hosts. It is short enough to hold a Unix socket.
+   * The same key leads to the same directory, but only on this machine: its name distinguishes this
+   * host's gateways from those of others. It is short enough to hold a Unix socket.
    */
-  static Path directory(Path root, String cluster, String volume, boolean readOnly)
-      throws IOException {
-    String boot = BootId.readLine();
-    String key =
-        String.join("\n", boot, root.toString(), cluster, volume, String.valueOf(readOnly));
+  static Path directory(Path root, List<String> key) throws IOException {
+    String text = String.join("\n", BootId.readLine(), root.toString(), String.join("\n", key));
     long hash =
-        UUID.nameUUIDFromBytes(key.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits();
+        UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits();
     return root.resolve("ashlar-" + Long.toHexString(hash));
-  }
-
-  /** Excludes other processes and threads from a mapping. */
-  record Lock(FileChannel file) implements AutoCloseable {
-    /** A file lock belongs to the whole process, which works on one mapping only. */
-    private static final ReentrantLock THREADS = new ReentrantLock();
-
-    @Override
-    public void close() throws IOException {
-      try {
-        file.close();
-      } finally {
-        THREADS.unlock();
-      }
-    }
-  }
-
-  /** Waits for the current holder, whose own waits have timeouts. */
-  static Lock lock(Path directory) throws IOException {
-    Path file = Files.createDirectories(directory.resolveSibling("")).resolve("lock");
-    Lock lock =
-        new Lock(FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE));
-    Lock.THREADS.lock();
-    try {
-      var _ =
-          lock.file.lock(
-              directory.getFileName().toString().hashCode() & Integer.MAX_VALUE, 1, false);
-      return lock;
-    } catch (IOException e) {
-      lock.close();
-      throw e;
-    }
   }
 
   static List<Mapping> all(Path root) throws IOException {
@@ -120,16 +95,25 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
+    String name = directory.getFileName().toString();
     return Optional.of(
         new Mapping(
             directory,
             saved.getProperty("cluster", ""),
             saved.getProperty("volume", ""),
-            Boolean.parseBoolean(saved.getProperty("readOnly")),
-            saved.getProperty("identity", "")));
+            new Access(
+                Boolean.parseBoolean(saved.getProperty("readOnly")),
+                Boolean.parseBoolean(saved.getProperty("shared")),
+                Long.parseLong(saved.getProperty("attachment", "0"))),
+            saved.getProperty("identity", ""),
+            saved.getProperty("label", name),
+            // Of a record without a driver, only an NBD device can be resumed.
+            LocalDevice.Driver.valueOf(saved.getProperty("driver", "NBD")),
+            new MappingGroup(directory.resolveSibling(saved.getProperty("group", name)))));
   }
 
   void save() throws IOException {
+    group.create();
     Files.createDirectories(directory);
     Files.createDirectories(
         mountPoint(),
@@ -137,55 +121,71 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
     Properties saved = new Properties();
     saved.setProperty("cluster", cluster);
     saved.setProperty("volume", volume);
-    saved.setProperty("readOnly", String.valueOf(readOnly));
+    saved.setProperty("readOnly", String.valueOf(access.readOnly));
+    saved.setProperty("shared", String.valueOf(access.shared));
+    saved.setProperty("attachment", String.valueOf(access.attachment));
     saved.setProperty("identity", identity);
+    saved.setProperty("label", label);
+    saved.setProperty("driver", driver.name());
+    saved.setProperty("group", group.name());
     StringWriter text = new StringWriter();
     saved.store(text, null);
     AtomicFile.replace(directory.resolve(FILE), text.toString().getBytes(StandardCharsets.UTF_8));
   }
 
-  String label() {
-    return directory.getFileName().toString();
+  /** False once the record has been removed or replaced. */
+  boolean isCurrent() throws IOException {
+    return load(directory).equals(Optional.of(this));
   }
 
-  /** Whether the device's cached data is still valid for a volume with this identity. */
-  boolean continuesAs(String current) {
-    return VolumeIdentity.continues(identity, current, UnixDomainSocketAddress.of(socket()));
+  boolean hasOwnProcesses() {
+    return group.directory().equals(directory);
   }
 
-  /** Whether the description of a gateway is that of any mapping, on any host. */
-  static boolean isPrivateGateway(String gateway) {
-    return SOCKET.matcher(gateway).find();
+  /** Whether the device may go on, which includes that the kernel's cache is still valid. */
+  boolean continues(AshlarFileSystem fs) throws AshlarException {
+    return Calls.orElse(
+        () -> {
+          if (access.attachment != 0) {
+            var _ = fs.getattr(access.attachment);
+          }
+          String current = VolumeIdentity.of(fs, VolumeName.parse(volume), !access.readOnly);
+          return access.shared
+              ? VolumeIdentity.continuesShared(identity, current)
+              : VolumeIdentity.continues(identity, current, group.gatewaySocket());
+        },
+        false,
+        ErrorCode.NOT_FOUND);
   }
 
   Optional<LocalDevice> device() {
-    return LocalDevice.find(label());
+    return LocalDevice.find(label);
   }
 
-  /** The gateway's socket, which only root can reach. */
-  Path socket() {
-    return directory.resolve("private", "nbd");
+  /** Only such a device outlives its supervisor. */
+  boolean hasNbdDevice() {
+    return device().filter(found -> found.driver() == LocalDevice.Driver.NBD).isPresent();
   }
 
   Path mountPoint() {
     return directory.resolve("private", "fuse");
   }
 
+  /**
+   * Names the group's supervisor while that serves this mapping. Release 0.4.0 must not kill a
+   * shared one.
+   */
   PidFile supervisor() {
-    return new PidFile(directory.resolve("supervisor.pid"));
-  }
-
-  PidFile gateway() {
-    return new PidFile(directory.resolve("gateway.pid"));
+    return hasOwnProcesses() ? group.supervisor() : new PidFile(directory.resolve("served.pid"));
   }
 
   /**
-   * Removes the device, the processes and the record, or as much of them as is left. Needs the
-   * lock.
+   * Removes the device, the record and, after the group's last mapping, its processes; or as much
+   * of them as is left. Needs the lock.
    */
   void remove(boolean force) throws IOException, InterruptedException {
     if (force) {
-      stop(supervisor(), Duration.ZERO); // fails I/O that would keep a loop device from detaching
+      stopServing(); // fails I/O that would keep a loop device from detaching
     }
     Optional<LocalDevice> device = device();
     if (device.isPresent()) {
@@ -196,28 +196,36 @@ record Mapping(Path directory, String cluster, String volume, boolean readOnly, 
                 + " is still open, perhaps in a container; it will be released when it is closed");
       }
     }
-    stop(supervisor(), Duration.ZERO); // it holds no data, and would wait for the lock
-    stop(gateway(), STOP_TIMEOUT);
+    stopServing();
     Optional<KernelMount> mount = KernelMount.at(mountPoint());
     if (mount.isPresent()) {
       mount.get().unmount(true);
     }
-    LocalFiles.delete(directory);
+    if (hasOwnProcesses()) {
+      group.stop();
+      LocalFiles.delete(directory);
+      return;
+    }
+    try (MappingLock _ = MappingLock.of(group.directory())) {
+      if (group.mappings().stream().allMatch(this::equals)) {
+        group.stop();
+        LocalFiles.delete(group.directory());
+      }
+      LocalFiles.delete(directory);
+    }
   }
 
-  /** Asks a process to end, kills it after the grace period, and waits until it has ended. */
-  static void stop(PidFile file, Duration grace) throws IOException, InterruptedException {
-    ProcessHandle process = file.process().orElse(null);
-    if (process == null || process.equals(ProcessHandle.current())) {
-      return;
-    }
-    Calls.Call<Boolean, IOException> ended = () -> file.process().isEmpty();
-    if (grace.isPositive() && process.destroy() && Deadline.await(grace, ended)) {
-      return;
-    }
-    process.destroyForcibly();
-    if (!Deadline.await(STOP_TIMEOUT, ended)) {
-      throw new FailedException("Process " + process.pid() + " was killed but does not end");
+  private void stopServing() throws IOException, InterruptedException {
+    if (hasOwnProcesses()) {
+      MappingGroup.stop(supervisor(), Duration.ZERO);
+    } else if (supervisor().process().isPresent()) {
+      try {
+        group.send(MappingGroup.Request.STOP, this);
+      } catch (IOException e) {
+        if (!Deadline.await(DETACH_TIMEOUT, () -> supervisor().process().isEmpty())) {
+          throw e;
+        }
+      }
     }
   }
 }

@@ -1,72 +1,81 @@
 package dev.ashlar.volume.internal.mapping;
 
 import dev.ashlar.cli.FailedException;
-import dev.ashlar.cli.internal.process.JavaCommand;
-import dev.ashlar.volume.nbd.OpenExport;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.Optional;
+import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The private {@code ashlar nbd} process of a mapping. */
+/** Keeps the gateway process of a group running. Thread-safe. */
 final class MappingGateway {
   private static final Logger LOG = LoggerFactory.getLogger(MappingGateway.class);
-  private static final JavaCommand.Memory MEMORY = new JavaCommand.Memory(1024, 32, 1024);
   private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
   private static final Duration POLL = Duration.ofMillis(20);
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(10);
+  private static final Duration GREETING_TIMEOUT = Duration.ofMinutes(1);
 
-  private final Mapping mapping;
-  private final List<String> arguments = new ArrayList<>();
+  private final MappingGroup group;
+  private final MappingProcesses.Settings settings;
+  private boolean started;
   private volatile String lastLine = "";
 
-  /**
-   * @param options for {@code ashlar nbd}
-   */
-  MappingGateway(Mapping mapping, List<String> options) {
-    this.mapping = mapping;
-    arguments.addAll(List.of("nbd", "--socket=" + mapping.socket(), "--no-tls"));
-    arguments.addAll(options);
+  MappingGateway(MappingGroup group, MappingProcesses.Settings settings) {
+    this.group = group;
+    this.settings = settings;
+  }
+
+  /** Connects to the gateway, which is started if necessary. */
+  synchronized SocketChannel connect() throws IOException, InterruptedException {
+    Optional<SocketChannel> socket = started ? tryConnect() : Optional.empty();
+    return socket.isPresent() ? socket.get() : restart();
+  }
+
+  private Optional<SocketChannel> tryConnect() {
+    try {
+      return Optional.of(SocketChannel.open(group.gatewaySocket()));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
   }
 
   /**
-   * Starts a gateway and connects to it. The previous one is killed first: a write that it still
-   * held could otherwise be applied after the repeated write and its successors.
+   * The previous gateway is killed first: a write that it still held could otherwise be applied
+   * after the repeated write and its successors.
    */
-  OpenExport restart() throws IOException, InterruptedException {
-    Mapping.stop(mapping.gateway(), Duration.ZERO);
-    Files.deleteIfExists(mapping.socket());
+  private SocketChannel restart() throws IOException, InterruptedException {
+    MappingGroup.stop(group.gateway(), Duration.ZERO);
+    Files.deleteIfExists(group.gatewaySocket().getPath());
     Process process =
-        new ProcessBuilder(JavaCommand.gateway(MEMORY, arguments))
+        new ProcessBuilder(MappingProcesses.gatewayCommand(group, settings))
             .redirectErrorStream(true)
             .start();
     try {
-      mapping.gateway().claim(process.pid());
+      group.gateway().claim(process.pid());
       Thread logger =
           Thread.ofPlatform().daemon().name("gateway-log").start(() -> copyLog(process));
-      long deadline = System.nanoTime() + START_TIMEOUT.toNanos();
-      while (!process.waitFor(POLL.toMillis(), TimeUnit.MILLISECONDS)) {
-        SocketChannel socket;
-        try {
-          socket = SocketChannel.open(UnixDomainSocketAddress.of(mapping.socket()));
-        } catch (IOException e) {
-          if (System.nanoTime() - deadline > 0) {
-            throw new FailedException(
-                "The mapping's gateway did not start within "
-                    + START_TIMEOUT.toMinutes()
-                    + " minutes",
-                e);
-          }
-          continue;
+      Deadline deadline = new Deadline(RealWorld.INSTANCE, START_TIMEOUT);
+      while (!process.waitFor(POLL)) {
+        Optional<SocketChannel> socket = tryConnect();
+        if (socket.isPresent()) {
+          started = true;
+          Thread.ofVirtual().name("gateway-watch").start(() -> killIfFrozen(process));
+          return socket.get();
         }
-        return requireIntact(OpenExport.negotiate(socket, mapping.volume()));
+        if (deadline.expired()) {
+          throw new FailedException(
+              "The mapping's gateway did not start within "
+                  + START_TIMEOUT.toMinutes()
+                  + " minutes");
+        }
       }
       var _ = logger.join(START_TIMEOUT);
       throw new FailedException("The mapping's gateway did not start: " + lastLine);
@@ -76,18 +85,22 @@ final class MappingGateway {
     }
   }
 
-  /** After a loss the gateway offers an earlier state, read-only, which the device must not see. */
-  private OpenExport requireIntact(OpenExport export) throws IOException {
-    if (export.isReadOnly() && !mapping.readOnly()) {
-      export.socket().close();
-      throw new FailedException(
-          "Volume "
-              + mapping.volume()
-              + " has lost recent writes. Bring back the failed disks, run 'ashlar volume salvage "
-              + mapping.volume()
-              + "', or map an earlier state with --read-only");
+  /** I/O may wait for the cluster without a limit, so its delay says nothing about the gateway. */
+  private void killIfFrozen(Process process) {
+    try {
+      while (!process.waitFor(CHECK_INTERVAL)) {
+        try (SocketChannel socket = SocketChannel.open(group.gatewaySocket())) {
+          MappingGroup.within(GREETING_TIMEOUT, () -> socket.read(ByteBuffer.allocate(1)));
+        } catch (TimeoutException e) {
+          LOG.warn("Killing gateway {}, which does not answer", process.pid());
+          process.destroyForcibly();
+        } catch (IOException e) {
+          LOG.debug("The gateway is stopping: {}", e.getMessage());
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
-    return export;
   }
 
   private void copyLog(Process process) {

@@ -1,158 +1,200 @@
 package dev.ashlar.volume.internal.mapping;
 
-import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.internal.process.ClientUnits;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.LoopDriver;
 import dev.ashlar.mount.block.NbdDriver;
 import dev.ashlar.mount.linux.MountSet;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.nbd.NbdClient;
 import dev.ashlar.volume.nbd.OpenExport;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Connects a block device to a gateway, and replaces the gateway whenever the connection ends. The
+ * Connects a block device to its group's gateway, and again whenever the connection ends. The
  * gateway answers a write only once it is durable, and the device repeats unanswered requests, so a
- * restart loses nothing.
+ * restart of the gateway loses nothing.
  */
 final class MappingSupervisor {
   private static final Logger LOG = LoggerFactory.getLogger(MappingSupervisor.class);
-  private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+
+  /** How long the gateway may take to answer the last requests and release the volume. */
+  private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(10);
 
   /** Leaves time for a flush within the 90 s that systemd allows by default. */
   private static final Duration USERS_TIMEOUT = Duration.ofSeconds(60);
 
   private final Mapping mapping;
   private final MappingGateway gateway;
-  private final Calls.Call<String, IOException> identity;
   private final Duration ioTimeout;
+  private final Runnable onEnd;
   private final NbdClient client;
-  private final CountDownLatch ended = new CountDownLatch(1);
+
+  /** Held while a connection is in use. */
+  private final ReentrantLock serving = new ReentrantLock();
+
+  private volatile @Nullable SocketChannel socket;
+  private volatile boolean disconnected;
 
   /**
    * @param ioTimeout how long I/O waits for a gateway
+   * @param onEnd runs once the device is detached, or cannot be served any longer
    */
-  MappingSupervisor(
-      Mapping mapping,
-      MappingGateway gateway,
-      Calls.Call<String, IOException> identity,
-      Duration ioTimeout) {
+  MappingSupervisor(Mapping mapping, MappingGateway gateway, Duration ioTimeout, Runnable onEnd) {
     this.mapping = mapping;
     this.gateway = gateway;
-    this.identity = identity;
     this.ioTimeout = ioTimeout;
+    this.onEnd = onEnd;
     client = new NbdClient(ioTimeout);
   }
 
-  /** Creates the device, or reconnects the NBD device of a supervisor that died. Needs the lock. */
-  LocalDevice start(LocalDevice.Driver driver) throws IOException, InterruptedException {
-    OpenExport export = gateway.restart();
-    Optional<LocalDevice> existing = mapping.device();
-    if (existing.isPresent()) {
-      NbdDriver.reconnect(existing.get(), mapping.label(), export.socket());
-    } else if (driver == LocalDevice.Driver.NBD) {
+  /** Creates the device, or begins to reconnect the NBD device of a supervisor that died. */
+  void start() throws IOException, InterruptedException {
+    OpenExport export = mapping.device().isPresent() ? null : open();
+    if (export != null && mapping.driver() == LocalDevice.Driver.NBD) {
       var _ =
           NbdDriver.connect(
               mapping.label(), export.socket(), export.size(), export.flags(), ioTimeout);
     }
-    Thread.ofPlatform().daemon().name("mapping-supervisor").start(() -> supervise(driver, export));
-    if (driver == LocalDevice.Driver.LOOP) {
+    Thread.ofPlatform().daemon().name("mapping-supervisor").start(() -> supervise(export));
+    if (export != null && mapping.driver() == LocalDevice.Driver.LOOP) {
       LoopDriver.attach(
           mapping.label(),
           new GatewayDisk(client),
           export.size(),
           export.isReadOnly(),
           mapping.mountPoint(),
-          ended::countDown);
+          this::disconnect);
     }
-    return mapping
-        .device()
-        .orElseThrow(
-            () -> new FailedException("The new device is not listed in /sys/block; mount /sys"));
   }
 
-  /** Waits until the device has been detached, or cannot be served any longer. */
-  void awaitEnd() throws InterruptedException {
-    ended.await();
+  private OpenExport open() throws IOException, InterruptedException {
+    SocketChannel opened = gateway.connect();
+    socket = opened;
+    if (disconnected) {
+      opened.close();
+    }
+    return OpenExport.negotiate(opened, MappingExports.name(mapping));
   }
 
-  private void supervise(LocalDevice.Driver driver, OpenExport first) {
+  private void supervise(@Nullable OpenExport first) {
     try {
-      for (Optional<OpenExport> export = Optional.of(first);
-          export.isPresent();
+      for (OpenExport export = first != null ? first : reconnect();
+          export != null;
           export = reconnect()) {
-        try (var socket = export.get().socket()) {
-          switch (driver) {
-            case NBD -> NbdDriver.awaitHangUp(socket);
-            case LOOP -> client.serve(export.get());
-          }
-        } catch (IOException e) {
-          LOG.debug("The connection to the gateway ended: {}", e.getMessage());
-        }
+        serve(export);
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+      client.giveUp();
+      stop();
+    } catch (IOException | InterruptedException e) {
+      LOG.error("Cannot remove the mapping of {}: {}", mapping.volume(), Program.explain(e));
     } finally {
-      ended.countDown();
+      onEnd.run();
+    }
+  }
+
+  private void serve(OpenExport export) {
+    serving.lock();
+    try (SocketChannel used = export.socket()) {
+      switch (mapping.driver()) {
+        case NBD -> NbdDriver.awaitHangUp(used);
+        case LOOP -> client.serve(export);
+      }
+    } catch (IOException e) {
+      LOG.debug("The connection to the gateway ended: {}", e.getMessage());
+    } finally {
+      serving.unlock();
     }
   }
 
   /** Tries until it succeeds, the device is gone, or the volume is no longer this mapping's. */
-  private Optional<OpenExport> reconnect() throws InterruptedException {
-    while (true) {
+  private @Nullable OpenExport reconnect() throws IOException, InterruptedException {
+    boolean nbd = mapping.driver() == LocalDevice.Driver.NBD;
+    while (!disconnected && !(nbd && mapping.device().isEmpty())) {
       try {
-        boolean sameVolume = hasSameVolume(); // waits for the cluster without the lock
-        try (Mapping.Lock _ = Mapping.lock(mapping.directory())) {
-          Optional<LocalDevice> device = mapping.device();
-          if (device.isPresent() && sameVolume) {
-            return Optional.of(reconnect(device.get()));
+        OpenExport export = open();
+        if (nbd) {
+          try (MappingLock _ = MappingLock.of(mapping.directory())) {
+            NbdDriver.reconnect(
+                mapping.device().orElseThrow(EOFException::new), mapping.label(), export.socket());
           }
-          if (device.isPresent()) { // the kernel has cached content that may be outdated
-            LOG.error(
-                "{} was written elsewhere, detached by force, replaced or removed; {} now fails all I/O",
-                mapping.volume(),
-                device.get().path());
-            client.giveUp();
-            device.get().detach();
-            Mapping.stop(mapping.gateway(), Duration.ZERO);
-          }
-          return Optional.empty();
         }
+        LOG.warn("{} had lost its gateway, and is connected again", mapping.volume());
+        return export;
       } catch (IOException e) {
+        closeSocket();
+        if (e instanceof AshlarException refusal && refusal.code() == ErrorCode.PERMISSION) {
+          abandonDevice(refusal);
+          return null;
+        }
         LOG.warn("Cannot reconnect {}, will retry: {}", mapping.volume(), Program.explain(e));
         Thread.sleep(RETRY_DELAY);
       }
     }
+    return null;
   }
 
-  private OpenExport reconnect(LocalDevice device) throws IOException, InterruptedException {
-    LOG.warn("{} lost its gateway; starting another", device.path());
-    OpenExport export = gateway.restart();
-    if (device.driver() == LocalDevice.Driver.NBD) {
-      try {
-        NbdDriver.reconnect(device, mapping.label(), export.socket());
-      } catch (IOException e) {
-        export.socket().close();
-        throw e;
+  /** The kernel has cached content that may be outdated. */
+  private void abandonDevice(AshlarException reason) throws IOException {
+    client.giveUp();
+    try (MappingLock _ = MappingLock.of(mapping.directory())) {
+      Optional<LocalDevice> device = mapping.device();
+      if (device.isPresent()) {
+        LOG.error(
+            "{} of {} now fails all I/O: {}",
+            device.get().path(),
+            mapping.volume(),
+            reason.getMessage());
+        device.get().detach();
       }
     }
-    LOG.info("{} is connected again", device.path());
-    return export;
   }
 
-  private boolean hasSameVolume() throws IOException {
-    return Calls.orElse(() -> mapping.continuesAs(identity.run()), false, ErrorCode.NOT_FOUND);
+  /** Lets the gateway release the volume, and fails all further I/O. */
+  void disconnect() {
+    disconnected = true;
+    client.giveUp();
+    SocketChannel current = socket;
+    try {
+      if (current != null) {
+        current.shutdownOutput();
+      }
+      if (serving.tryLock(RELEASE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)) {
+        serving.unlock();
+      }
+    } catch (IOException e) {
+      LOG.debug("The connection has ended already: {}", e.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      closeSocket();
+    }
+  }
+
+  /** The kernel's NBD driver has a descriptor of its own, which only a shutdown ends. */
+  private void closeSocket() {
+    try (SocketChannel current = socket) {
+      if (current != null) {
+        current.shutdownInput();
+      }
+    } catch (IOException e) {
+      LOG.debug("The connection has ended already: {}", e.getMessage());
+    }
   }
 
   /**
@@ -176,15 +218,19 @@ final class MappingSupervisor {
     }
   }
 
-  /** Removes the mapping unless its device is in use. The process ends after this call. */
-  void stop() throws IOException, InterruptedException {
-    try (Mapping.Lock _ = Mapping.lock(mapping.directory())) {
+  /** Removes the mapping unless its device is in use, or it has been removed already. */
+  private void stop() throws IOException, InterruptedException {
+    try (MappingLock _ = MappingLock.of(mapping.directory())) {
+      if (!mapping.isCurrent()) {
+        return;
+      }
       Optional<LocalDevice> device = mapping.device();
       Optional<String> usage = device.isEmpty() ? Optional.empty() : device.get().usage();
-      if (usage.isPresent()) {
-        LOG.warn("Stopping although the device of {} is {}", mapping.volume(), usage.get());
-      } else if (mapping.supervisor().process().equals(Optional.of(ProcessHandle.current()))) {
+      if (usage.isEmpty()) {
         mapping.remove(true);
+      } else {
+        LOG.warn("Stopping although the device of {} is {}", mapping.volume(), usage.get());
+        mapping.supervisor().release();
       }
     }
   }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.linux.Libc;
+import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.MountSet;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +28,16 @@ class ClientShutdownTest {
     try {
       assertEquals('\n', supervisor.getInputStream().read());
       MountSet mounts = new MountSet(List.of(source), Set.of());
-      Mapping mapping = new Mapping(dir, "", "volume", false, "");
+      Mapping mapping =
+          new Mapping(
+              dir,
+              "",
+              "volume",
+              new Mapping.Access(false, false, 0),
+              "",
+              "",
+              LocalDevice.Driver.LOOP,
+              new MappingGroup(dir));
       assertEquals(2, ClientShutdown.users(mounts, List.of(mapping)).size());
 
       mapping.supervisor().claim(supervisor.pid());

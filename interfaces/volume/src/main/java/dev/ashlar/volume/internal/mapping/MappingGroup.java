@@ -1,0 +1,147 @@
+package dev.ashlar.volume.internal.mapping;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
+import java.io.BufferedReader;
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.regex.Pattern;
+
+/**
+ * The directory of a supervisor process and its gateway process, which serve a group of mappings. A
+ * mapping that runs in the foreground, or that release 0.4.0 made, is a group by itself and has one
+ * directory for both.
+ */
+record MappingGroup(Path directory) {
+  /** The requests to a supervisor. It answers with an empty line, or with an error. */
+  enum Request {
+    SERVE,
+    STOP
+  }
+
+  private static final Pattern SOCKET = Pattern.compile("/ashlar-\\p{XDigit}+/private/nbd ");
+  private static final Duration SERVE_TIMEOUT = Duration.ofMinutes(6);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+
+  /** Whether the description of a gateway is that of any group, on any host. */
+  static boolean isPrivateGateway(String gateway) {
+    return SOCKET.matcher(gateway).find();
+  }
+
+  String name() {
+    return directory.getFileName().toString();
+  }
+
+  /** Only root can reach the sockets. */
+  void create() throws IOException {
+    Files.createDirectories(directory);
+    Files.createDirectories(
+        directory.resolve("private"),
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+  }
+
+  UnixDomainSocketAddress gatewaySocket() {
+    return UnixDomainSocketAddress.of(directory.resolve("private", "nbd"));
+  }
+
+  UnixDomainSocketAddress supervisorSocket() {
+    return UnixDomainSocketAddress.of(directory.resolve("private", "ctl"));
+  }
+
+  PidFile supervisor() {
+    return new PidFile(directory.resolve("supervisor.pid"));
+  }
+
+  PidFile gateway() {
+    return new PidFile(directory.resolve("gateway.pid"));
+  }
+
+  List<Mapping> mappings() throws IOException {
+    return Mapping.all(directory.resolveSibling("")).stream()
+        .filter(mapping -> mapping.group().equals(this))
+        .toList();
+  }
+
+  /** The mapping of this group that has a label, unless it has been removed. */
+  Optional<Mapping> find(String label) throws IOException {
+    return mappings().stream().filter(mapping -> mapping.label().equals(label)).findAny();
+  }
+
+  void send(Request request, Mapping mapping) throws IOException, InterruptedException {
+    try (SocketChannel socket = SocketChannel.open(supervisorSocket())) {
+      socket.write(UTF_8.encode(request + " " + mapping.label() + "\n"));
+      String error = readLine(socket, request == Request.SERVE ? SERVE_TIMEOUT : STOP_TIMEOUT);
+      if (!error.isEmpty()) {
+        throw new FailedException(error);
+      }
+    } catch (TimeoutException e) {
+      throw new FailedException(
+          "The supervisor of "
+              + mapping.volume()
+              + " does not answer; see 'ashlar volume mapped' and its log",
+          e);
+    }
+  }
+
+  static String readLine(SocketChannel socket, Duration timeout)
+      throws IOException, InterruptedException, TimeoutException {
+    return within(
+            timeout,
+            () ->
+                Optional.ofNullable(
+                    new BufferedReader(Channels.newReader(socket, UTF_8)).readLine()))
+        .orElseThrow(() -> new EOFException("The mapping's supervisor has ended; see its log"));
+  }
+
+  /** Gives a timeout to a call on a socket, which the caller then closes. */
+  static <T> T within(Duration timeout, Callable<T> call)
+      throws IOException, InterruptedException, TimeoutException {
+    FutureTask<T> task = new FutureTask<>(call);
+    Thread.startVirtualThread(task);
+    try {
+      return task.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof IOException cause ? cause : new IOException(e);
+    }
+  }
+
+  /** Ends both processes. The supervisor holds no data. */
+  void stop() throws IOException, InterruptedException {
+    stop(supervisor(), Duration.ZERO);
+    stop(gateway(), STOP_TIMEOUT);
+  }
+
+  /** Asks a process to end, kills it after the grace period, and waits until it has ended. */
+  static void stop(PidFile file, Duration grace) throws IOException, InterruptedException {
+    ProcessHandle process = file.process().orElse(null);
+    if (process == null || process.equals(ProcessHandle.current())) {
+      return;
+    }
+    Calls.Call<Boolean, IOException> ended = () -> file.process().isEmpty();
+    if (grace.isPositive() && process.destroy() && Deadline.await(grace, ended)) {
+      return;
+    }
+    process.destroyForcibly();
+    if (!Deadline.await(STOP_TIMEOUT, ended)) {
+      throw new FailedException("Process " + process.pid() + " was killed but does not end");
+    }
+  }
+}

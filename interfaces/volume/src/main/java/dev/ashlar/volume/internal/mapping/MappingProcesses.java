@@ -1,0 +1,176 @@
+package dev.ashlar.volume.internal.mapping;
+
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.process.BackgroundProcess;
+import dev.ashlar.cli.internal.process.GarbageLimit;
+import dev.ashlar.cli.internal.process.JavaCommand;
+import dev.ashlar.cli.internal.process.Logs;
+import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.volume.VolumeHost;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.cli.VolumeAction;
+import dev.ashlar.volume.nbd.NbdServer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.apache.commons.cli.Option;
+
+/** The hidden commands that run the two processes of a {@link MappingGroup}. */
+public final class MappingProcesses {
+  private static final String SUPERVISOR = "mapping-supervisor";
+  private static final String GATEWAY = "mapping-gateway";
+  public static final Set<String> COMMANDS = Set.of(SUPERVISOR, GATEWAY);
+
+  /**
+   * Enough for the largest write buffer of one volume. Under load, the process takes five times as
+   * much.
+   */
+  static final long GATEWAY_MEMORY_BYTES = 96L << 20;
+
+  static final Option IO_TIMEOUT =
+      VolumeAction.option(
+          "io-timeout",
+          "DURATION",
+          "how long I/O waits for the cluster or the gateway; default 10m");
+  static final Option LOG =
+      VolumeAction.option("log", "FILE", "default ~/.local/state/ashlar/mappings.log");
+
+  private static final Duration DEFAULT_IO_TIMEOUT = Duration.ofMinutes(10);
+  private static final String READY = "Ready";
+  private static final JavaCommand.Memory SUPERVISOR_MEMORY = new JavaCommand.Memory(256, 8, 1024);
+  private static final JavaCommand.Memory GATEWAY_MEMORY = new JavaCommand.Memory(1024, 32, 1024);
+
+  /**
+   * What the mappings of a group have in common.
+   *
+   * @param credentials an absolute path, or empty for none
+   */
+  record Settings(String cluster, String credentials, Duration ioTimeout) {
+    static Settings of(Invocation in) throws UsageException {
+      Duration ioTimeout = in.duration("io-timeout", DEFAULT_IO_TIMEOUT);
+      if (ioTimeout.toSeconds() < 1) {
+        throw new UsageException("--io-timeout must be at least 1s");
+      }
+      return new Settings(
+          String.join(",", Connection.config(in).masters()),
+          Objects.toString(CredentialsOption.directoryForServing(in), ""),
+          ioTimeout);
+    }
+
+    List<String> arguments() {
+      return List.of(cluster, credentials, ioTimeout.toString());
+    }
+  }
+
+  private MappingProcesses() {}
+
+  static Path logFile(Invocation in) throws FailedException {
+    return Logs.prepareFile(Logs.chosenFile(in, "mappings.log"));
+  }
+
+  /** Starts the group's supervisor unless it runs. Needs the group's lock. */
+  static void requireSupervisor(MappingGroup group, Invocation in)
+      throws UsageException, IOException, InterruptedException {
+    if (group.supervisor().process().isPresent()) {
+      return;
+    }
+    List<String> arguments = arguments(SUPERVISOR, group, Settings.of(in));
+    arguments.add(logFile(in).toString());
+    List<String> command =
+        withSmallHeaps(JavaCommand.server(JavaCommand.Kind.MASTER, SUPERVISOR_MEMORY, arguments));
+    if (BackgroundProcess.start(
+            "mapping", "supervisor", command, READY::equals, _ -> {}, in.terminal())
+        != ExitCode.GOOD) {
+      throw new FailedException("The supervisor did not start; see " + logFile(in));
+    }
+  }
+
+  static List<String> gatewayCommand(MappingGroup group, Settings settings) {
+    return withSmallHeaps(JavaCommand.gateway(GATEWAY_MEMORY, arguments(GATEWAY, group, settings)));
+  }
+
+  /** Makes glibc return freed buffers to the system, as bin/ashlar does for other gateways. */
+  private static List<String> withSmallHeaps(List<String> command) {
+    return Stream.concat(
+            Stream.of("env", "MALLOC_ARENA_MAX=2", "MALLOC_MMAP_THRESHOLD_=131072"),
+            command.stream())
+        .toList();
+  }
+
+  private static List<String> arguments(String command, MappingGroup group, Settings settings) {
+    List<String> arguments = new ArrayList<>(List.of(command, group.directory().toString()));
+    arguments.addAll(settings.arguments());
+    return arguments;
+  }
+
+  /** Returns the exit code. */
+  public static int run(List<String> arguments, Terminal terminal) {
+    MappingGroup group = new MappingGroup(Path.of(arguments.get(1)));
+    Settings settings =
+        new Settings(arguments.get(2), arguments.get(3), Duration.parse(arguments.get(4)));
+    try {
+      if (arguments.getFirst().equals(GATEWAY)) {
+        runGateway(group, settings);
+      } else {
+        Logs.toFile(Path.of(arguments.get(5)));
+        GroupSupervisor supervisor = new GroupSupervisor(group, settings);
+        supervisor.listen();
+        terminal.out().println(READY);
+        terminal.out().flush();
+        supervisor.awaitEnd();
+      }
+      return ExitCode.GOOD;
+    } catch (IOException | InterruptedException e) {
+      terminal.err().println(Program.explain(e));
+      return ExitCode.FAILED;
+    }
+  }
+
+  private static void runGateway(MappingGroup group, Settings settings)
+      throws IOException, InterruptedException {
+    Logs.toStandardError();
+    ClientConfig config = ClientConfig.of(settings.cluster);
+    AshlarFileSystem fs =
+        AshlarFileSystem.connect(
+            config.withMemoryBytes(Math.min(config.memoryBytes(), GATEWAY_MEMORY_BYTES / 2)),
+            settings.credentials.isEmpty()
+                ? null
+                : Credentials.load(Path.of(settings.credentials)));
+    String process =
+        "ashlar nbd at "
+            + group.gatewaySocket().getPath()
+            + " (pid "
+            + ProcessHandle.current().pid()
+            + ")";
+    VolumeHost host =
+        new VolumeHost(
+            new Volumes(fs, RealWorld.INSTANCE, process, settings.ioTimeout),
+            GATEWAY_MEMORY_BYTES,
+            true);
+    NbdServer server =
+        NbdServer.start(
+            group.gatewaySocket(), new MappingExports(group, fs, host), NbdServer.STALL_TIMEOUT);
+    GarbageLimit.start(GATEWAY_MEMORY_BYTES);
+    ShutdownHook.await(() -> {
+      server.close();
+      host.stopBackgroundWork();
+      fs.close();
+    });
+  }
+}
