@@ -4,13 +4,19 @@ import dev.ashlar.csi.v1.ControllerPublishRequest;
 import dev.ashlar.csi.v1.ControllerPublishResponse;
 import dev.ashlar.csi.v1.ControllerUnpublishRequest;
 import dev.ashlar.csi.v1.Empty;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.Status;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** The CSI calls that attach a block volume to one node at a time. Directories need none. */
+/** The CSI calls that attach a block volume to nodes. Directories need none. */
 record AttachmentService(Cluster cluster) {
+  /** How long a node that has unstaged a volume during an outage gets to write its cache. */
+  private static final Duration RELEASE_WAIT = Duration.ofSeconds(30);
+
   /** The key in the publish context that names the node. */
   static final String NODE = "node";
 
@@ -25,32 +31,39 @@ record AttachmentService(Cluster cluster) {
     Requirements.requireComplete(List.of(request.getVolumeCapability()));
     Id id = cluster.existing(request.getVolumeId());
     Requirements.require(id.kind(), request.getVolumeCapability());
-    String holder = cluster.attachments().get(id.toString()).orElse(node);
-    if (holder.equals(node) && cluster.nodes().get(Id.key(node)).isEmpty()) {
+    if (cluster.nodes().get(Id.key(node)).isEmpty()) {
       throw Refusals.of(Status.NOT_FOUND, "The driver has never run on the node " + node);
     }
-    if (id.kind() == Id.Kind.BLOCK && holder.equals(node)) {
-      holder = cluster.attachments().putIfAbsent(id.toString(), node);
-    }
-    if (!holder.equals(node)) {
-      throw Refusals.of(Status.FAILED_PRECONDITION, id + " is attached to the node " + holder);
+    if (id.kind() == Id.Kind.BLOCK) {
+      Attachments.Access access = Requirements.access(request.getVolumeCapability());
+      Attachments.Attachment found = cluster.attachments(id).attach(node, access);
+      if (!found.node().equals(node)) {
+        throw Refusals.attached(id, found.node());
+      }
+      if (found.access() != access) {
+        throw Refusals.of(
+            Status.ALREADY_EXISTS,
+            id + " is attached to the node " + node + " with another access mode");
+      }
     }
     return ControllerPublishResponse.newBuilder().putPublishContext(NODE, node).build();
   }
 
-  /** Always fences the node, because a partitioned node looks like one that has detached. */
-  private Empty detach(ControllerUnpublishRequest request) throws IOException {
-    Id id = Id.ofVolume(request.getVolumeId()).orElse(null);
-    Optional<String> holder =
-        id == null ? Optional.empty() : cluster.attachments().get(id.toString());
-    String node = request.getNodeId();
-    if (id != null && holder.filter(name -> node.isEmpty() || name.equals(node)).isPresent()) {
-      if (cluster.blocks().size(id).isPresent()) {
-        cluster.blocks().volumes().detachByForce(id.volumeName());
-      }
-      // Fencing takes seconds, in which another controller may have moved the volume.
-      if (cluster.attachments().get(id.toString()).equals(holder)) {
-        cluster.attachments().remove(id.toString());
+  private Empty detach(ControllerUnpublishRequest request)
+      throws IOException, InterruptedException {
+    Id id =
+        Id.ofVolume(request.getVolumeId())
+            .filter(found -> found.kind() == Id.Kind.BLOCK)
+            .orElse(null);
+    if (id != null && request.getNodeId().isEmpty()) {
+      cluster.attachments(id).detachAll();
+    } else if (id != null) {
+      Optional<Attachments.Attachment> found = cluster.attachments(id).of(request.getNodeId());
+      if (found.isPresent()) {
+        if (found.get().access() == Attachments.Access.EXCLUSIVE) {
+          var _ = Deadline.await(RELEASE_WAIT, () -> !cluster.blocks().hasWriter(id));
+        }
+        cluster.attachments(id).detach(found.get());
       }
     }
     return Empty.getDefaultInstance();

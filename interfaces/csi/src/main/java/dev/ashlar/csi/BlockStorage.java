@@ -7,9 +7,11 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
@@ -21,6 +23,9 @@ import org.jspecify.annotations.Nullable;
 /** Implements CSI volumes of the block kind as Ashlar volumes. */
 record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   private static final Duration DETACH_WAIT = Duration.ofSeconds(4);
+  private static final int XFS_MAGIC = 0x58465342;
+  private static final int EXT4_MAGIC_OFFSET = 1080;
+  private static final short EXT4_MAGIC = 0x53EF;
 
   BlockStorage(AshlarFileSystem fs) {
     this(fs, new Volumes(fs, RealWorld.INSTANCE, "the CSI driver", Duration.ofMinutes(1)));
@@ -34,6 +39,32 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
     return file(volume).isEmpty()
         ? Optional.empty()
         : Optional.of(volumes.info(volume.volumeName()));
+  }
+
+  boolean hasWriter(Id volume) throws AshlarException {
+    return info(volume)
+        .filter(info ->
+            info.servedBy() != null
+                || info.clients().stream().anyMatch(client -> !client.readOnly()))
+        .isPresent();
+  }
+
+  /**
+   * The type of the file system on a volume or snapshot; empty if nothing was ever written to it.
+   */
+  String fileSystem(Id id) throws AshlarException {
+    ByteBuffer start = ByteBuffer.allocate(EXT4_MAGIC_OFFSET + Short.BYTES);
+    if (volumes.info(id.volumeName()).usedBytes() == 0) {
+      return "";
+    }
+    try (AttachedVolume volume =
+        volumes.attachReadOnly(id.volumeName(), () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      volume.read(0, start.slice(0, (int) Math.min(start.capacity(), volume.size())));
+    }
+    if (start.getInt(0) == XFS_MAGIC) {
+      return "xfs";
+    }
+    return start.getShort(EXT4_MAGIC_OFFSET) == EXT4_MAGIC ? "ext4" : Requirements.UNKNOWN_CONTENT;
   }
 
   @Override

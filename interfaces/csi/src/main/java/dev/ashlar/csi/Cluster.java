@@ -1,7 +1,12 @@
 package dev.ashlar.csi;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.internal.attachment.Attachments;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
 
@@ -11,7 +16,6 @@ import java.util.OptionalLong;
  * @param volumes by {@link Id#key} of the name: its id, policy and source, separated by spaces
  * @param snapshots by {@link Id#key} of the name: the id and the size
  * @param deleted the ids of volumes whose data stays until their last snapshot is deleted
- * @param attachments by the id of a block volume: its node
  * @param formatting the ids of block volumes on which mkfs has started, but may not have ended
  * @param nodes by {@link Id#key} of the name: that name
  */
@@ -20,7 +24,6 @@ record Cluster(
     Records volumes,
     Records snapshots,
     Records deleted,
-    Records attachments,
     Records formatting,
     Records nodes) {
   private static final int PAGE = 500;
@@ -31,13 +34,26 @@ record Cluster(
         new Records(fs, "volumes"),
         new Records(fs, "snapshots"),
         new Records(fs, "deleted"),
-        new Records(fs, "attachments"),
         new Records(fs, "formatting"),
         new Records(fs, "nodes"));
   }
 
   BlockStorage blocks() {
     return new BlockStorage(fs);
+  }
+
+  /** Only block volumes are attached. */
+  Attachments attachments(Id id) {
+    return new Attachments(fs, blocks().volumes(), id.volumeName());
+  }
+
+  /** Whether the masters answer in time. */
+  boolean answers(Duration timeout) throws InterruptedException {
+    try {
+      return Background.call(() -> fs.getattr(Attr.ROOT)).await(timeout);
+    } catch (IOException e) {
+      return !(e instanceof AshlarException known && Retry.isOutage(known));
+    }
   }
 
   Storage storage(Id id) {

@@ -14,15 +14,19 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.Libc;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,6 +35,14 @@ final class CsiCommand extends DescribedCommand {
   private static final Logger LOG = LoggerFactory.getLogger(CsiCommand.class);
   private static final String SCHEME = "unix://";
   private static final int MAX_SOCKET_BYTES = 107;
+
+  /** The commands take a number of at most nine digits, which is given in seconds. */
+  private static final Duration NO_LIMIT = Duration.ofDays(10_000);
+
+  private static final Duration START_WAIT = Duration.ofSeconds(8);
+
+  /** Fewer than one gateway can serve. */
+  private static final int DEFAULT_MAX_VOLUMES = 64;
 
   CsiCommand() {
     super(
@@ -53,6 +65,17 @@ final class CsiCommand extends DescribedCommand {
         .addOption(
             CommandOptions.value(
                 "mounter", "unix://PATH", "with --node: let this mounter start the processes"))
+        .addOption(
+            CommandOptions.value(
+                "max-volumes",
+                "N",
+                "with --node: the limit that the scheduler keeps, 0 for none; default "
+                    + DEFAULT_MAX_VOLUMES))
+        .addOption(
+            CommandOptions.value(
+                "io-timeout",
+                "DURATION",
+                "how long a volume's I/O waits for the cluster; default: no limit"))
         .addOption(null, "serve-mounter", false, "be that mounter, instead of a plugin");
   }
 
@@ -73,19 +96,24 @@ final class CsiCommand extends DescribedCommand {
     }
     Mounter mounter =
         in.has("mounter") ? Mounter.remote(socket(in, "mounter")) : Mounter.local(program(in));
+    Mappings mappings = new Mappings(mounter, in.duration("io-timeout", NO_LIMIT));
+    if (mappings.ioTimeout().toSeconds() < 1 || mappings.ioTimeout().compareTo(NO_LIMIT) > 0) {
+      throw new UsageException("--io-timeout must be from 1s to " + NO_LIMIT.toDays() + "d");
+    }
+    int maxVolumes = in.integer("max-volumes", DEFAULT_MAX_VOLUMES, 0, Integer.MAX_VALUE);
     Logs.toStandardError();
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(Connection.config(in), CredentialsOption.load(in));
         RpcServer server = new RpcServer()) {
       if (in.has("serve-mounter")) {
         server.add(Rpc.RUN, mounter::run);
+        var _ = Background.retry("resume the NBD devices", mappings::resume);
       } else {
-        FeatureLevel.require(fs.featureLevel(), FeatureLevel.SNAPSHOTS, "The CSI driver");
         Cluster cluster = new Cluster(fs);
-        NodeService own = node == null ? null : new NodeService(cluster, node, mounter);
-        if (own != null) {
-          var _ = own.announce();
-        }
+        NodeService own =
+            node == null ? null : new NodeService(cluster, node, mappings, maxVolumes);
+        join(fs, own);
+
         Plugin.register(server, cluster, in.has("controller"), own);
         if (in.has("controller")) {
           Thread.ofVirtual().name("csi-collector").start(() -> collectRegularly(cluster));
@@ -101,6 +129,29 @@ final class CsiCommand extends DescribedCommand {
       });
     }
     return ExitCode.GOOD;
+  }
+
+  /** Fails if the cluster refuses this plugin. During an outage it must serve all the same. */
+  private static void join(AshlarFileSystem fs, @Nullable NodeService node)
+      throws IOException, InterruptedException {
+    Background.Work joining =
+        () -> {
+          FeatureLevel.require(fs.featureLevel(), FeatureLevel.SNAPSHOTS, "The CSI driver");
+          if (node != null) {
+            node.announce();
+          }
+        };
+    try {
+      if (Background.call(joining).await(START_WAIT)) {
+        return;
+      }
+    } catch (AshlarException e) {
+      if (!Retry.isTemporary(e)) {
+        throw e;
+      }
+    }
+    LOG.warn("The cluster does not answer; until it does, volumes can only be released");
+    var _ = Background.retry("reach the cluster", joining);
   }
 
   private static void collectRegularly(Cluster cluster) {

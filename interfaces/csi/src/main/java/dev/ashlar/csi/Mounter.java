@@ -5,6 +5,7 @@ import dev.ashlar.csi.v1.RunRequest;
 import dev.ashlar.csi.v1.RunResponse;
 import dev.ashlar.linux.Programs;
 import io.grpc.CallOptions;
+import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
@@ -13,6 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs the {@code ashlar} commands that mount directories and map volumes. They start background
@@ -28,6 +30,9 @@ interface Mounter {
     RunResponse result = run(RunRequest.newBuilder().addAllArguments(List.of(arguments)).build());
     if (result.getExitCode() == ExitCode.USAGE) {
       throw Refusals.invalid(result.getErrors());
+    }
+    if (result.getExitCode() == ExitCode.GOOD && !result.getErrors().isEmpty()) {
+      LoggerFactory.getLogger(Mounter.class).warn("{}: {}", List.of(arguments), result.getErrors());
     }
     return new Programs.Result(result.getExitCode(), result.getOutput(), result.getErrors())
         .checked("ashlar " + arguments[0]);
@@ -59,17 +64,25 @@ interface Mounter {
     };
   }
 
+  /**
+   * A call outlasts the deadline of the kubelet's, as its command does. The kubelet's retries are
+   * aborted until then, rather than starting further commands.
+   */
   static Mounter remote(Path socket) {
     ManagedChannel channel = RpcServer.connect(socket);
     return request -> {
+      Context previous = Context.ROOT.attach();
       try {
         channel.resetConnectBackoff();
         return ClientCalls.blockingUnaryCall(
             channel, Rpc.RUN, CallOptions.DEFAULT.withDeadlineAfter(Programs.TIMEOUT), request);
       } catch (StatusRuntimeException e) {
         throw e.getStatus()
-            .augmentDescription("The mounter's socket is " + socket)
+            .withDescription(
+                "The mounter at " + socket + " failed: " + e.getStatus().getDescription())
             .asRuntimeException();
+      } finally {
+        Context.ROOT.detach(previous);
       }
     };
   }

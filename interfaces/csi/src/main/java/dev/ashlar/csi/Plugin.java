@@ -16,11 +16,14 @@ final class Plugin {
   private static final int CONTROLLER_SERVICE = 1;
   private static final int ONLINE_EXPANSION = 1;
 
-  /** Volumes, attachment, their list, capacity, snapshots, their list, cloning and expansion. */
-  private static final int[] CONTROLLER_CALLS = {1, 2, 3, 4, 5, 6, 7, 9};
+  /**
+   * Volumes, attachment, their list, capacity, snapshots, their list, cloning, expansion and the
+   * modes for one node.
+   */
+  private static final int[] CONTROLLER_CALLS = {1, 2, 3, 4, 5, 6, 7, 9, 13};
 
-  /** Staging, statistics and expansion. Kubernetes enforces ReadWriteOncePod itself. */
-  private static final int[] NODE_CALLS = {1, 2, 3};
+  /** Staging, statistics, expansion, conditions and the modes for one node. */
+  private static final int[] NODE_CALLS = {1, 2, 3, 4, 5};
 
   private Plugin() {}
 

@@ -24,6 +24,17 @@ final class Refusals {
     return of(Status.NOT_FOUND, subject + " does not exist");
   }
 
+  static StatusRuntimeException attached(Id id, String node) {
+    return of(
+        Status.FAILED_PRECONDITION,
+        id
+            + " is attached to the node "
+            + node
+            + ". If that node no longer exists, run 'ashlar volume detach --force "
+            + id.name()
+            + "'");
+  }
+
   static String required(String field, String value) {
     if (value.isEmpty()) {
       throw invalid("The request lacks " + field);

@@ -4,25 +4,24 @@ import dev.ashlar.csi.v1.CapacityRange;
 import dev.ashlar.csi.v1.CreateVolumeRequest;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.Status;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Validates and interprets the parameters, capabilities and capacity of CSI requests. */
 final class Requirements {
   static final List<String> FILE_SYSTEMS = List.of("ext4", "xfs");
+  static final String UNKNOWN_CONTENT = "no known file system";
+
+  /** Below this, mkfs fails or leaves out the journal. */
+  private static final Map<String, Long> MIN_BYTES = Map.of("ext4", 8L << 20, "xfs", 300L << 20);
+
   private static final long DEFAULT_BYTES = 1L << 30;
   private static final long MAX_BLOCK_BYTES = 64L << 40;
   private static final long SECTOR_BYTES = 512;
-  private static final Set<VolumeCapability.Mode> SHARED =
-      EnumSet.of(
-          VolumeCapability.Mode.MULTI_NODE_READER_ONLY,
-          VolumeCapability.Mode.MULTI_NODE_SINGLE_WRITER,
-          VolumeCapability.Mode.MULTI_NODE_MULTI_WRITER);
 
   private Requirements() {}
 
@@ -54,7 +53,8 @@ final class Requirements {
     String named = request.getParametersOrDefault("kind", "");
     boolean shared =
         request.getVolumeCapabilitiesList().stream()
-            .anyMatch(each -> SHARED.contains(each.getAccessMode().getMode()));
+            .anyMatch(each -> each.hasMount() && access(each) != Attachments.Access.EXCLUSIVE);
+
     Id.Kind kind =
         !named.isEmpty()
             ? Id.Kind.parse(named)
@@ -95,13 +95,41 @@ final class Requirements {
               "A shared directory is no block device: use the volume mode Filesystem, or ReadWriteOnce")
           : Optional.empty();
     }
-    if (SHARED.contains(capability.getAccessMode().getMode())) {
+    if (capability.hasMount() && access(capability) == Attachments.Access.WRITE) {
       return Optional.of(
-          "A block volume serves one node: use ReadWriteOnce, or the kind directory");
+          "A file system on a block volume has one writer: use ReadWriteOnce, the volume mode Block, or the kind directory");
     }
+
     return type.isEmpty() || FILE_SYSTEMS.contains(type)
         ? Optional.empty()
         : Optional.of("The file system must be one of " + FILE_SYSTEMS + ", not '" + type + "'");
+  }
+
+  /** The type with which an empty volume is formatted. */
+  static String fileSystem(VolumeCapability capability) {
+    String asked = capability.getMount().getFsType();
+    return asked.isEmpty() ? FILE_SYSTEMS.getFirst() : asked;
+  }
+
+  static boolean accepts(VolumeCapability capability, String type) {
+    String asked = capability.getMount().getFsType();
+    return asked.isEmpty() ? FILE_SYSTEMS.contains(type) : asked.equals(type);
+  }
+
+  static Attachments.Access access(VolumeCapability capability) {
+    return switch (capability.getAccessMode().getMode()) {
+      case MULTI_NODE_READER_ONLY -> Attachments.Access.READ;
+      case MULTI_NODE_SINGLE_WRITER, MULTI_NODE_MULTI_WRITER -> Attachments.Access.WRITE;
+      default -> Attachments.Access.EXCLUSIVE;
+    };
+  }
+
+  /** SINGLE_NODE_WRITER has several, because that is how older kubelets ask for ReadWriteOnce. */
+  static boolean hasOneTarget(VolumeCapability capability) {
+    return switch (capability.getAccessMode().getMode()) {
+      case SINGLE_NODE_READER_ONLY, SINGLE_NODE_SINGLE_WRITER -> true;
+      default -> false;
+    };
   }
 
   static boolean isReadOnly(VolumeCapability capability) {
@@ -109,6 +137,17 @@ final class Requirements {
       case SINGLE_NODE_READER_ONLY, MULTI_NODE_READER_ONLY -> true;
       default -> false;
     };
+  }
+
+  /** The size to give a new volume, which is at least what its file system needs. */
+  static long bytes(Id.Kind kind, CreateVolumeRequest request, long floor) {
+    long bytes = bytes(kind, request.getCapacityRange(), floor);
+    for (VolumeCapability each : request.getVolumeCapabilitiesList()) {
+      if (kind == Id.Kind.BLOCK && each.hasMount()) {
+        bytes = Math.max(bytes, MIN_BYTES.getOrDefault(fileSystem(each), 0L));
+      }
+    }
+    return bytes(kind, request.getCapacityRange(), bytes);
   }
 
   /**

@@ -62,6 +62,7 @@ final class RpcServer implements AutoCloseable {
     return NettyChannelBuilder.forAddress(new DomainSocketAddress(socket.toString()))
         .channelType(EpollDomainSocketChannel.class, DomainSocketAddress.class)
         .eventLoopGroup(newLoop())
+        .withOption(ChannelOption.SO_KEEPALIVE, null)
         .overrideAuthority("localhost")
         .usePlaintext()
         .build();

@@ -19,6 +19,7 @@ import dev.ashlar.csi.v1.VolumePage;
 import dev.ashlar.csi.v1.VolumeResponse;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -57,7 +58,9 @@ record VolumeService(Cluster cluster) {
         " " + (policy.isEmpty() ? NONE : policy) + " " + (source == null ? NONE : source);
     String record = cluster.volumes().get(key).orElse(null);
     if (record == null) {
-      var _ = Requirements.bytes(kind, request.getCapacityRange(), sizeOfSource(source));
+      long sourceBytes = sizeOfSource(source);
+      requireMountable(request, kind, source);
+      var _ = Requirements.bytes(kind, request, sourceBytes);
       record =
           cluster
               .volumes()
@@ -82,6 +85,38 @@ record VolumeService(Cluster cluster) {
         .setVolume(
             source == null ? volume : volume.setContentSource(request.getVolumeContentSource()))
         .build();
+  }
+
+  /** Refuses now what a node would refuse, or the claim would be bound but useless. */
+  private void requireMountable(CreateVolumeRequest request, Id.Kind kind, @Nullable Id source)
+      throws IOException {
+    List<VolumeCapability> all = request.getVolumeCapabilitiesList();
+    List<VolumeCapability.Mode> modes =
+        all.stream().map(each -> each.getAccessMode().getMode()).toList();
+    if (modes.containsAll(
+            List.of(
+                VolumeCapability.Mode.MULTI_NODE_READER_ONLY,
+                VolumeCapability.Mode.SINGLE_NODE_MULTI_WRITER))
+        && !modes.contains(VolumeCapability.Mode.MULTI_NODE_MULTI_WRITER)) {
+      throw Refusals.invalid(
+          "Kubernetes cannot attach a claim that is both ReadWriteOnce and ReadOnlyMany: choose one");
+    }
+    for (VolumeCapability capability : all.stream().filter(VolumeCapability::hasMount).toList()) {
+      String type = "";
+      if (kind == Id.Kind.BLOCK) {
+        String found = source == null ? "" : cluster.blocks().fileSystem(source);
+        if (found.isEmpty() && all.stream().allMatch(Requirements::isReadOnly)) {
+          throw Refusals.invalid(
+              "An empty read-only volume has no file system: add a data source, or use ReadWriteOnce instead");
+        }
+        type = found.isEmpty() ? Requirements.fileSystem(capability) : found;
+        if (!Requirements.accepts(capability, type)) {
+          throw Refusals.invalid(
+              source + " holds " + type + ": change the fsType, or use it as a raw device");
+        }
+      }
+      MountFlags.requireKnown(type, capability);
+    }
   }
 
   private void abandon(Id id, @Nullable Id source) throws IOException {
@@ -136,7 +171,7 @@ record VolumeService(Cluster cluster) {
     }
     long bytes =
         Requirements.bytes(
-            id.kind(), range, present.isPresent() ? present.getAsLong() : sizeOfSource(source));
+            id.kind(), request, present.isPresent() ? present.getAsLong() : sizeOfSource(source));
     if (temporary != null && present.isEmpty()) {
       storage.createSnapshot(temporary);
     }
@@ -177,10 +212,10 @@ record VolumeService(Cluster cluster) {
   }
 
   private void requireDetached(Id id) throws IOException {
-    Optional<String> user = cluster.attachments().get(id.toString());
-
-    if (user.isPresent()) {
-      throw Refusals.of(Status.FAILED_PRECONDITION, id + " is still attached to " + user.get());
+    List<Attachments.Attachment> users =
+        id.kind() == Id.Kind.BLOCK ? cluster.attachments(id).some() : List.of();
+    if (!users.isEmpty()) {
+      throw Refusals.attached(id, users.getFirst().node());
     }
   }
 

@@ -5,22 +5,26 @@ import static dev.ashlar.csi.Driver.RAW;
 import static dev.ashlar.csi.Driver.SHARED;
 import static dev.ashlar.csi.Driver.fails;
 import static dev.ashlar.csi.Driver.request;
+import static dev.ashlar.csi.Driver.with;
+import static dev.ashlar.csi.v1.VolumeCapability.Mode.MULTI_NODE_MULTI_WRITER;
+import static dev.ashlar.csi.v1.VolumeCapability.Mode.MULTI_NODE_READER_ONLY;
+import static dev.ashlar.csi.v1.VolumeCapability.Mode.SINGLE_NODE_WRITER;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
-import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.csi.v1.CapacityRange;
 import dev.ashlar.csi.v1.CapacityRequest;
 import dev.ashlar.csi.v1.CreateVolumeRequest;
 import dev.ashlar.csi.v1.ListRequest;
 import dev.ashlar.csi.v1.Volume;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.csi.v1.VolumePage;
+import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.ProcessCluster;
@@ -29,6 +33,7 @@ import dev.ashlar.volume.VolumeConnection;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
@@ -36,7 +41,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -218,24 +222,108 @@ class ControllerTest {
   }
 
   @Test
-  void slowDetachDoesNotRemoveANewerAttachment() throws IOException {
+  void controllerThatResumesLateFencesNoOtherNode() throws IOException {
     String id = csi.create("v", RAW, MIB, "");
-    Records attachments = new Cluster(fs).attachments();
-    attachments.putIfAbsent(id, "a");
+    Attachments attachments = new Cluster(fs).attachments(Id.parse(id).orElseThrow());
+    Attachments.Attachment read = attachments.attach("a", Attachments.Access.EXCLUSIVE);
+    csi.detach(id, "a");
+    var _ = attachments.attach("b", Attachments.Access.EXCLUSIVE);
     long inode = fs.resolve(pathOf(id)).attr().inode();
-    CompletableFuture<Void> detach;
-    try (FileHandle _ = fs.open(inode, OpenMode.WRITE)) { // the fence waits for this lease
-      String before = writerOf(inode);
-      detach = CompletableFuture.runAsync(() -> csi.detach(id, "a"));
-      Await.until("the fence", LIMIT, () -> !writerOf(inode).equals(before));
-      attachments.remove(id); // as a second controller would
-      attachments.putIfAbsent(id, "b");
-    }
-    detach.join();
+    String writer = writerOf(inode);
 
-    assertEquals(Optional.of("b"), attachments.get(id));
+    attachments.detach(read);
+    assertEquals(writer, writerOf(inode));
+    assertTrue(attachments.of("b").isPresent());
     csi.detach(id, "b");
+
+    var _ = attachments.attach("b", Attachments.Access.WRITE);
+    read = attachments.attach("a", Attachments.Access.WRITE);
+    csi.detach(id, "a");
+    var _ = attachments.attach("a", Attachments.Access.WRITE);
+    attachments.detach(read);
+    assertTrue(attachments.of("a").isPresent());
+    csi.detach(id, "");
     csi.delete(id);
+  }
+
+  @Test
+  void sharedAndExclusiveAttachmentsExcludeEachOther() throws IOException {
+    for (String node : List.of("a", "b", "c")) {
+      new Cluster(fs).nodes().putIfAbsent(node, node);
+    }
+    VolumeCapability writers = with(RAW, MULTI_NODE_MULTI_WRITER);
+    String id = csi.create("v", writers, MIB, "");
+    csi.attach(id, "a", writers);
+    csi.attach(id, "b", with(RAW, MULTI_NODE_READER_ONLY));
+    fails(Status.Code.ALREADY_EXISTS, () -> csi.attach(id, "b", writers));
+    fails(Status.Code.FAILED_PRECONDITION, () -> csi.attach(id, "c", RAW));
+    csi.detach(id, "a");
+    fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
+    csi.detach(id, "b");
+    csi.attach(id, "c", RAW);
+    fails(Status.Code.FAILED_PRECONDITION, () -> csi.attach(id, "a", writers));
+    csi.detach(id, "");
+    csi.delete(id);
+  }
+
+  @Test
+  void forcedDetachReleasesTheAttachmentsOfLostNodes() throws Exception {
+    new Cluster(fs).nodes().putIfAbsent("a", "a");
+    Id id = Id.parse(csi.create("v", RAW, MIB, "")).orElseThrow();
+    for (Attachments.Access access : Attachments.Access.values()) {
+      var _ = new Cluster(fs).attachments(id).attach("lost", access);
+      fails(Status.Code.FAILED_PRECONDITION, () -> csi.attach(id.toString(), "a", RAW));
+      var _ =
+          Programs.output(
+              cluster.program().toString(),
+              "volume",
+              "detach",
+              "--force",
+              id.name(),
+              "--cluster=" + cluster.address());
+      csi.attach(id.toString(), "a", RAW);
+      csi.detach(id.toString(), "a");
+    }
+    csi.delete(id.toString());
+  }
+
+  @Test
+  void claimThatNoNodeCouldMountIsEnlargedOrRefused() throws IOException {
+    VolumeCapability xfs = Driver.capability("xfs");
+    VolumeCapability ext4 = Driver.capability("ext4");
+    Volume small = csi.call(Rpc.CREATE_VOLUME, request("small", xfs, MIB, "").build()).getVolume();
+    assertEquals(300 * MIB, small.getCapacityBytes());
+    CreateVolumeRequest limited =
+        request("w", xfs, 0, "")
+            .setCapacityRange(CapacityRange.newBuilder().setLimitBytes(100 * MIB))
+            .build();
+    fails(Status.Code.OUT_OF_RANGE, () -> csi.call(Rpc.CREATE_VOLUME, limited));
+    for (VolumeCapability useless :
+        List.of(
+            with(xfs, SINGLE_NODE_WRITER, "noatime,data=ordered"),
+            with(ext4, SINGLE_NODE_WRITER, "noload"),
+            with(xfs, SINGLE_NODE_WRITER, "acl"),
+            with(ext4, MULTI_NODE_READER_ONLY),
+            with(ext4, MULTI_NODE_MULTI_WRITER))) {
+      CreateVolumeRequest request =
+          request("w", useless, MIB, "").putParameters("kind", "block").build();
+      fails(Status.Code.INVALID_ARGUMENT, () -> csi.call(Rpc.CREATE_VOLUME, request));
+    }
+    fails(
+        Status.Code.INVALID_ARGUMENT,
+        () -> csi.create("w", with(SHARED, MULTI_NODE_MULTI_WRITER, "nfsvers=4"), MIB, ""));
+    try (var volume =
+        new BlockStorage(fs)
+            .volumes()
+            .attach(
+                Id.parse(small.getVolumeId()).orElseThrow().volumeName(),
+                () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+      volume.write(0, UTF_8.encode("XFSB"));
+    }
+    fails(
+        Status.Code.INVALID_ARGUMENT, () -> csi.create("w", ext4, 300 * MIB, small.getVolumeId()));
+    csi.delete(csi.create("w", xfs, 300 * MIB, small.getVolumeId()));
+    csi.delete(small.getVolumeId());
   }
 
   private static String writerOf(long inode) throws IOException {
@@ -275,6 +363,23 @@ class ControllerTest {
     new Cluster(fs).collectAll();
     List.of(data, data + "@nightly", "block:copy-00000002", "directory:" + shared)
         .forEach(csi::delete);
+  }
+
+  @Test
+  void usesTheSharedAttachmentsOfLevel5() throws IOException {
+    try (InputStream in = getClass().getResourceAsStream("/level-5-records.txt")) {
+      for (String line : new String(in.readAllBytes(), UTF_8).lines().toList()) {
+        String[] fields = line.split("[/ ]", 4);
+        new Records(fs, fields[0] + "/" + fields[1]).putIfAbsent(fields[2], fields[3]);
+      }
+    }
+    Id id = Id.parse("block:vm-0badcafe").orElseThrow();
+    new BlockStorage(fs).volumes().create(id.volumeName(), MIB, "");
+    Attachments attachments = new Cluster(fs).attachments(id);
+    assertEquals(Attachments.Access.WRITE, attachments.of("a").orElseThrow().access());
+    assertEquals(Attachments.Access.READ, attachments.of("node b").orElseThrow().access());
+    csi.detach(id.toString(), "");
+    csi.delete(id.toString());
   }
 
   @Test

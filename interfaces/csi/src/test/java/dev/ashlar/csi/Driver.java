@@ -89,6 +89,14 @@ final class Driver implements AutoCloseable {
         .setAccessMode(VolumeCapability.AccessMode.newBuilder().setMode(mode));
   }
 
+  static VolumeCapability with(VolumeCapability base, VolumeCapability.Mode mode, String... flags) {
+    VolumeCapability.Builder changed = base.toBuilder().mergeFrom(mode(mode).build());
+    if (flags.length > 0) {
+      changed.getMountBuilder().addAllMountFlags(List.of(flags));
+    }
+    return changed.build();
+  }
+
   private static VolumeCapability mount(String type, VolumeCapability.Mode mode) {
     return mode(mode).setMount(VolumeCapability.Mount.newBuilder().setFsType(type)).build();
   }

@@ -4,6 +4,11 @@ import static dev.ashlar.csi.Driver.MIB;
 import static dev.ashlar.csi.Driver.RAW;
 import static dev.ashlar.csi.Driver.SHARED;
 import static dev.ashlar.csi.Driver.fails;
+import static dev.ashlar.csi.Driver.with;
+import static dev.ashlar.csi.v1.VolumeCapability.Mode.MULTI_NODE_MULTI_WRITER;
+import static dev.ashlar.csi.v1.VolumeCapability.Mode.MULTI_NODE_READER_ONLY;
+import static dev.ashlar.csi.v1.VolumeCapability.Mode.SINGLE_NODE_SINGLE_WRITER;
+import static dev.ashlar.csi.v1.VolumeCapability.Mode.SINGLE_NODE_WRITER;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -14,11 +19,14 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.ashlar.cli.internal.process.PidFile;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.csi.v1.CreateVolumeRequest;
+import dev.ashlar.csi.v1.Empty;
 import dev.ashlar.csi.v1.PathRequest;
 import dev.ashlar.csi.v1.PublishRequest;
 import dev.ashlar.csi.v1.StageRequest;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.Programs;
 import dev.ashlar.testing.ProcessCluster;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -32,6 +40,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -166,6 +175,10 @@ class NodeTest {
       return node.once(Rpc.NODE_GET_VOLUME_STATS, at(target)).getUsage(0).getTotal();
     }
 
+    boolean isAbnormal() {
+      return node.once(Rpc.NODE_GET_VOLUME_STATS, at(target)).getVolumeCondition().getAbnormal();
+    }
+
     void unstage() {
       node.call(Rpc.NODE_UNPUBLISH_VOLUME, at(target));
       node.call(Rpc.NODE_UNSTAGE_VOLUME, at(staging));
@@ -251,6 +264,147 @@ class NodeTest {
     pod.publish(pod.target, false);
     assertEquals("one", pod.read());
     pod.write("two");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ext4", "xfs"})
+  void failedFileSystemIsReportedAndMountedAgainBesideItsOldPod(String type) throws Exception {
+    VolumeCapability capability = Driver.capability(type);
+    Pod pod = new Pod(b, a.create("failed-" + type, capability, BYTES, ""), capability).start();
+    pod.write("one");
+    assertFalse(pod.isAbnormal());
+    var _ =
+        Programs.output("xfs_io", "-x", "-c", "shutdown", pod.target.toString()); // ext4 has it too
+    assertTrue(pod.isAbnormal());
+
+    Path next = Path.of(pod.target + "2");
+    pod.publish(next, false);
+    assertEquals("one", Files.readString(next.resolve("file")));
+    Files.writeString(next.resolve("file"), "two", StandardOpenOption.SYNC);
+    assertTrue(pod.isAbnormal());
+    pod.publish(pod.target, false);
+    assertEquals("two", pod.read());
+    b.call(Rpc.NODE_UNPUBLISH_VOLUME, pod.at(next));
+  }
+
+  @Test
+  void volumeMovesWithItsCacheWhileAnotherNamespaceHasAFileOpen() throws IOException {
+    VolumeCapability ext4 = Driver.capability("ext4");
+    Pod pod = new Pod(a, a.create("watched", ext4, BYTES, ""), ext4).start();
+    pod.write("one");
+    Process monitor =
+        new ProcessBuilder(
+                "unshare",
+                "--mount",
+                "sh",
+                "-c",
+                "exec 3<\"$0\"; echo; read end",
+                pod.file().toString())
+            .start();
+    try {
+      assertEquals('\n', monitor.getInputStream().read());
+      Files.writeString(pod.file(), "two", StandardOpenOption.WRITE);
+      pod.stop();
+      Pod moved = new Pod(b, pod.id, ext4).start();
+      assertEquals("two", moved.read());
+      moved.stop();
+      new Pod(a, pod.id, ext4).start().write("new");
+    } finally {
+      monitor.destroyForcibly();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ext4", "shared"})
+  void optionsHoldForReadersAndOneTargetMeansOne(String kind) throws IOException {
+    VolumeCapability capability =
+        with(
+            Driver.capability(kind),
+            SINGLE_NODE_SINGLE_WRITER,
+            "noexec,nosuid",
+            "nodev",
+            "noatime");
+    CreateVolumeRequest request =
+        Driver.request("options-" + kind, capability, BYTES, "")
+            .putParameters("kind", kind.equals("ext4") ? "block" : "directory")
+            .build();
+    Pod pod = new Pod(a, a.call(Rpc.CREATE_VOLUME, request).getVolume().getVolumeId(), capability);
+    pod.stage();
+    pod.publish(pod.target, true);
+    assertEquals(
+        List.of("ro", "nosuid", "nodev", "noexec", "noatime"),
+        Targets.at(pod.target).orElseThrow().options());
+    fails(Status.Code.FAILED_PRECONDITION, () -> pod.publish(Path.of(pod.target + "2"), false));
+  }
+
+  @Test
+  void restartedPluginReleasesVolumesDuringAnOutageAndLosesNoCachedWrite() throws IOException {
+    VolumeCapability ext4 = Driver.capability("ext4");
+    Pod block = new Pod(b, a.create("outage", ext4, BYTES, ""), ext4).start();
+    Pod shared = new Pod(b, a.create("outage-shared", SHARED, BYTES, ""), SHARED).start();
+    block.write("one");
+    Files.writeString(block.file(), "two", StandardOpenOption.WRITE);
+    cluster.close();
+    try {
+      b.killAndRestart();
+      assertEquals("b", b.once(Rpc.NODE_GET_INFO, Empty.getDefaultInstance()).getNodeId());
+      var _ = cluster.run(List.of("stat", shared.staging.toString())); // as the kubelet does first
+      shared.unstage();
+      b.call(Rpc.NODE_UNPUBLISH_VOLUME, block.at(block.target));
+      b.once(Rpc.NODE_UNSTAGE_VOLUME, block.at(block.staging));
+    } finally {
+      var _ =
+          cluster.run(
+              List.of(cluster.program().toString(), "up", "--detach", "--dir=" + cluster.data()));
+    }
+    a.detach(block.id, "b");
+    assertEquals("two", new Pod(a, block.id, ext4).start().read());
+  }
+
+  @Test
+  void deletedFilesFreeTheirSpace() throws IOException {
+    VolumeCapability ext4 = with(Driver.capability("ext4"), SINGLE_NODE_WRITER);
+    Pod pod = new Pod(a, a.create("freed", ext4, BYTES, ""), ext4).start();
+    var _ =
+        cluster.run(
+            List.of("dd", "if=/dev/zero", "of=" + pod.file(), "bs=1M", "count=40", "conv=fsync"));
+    Files.delete(pod.file());
+    pod.unstage();
+    long used = new BlockStorage(fs).info(Id.parse(pod.id).orElseThrow()).orElseThrow().usedBytes();
+    assertTrue(used < 30 * MIB, used + " bytes");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ext4", "xfs"})
+  void twoNodesReadTheSnapshotOfAMountedVolume(String type) throws IOException {
+    VolumeCapability writable = Driver.capability(type);
+    Pod source = new Pod(a, a.create("live-" + type, writable, BYTES, ""), writable).start();
+    source.write("one");
+    VolumeCapability readers = with(writable, MULTI_NODE_READER_ONLY);
+    String id = a.create("readers-" + type, readers, BYTES, a.snapshot(source.id, "live-" + type));
+    for (Driver node : List.of(a, b)) {
+      Pod reader = new Pod(node, id, readers).start();
+      assertEquals("one", reader.read());
+      assertThrows(IOException.class, () -> reader.write("bad"));
+      assertFalse(reader.isAbnormal());
+    }
+  }
+
+  @Test
+  void rawDeviceMigratesWhileBothNodesHaveIt() throws IOException {
+    VolumeCapability writers = with(RAW, MULTI_NODE_MULTI_WRITER);
+    Pod source = new Pod(a, a.create("migrated", writers, BYTES, ""), writers).start();
+    source.write("one");
+    Pod target = new Pod(b, source.id, writers).start();
+    assertEquals("one", target.read());
+    target.write("two");
+    try (FileChannel held =
+        FileChannel.open(source.target, StandardOpenOption.WRITE, StandardOpenOption.SYNC)) {
+      a.detach(source.id, "a");
+      assertThrows(IOException.class, () -> held.write(ByteBuffer.allocate(4096)));
+    }
+    assertEquals("two", target.read());
+    target.write("new");
   }
 
   @Test

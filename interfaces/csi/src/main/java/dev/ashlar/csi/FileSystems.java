@@ -1,23 +1,25 @@
 package dev.ashlar.csi;
 
 import dev.ashlar.csi.v1.VolumeCapability;
+import dev.ashlar.linux.Errno;
+import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.Programs;
-import dev.ashlar.mount.linux.KernelMount;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
 import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.Pattern;
 
-/** Maps volumes to this node's block devices, and formats, mounts and grows them. */
-record BlockDevices(Cluster cluster, Mounter mounter) {
+/** Formats, checks, mounts and grows the file systems on this node's block devices. */
+record FileSystems(Cluster cluster) {
   private static final int BLKID_FOUND_NOTHING = 2;
-  private static final Pattern STALE =
-      Pattern.compile("shows an earlier state|The earlier mapping");
+  private static final Duration CHECK_TIMEOUT = Duration.ofDays(1);
+
   private static final int XFS_IN_PROGRESS = 126;
   private static final int CAP_SYS_RESOURCE = 24;
   private static final int E2FSCK_CORRECTED = 1;
@@ -25,46 +27,12 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
   /** ext4 leaves a last block group unused if it is very small. */
   private static final long MIN_GROWTH_BYTES = 4 << 20;
 
-  /** Returns the device. A mapping that exists is reused, and grows to the size of its volume. */
-  String map(Id id, boolean readOnly) throws IOException, InterruptedException {
-    return readOnly
-        ? mounter.ashlar("volume", "map", id.name(), "--read-only")
-        : mounter.ashlar("volume", "map", id.name());
-  }
-
-  /** Whether mapping failed because an earlier mapping is dead, or its volume has changed. */
-  static boolean isStale(IOException failureOfMap) {
-    return STALE.matcher(String.valueOf(failureOfMap.getMessage())).find();
-  }
-
-  /** The columns of {@code volume mapped}: name, device, mode and state. */
-  private List<String[]> mappings(Id id) throws IOException, InterruptedException {
-    return mounter
-        .ashlar("volume", "mapped")
-        .lines()
-        .skip(1)
-        .map(line -> line.split(" +", 5))
-        .filter(columns -> columns[0].equals(id.name()))
-        .toList();
-  }
-
-  boolean isServed(Id id) throws IOException, InterruptedException {
-    return mappings(id).stream()
-        .anyMatch(columns -> columns[2].equals("rw") && !columns[3].equals("stopped"));
-  }
-
-  void unmap(Id id) throws IOException, InterruptedException {
-    for (String[] columns : mappings(id)) {
-      var _ =
-          mounter.ashlar("volume", "unmap", columns[1].startsWith("/") ? columns[1] : id.name());
-    }
-  }
-
-  /** Formats a volume only if nothing has ever been written to it, except by an unfinished mkfs. */
-  void mount(Id id, String device, Path target, VolumeCapability capability)
+  /**
+   * Returns the type of the file system. Formats a volume only if nothing has ever been written to
+   * it, except by an unfinished mkfs.
+   */
+  String prepare(Id id, String device, VolumeCapability capability, boolean readOnly)
       throws IOException, InterruptedException {
-    boolean readOnly = Requirements.isReadOnly(capability);
-    String asked = capability.getMount().getFsType();
     String found = signature(device);
     String unfinished = cluster.formatting().get(id.toString()).orElse(null);
     boolean mayFormat =
@@ -73,31 +41,52 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
                 ? found.isEmpty() && cluster.blocks().info(id).orElseThrow().usedBytes() == 0
                 : found.isEmpty() || (found.equals(unfinished) && !isComplete(device, found)));
     if (mayFormat) {
-      found = asked.isEmpty() ? Requirements.FILE_SYSTEMS.getFirst() : asked;
+      found = Requirements.fileSystem(capability);
       format(id, device, found);
     }
-    if (unfinished != null || mayFormat) {
+    if (!readOnly && (unfinished != null || mayFormat)) {
       cluster.formatting().remove(id.toString());
     }
-    if (!Requirements.FILE_SYSTEMS.contains(found) || (!asked.isEmpty() && !asked.equals(found))) {
+    if (!Requirements.accepts(capability, found)) {
       throw Refusals.of(
           Status.FAILED_PRECONDITION,
           id
               + " holds "
-              + (found.isEmpty() ? "no known file system" : found)
+              + (found.isEmpty() ? Requirements.UNKNOWN_CONTENT : found)
               + ", and is not formatted over: change the fsType, or use it as a raw device");
     }
-    if (found.equals("ext4") && !readOnly && !canGrowMountedExt4()) {
-      growUnmountedExt4(device);
+    if (found.equals("ext4") && !readOnly) {
+      checkExt4(id, device);
     }
-    List<String> options = new ArrayList<>(List.of(readOnly ? "ro" : "rw"));
-    if (found.equals("xfs")) {
-      options.add("nouuid"); // a clone may be on the same node as its source
+    return found;
+  }
+
+  /** A pod cannot run fstrim, so deleted files are discarded unless the class says otherwise. */
+  static void mount(String device, String type, Path target, boolean readOnly, List<String> flags)
+      throws IOException, InterruptedException {
+    List<String> options = new ArrayList<>(List.of("discard"));
+    // A clone may be on the same node as its source.
+    options.add(type.equals("xfs") ? "nouuid" : "errors=remount-ro");
+    options.addAll(flags);
+    if (readOnly) {
+      options.add("ro");
     }
-    options.addAll(capability.getMount().getMountFlagsList());
     var _ =
         Programs.output(
-            "mount", "-t", found, "-o", String.join(",", options), device, target.toString());
+            "mount", "-t", type, "-o", String.join(",", options), device, target.toString());
+  }
+
+  /**
+   * Whether a writable mount has shut down after an error. This starts a change that does nothing.
+   */
+  static boolean hasFailed(MountEntry mount) {
+    try {
+      Libc.removeXattr(Path.of(mount.point()), "trusted.ashlar.absent");
+      return false;
+    } catch (Errno e) {
+      return e.number() == Errno.EIO
+          || (e.number() == Errno.EROFS && mount.options().contains("rw"));
+    }
   }
 
   /** The type of the file system or of the partition table; empty for none. */
@@ -134,10 +123,9 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
   }
 
   /** Returns false if the file system can grow only while it is unmounted. */
-  static boolean growFileSystem(String device, KernelMount mount)
-      throws IOException, InterruptedException {
+  static boolean grow(String device, MountEntry mount) throws IOException, InterruptedException {
     if (mount.type().equals("xfs")) {
-      var _ = Programs.output("xfs_growfs", "-d", mount.target().toString());
+      var _ = Programs.output("xfs_growfs", "-d", mount.point());
     } else if (canGrowMountedExt4()) {
       var _ = Programs.output("resize2fs", device);
     } else {
@@ -152,14 +140,27 @@ record BlockDevices(Cluster cluster, Mounter mounter) {
         .anyMatch(line -> new BigInteger(line.substring(7).strip(), 16).testBit(CAP_SYS_RESOURCE));
   }
 
-  /** Checks and grows an unmounted ext4. Unlike online growth, this is not journaled. */
-  private static void growUnmountedExt4(String device) throws IOException, InterruptedException {
-    if (hasRoomForExt4(device)) {
-      Programs.Result check = Programs.run(List.of("e2fsck", "-f", "-p", device));
-      if (check.exitCode() > E2FSCK_CORRECTED) {
-        throw new IOException("e2fsck failed: " + check.output() + " " + check.errors());
-      }
-      var _ = Programs.output("resize2fs", device);
+  /**
+   * Replays the journal, and repairs what errors have left. Without the right to grow a mounted
+   * ext4, this grows it too, which is not journaled.
+   */
+  private static void checkExt4(Id id, String device) throws IOException, InterruptedException {
+    boolean grows = !canGrowMountedExt4() && hasRoomForExt4(device);
+    Programs.Result check =
+        Programs.run(List.of("e2fsck", grows ? "-fp" : "-p", device), CHECK_TIMEOUT);
+    if (check.exitCode() > E2FSCK_CORRECTED) {
+      throw new IOException(
+          "e2fsck cannot repair "
+              + id
+              + " by itself. Take a snapshot, and run 'e2fsck "
+              + device
+              + "' on this node: "
+              + check.output()
+              + " "
+              + check.errors());
+    }
+    if (grows) {
+      var _ = Programs.run(List.of("resize2fs", device), CHECK_TIMEOUT).checked("resize2fs");
     }
   }
 

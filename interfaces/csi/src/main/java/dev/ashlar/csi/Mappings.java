@@ -1,0 +1,92 @@
+package dev.ashlar.csi;
+
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * The block devices of this node's volumes.
+ *
+ * @param ioTimeout how long I/O waits for the cluster
+ */
+record Mappings(Mounter mounter, Duration ioTimeout) {
+  private static final Pattern STALE =
+      Pattern.compile("shows an earlier state|The earlier mapping");
+
+  /** A line of {@code volume mapped}. */
+  record Row(String name, String device, boolean readOnly, boolean stopped) {
+    private String operand() {
+      return device.startsWith("/") ? device : name;
+    }
+  }
+
+  String timeoutOption() {
+    return "--io-timeout=" + ioTimeout.toSeconds() + "s";
+  }
+
+  /** Returns the device. A mapping that exists is reused, and grows to the size of its volume. */
+  String map(String name, List<String> options) throws IOException, InterruptedException {
+    return mounter.ashlar(
+        Stream.concat(Stream.of("volume", "map", name, timeoutOption()), options.stream())
+            .toArray(String[]::new));
+  }
+
+  /** Whether mapping failed because an earlier mapping is dead, or its volume has changed. */
+  static boolean isStale(IOException failureOfMap) {
+    return STALE.matcher(String.valueOf(failureOfMap.getMessage())).find();
+  }
+
+  List<Row> all() throws IOException, InterruptedException {
+    return mounter
+        .ashlar("volume", "mapped")
+        .lines()
+        .skip(1)
+        .map(line -> line.split(" +", 5))
+        .map(columns ->
+            new Row(columns[0], columns[1], columns[2].equals("ro"), columns[3].equals("stopped")))
+        .toList();
+  }
+
+  List<Row> of(Id id) throws IOException, InterruptedException {
+    return all().stream().filter(row -> row.name.equals(id.name())).toList();
+  }
+
+  /** Removes the devices of a volume and their mount, once the cluster has all that was written. */
+  void release(Id id, Path staging) throws IOException, InterruptedException {
+    for (Row row : of(id)) {
+      try {
+        var _ = mounter.ashlar("volume", "unmap", row.operand(), "--unmount=" + staging);
+      } catch (StatusRuntimeException e) {
+        if (e.getStatus().getCode() != Status.Code.INVALID_ARGUMENT) {
+          throw e;
+        }
+        Targets.unmount(staging); // the mounter is of release 0.4.0
+        var _ = mounter.ashlar("volume", "unmap", row.operand());
+      } catch (IOException e) {
+        if (of(id).contains(row)) { // a fenced mapping removes itself
+          throw e;
+        }
+      }
+    }
+    Targets.unmount(staging);
+  }
+
+  /** Removes a device that has failed. The pods that still have it get errors. */
+  void discard(Id id, boolean readOnly) throws IOException, InterruptedException {
+    for (Row row : of(id)) {
+      if (row.readOnly == readOnly) {
+        var _ = mounter.ashlar("volume", "unmap", row.operand(), "--force");
+      }
+    }
+  }
+
+  /** Reconnects the NBD devices of a mounter that has ended. Their I/O waits until then. */
+  void resume() throws IOException, InterruptedException {
+    var _ = mounter.ashlar("volume", "resume", timeoutOption());
+  }
+}

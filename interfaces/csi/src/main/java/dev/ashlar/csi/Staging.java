@@ -1,0 +1,225 @@
+package dev.ashlar.csi;
+
+import dev.ashlar.csi.v1.VolumeCapability;
+import dev.ashlar.linux.MountEntry;
+import dev.ashlar.mount.linux.KernelMount;
+import dev.ashlar.volume.internal.attachment.Attachments;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Makes a volume ready on this node, once for all of its pods, and replaces what has failed. */
+record Staging(Cluster cluster, String node, Mappings mappings) {
+  private static final Duration POLL = Duration.ofSeconds(1);
+
+  /** Longer than an election. */
+  private static final Duration OUTAGE = Duration.ofSeconds(10);
+
+  /**
+   * What a call asks for.
+   *
+   * @param attached whether the controller has attached the volume for this call
+   */
+  record Request(Id id, Path path, VolumeCapability capability, boolean attached) {}
+
+  void stage(Request request) throws IOException, InterruptedException {
+    Files.createDirectories(
+        KernelMount.at(request.path).isEmpty() ? request.path : request.path.getRoot());
+    boolean readOnly = Requirements.isReadOnly(request.capability);
+    if (request.id.kind() == Id.Kind.DIRECTORY) {
+      stageDirectory(request, readOnly);
+    } else if (request.capability.hasBlock()) {
+      var _ = device(request, readOnly);
+      cluster.formatting().remove(request.id.toString()); // from now on the content is the user's
+    } else {
+      stageFileSystem(request, readOnly);
+    }
+  }
+
+  private void stageDirectory(Request request, boolean readOnly)
+      throws IOException, InterruptedException {
+    String remote = DirectoryStorage.path(request.id);
+    if (KernelMount.at(request.path).filter(mount -> !mount.isDead()).isPresent()) {
+      if (!Targets.at(request.path).orElseThrow().source().endsWith(":" + remote)) {
+        throw occupied(request);
+      }
+      return;
+    }
+    List<String> options = new ArrayList<>(MountFlags.forMountCommand(request.capability));
+    if (readOnly || options.isEmpty()) {
+      options.add(readOnly ? "ro" : "rw");
+    }
+    var _ =
+        mappings
+            .mounter()
+            .ashlar(
+                "mount",
+                request.path.toString(),
+                "--path=" + remote,
+                "--allow-other",
+                mappings.timeoutOption(),
+                "--options=" + String.join(",", options));
+  }
+
+  private static StatusRuntimeException occupied(Request request) {
+    return Refusals.of(
+        Status.ALREADY_EXISTS,
+        request.path + " is staged with another volume, file system or mode");
+  }
+
+  private void stageFileSystem(Request request, boolean readOnly)
+      throws IOException, InterruptedException {
+    if (!readOnly && access(request) != Attachments.Access.EXCLUSIVE) {
+      throw Refusals.of(
+          Status.FAILED_PRECONDITION,
+          request.id + " is attached for several nodes, so its file system cannot be writable");
+    }
+    MountEntry staged = Targets.at(request.path).orElse(null);
+    if (staged != null
+        && (Targets.deviceOf(staged).isEmpty()
+            || !Requirements.accepts(request.capability, staged.type()))) {
+      throw occupied(request);
+    }
+    String device = device(request, readOnly);
+    if (KernelMount.at(request.path).isPresent()
+        && staged != null
+        && (!staged.source().equals(device) || FileSystems.hasFailed(staged))) {
+      removeUnusable(request, staged, device, readOnly);
+      device = device(request, readOnly);
+    }
+
+    if (KernelMount.at(request.path).isEmpty()) {
+      mount(request, device, readOnly);
+    }
+    MountEntry mount = Targets.at(request.path).orElseThrow();
+    if (mount
+        .options()
+        .contains("rw")) { // the volume may be larger than the snapshot that it came from
+      var _ = FileSystems.grow(device, mount);
+    }
+  }
+
+  private void removeUnusable(Request request, MountEntry staged, String device, boolean readOnly)
+      throws IOException, InterruptedException {
+    if (staged.source().equals(device)) {
+      discard(request, readOnly);
+      return;
+    }
+    Mappings.Row owner =
+        mappings.all().stream()
+            .filter(row -> row.device().equals(staged.source()))
+            .findAny()
+            .orElse(null);
+    if (owner == null) {
+      Targets.unmount(request.path);
+    } else if (readOnly
+        && owner.name().equals(request.id.name())
+        && staged.options().contains("ro")) {
+      mappings.release(request.id, request.path); // the replay of a journal was interrupted
+    } else {
+      throw occupied(request);
+    }
+  }
+
+  /**
+   * The snapshot of a mounted file system needs its journal replayed, which a read-only device does
+   * not allow. The first reader therefore mounts it writable for a moment.
+   */
+  private void mount(Request request, String device, boolean readOnly)
+      throws IOException, InterruptedException {
+    FileSystems fileSystems = new FileSystems(cluster);
+    String type = fileSystems.prepare(request.id, device, request.capability, readOnly);
+    List<String> flags = MountFlags.of(request.capability);
+    try {
+      FileSystems.mount(device, type, request.path, readOnly, flags);
+    } catch (IOException e) {
+      if (!readOnly) {
+        throw e;
+      }
+      mappings.release(request.id, request.path);
+      try {
+        FileSystems.mount(
+            mappings.map(request.id.name(), List.of()), type, request.path, true, flags);
+      } finally {
+        mappings.release(request.id, request.path);
+      }
+      FileSystems.mount(device(request, true), type, request.path, true, flags);
+    }
+  }
+
+  /** Maps a volume, and replaces a mapping that has failed. */
+  String device(Request request, boolean readOnly) throws IOException, InterruptedException {
+    try {
+      return map(request, readOnly);
+    } catch (IOException e) {
+      if (!Mappings.isStale(e)) {
+        throw e;
+      }
+      discard(request, readOnly);
+      return map(request, readOnly);
+    }
+  }
+
+  private void discard(Request request, boolean readOnly) throws IOException, InterruptedException {
+    mappings.discard(request.id, readOnly);
+    Targets.unmount(request.path);
+  }
+
+  /** A node that has lost its attachment must not map the volume again. */
+  private String map(Request request, boolean readOnly) throws IOException, InterruptedException {
+    Attachments.Access access = access(request);
+    List<String> options = List.of();
+    if (readOnly || access == Attachments.Access.READ) {
+      options = List.of("--read-only");
+    } else if (access == Attachments.Access.WRITE) {
+      options = List.of("--shared", "--while=" + cluster.attachments(request.id).sharedPath(node));
+    }
+    String device = mappings.map(request.id.name(), options);
+    try {
+      var _ = access(request);
+    } catch (StatusRuntimeException e) {
+      mappings.discard(request.id, readOnly);
+      throw e;
+    }
+    return device;
+  }
+
+  private Attachments.Access access(Request request) throws IOException {
+    Attachments attachments = cluster.attachments(request.id);
+    Optional<Attachments.Attachment> own = attachments.of(node);
+    if (own.isEmpty() && (request.attached || !attachments.some().isEmpty())) {
+      throw Refusals.of(
+          Status.FAILED_PRECONDITION,
+          request.id
+              + " is not attached to the node "
+              + node
+              + ". If it was detached by force, delete its VolumeAttachment");
+    }
+    return own.map(Attachments.Attachment::access).orElse(Attachments.Access.EXCLUSIVE);
+  }
+
+  /**
+   * Needs no cluster. While that is unreachable, the device stays in the background until its cache
+   * is written or the node is fenced.
+   */
+  void unstage(Id id, Path path) throws IOException, InterruptedException {
+    if (id.kind() == Id.Kind.DIRECTORY) {
+      Targets.unmount(path);
+      KernelMount.removeCopies(path);
+      return;
+    }
+    Background release = Background.call(() -> mappings.release(id, path));
+    while (!release.await(POLL)) {
+      if (!cluster.answers(OUTAGE) && KernelMount.at(path).isEmpty()) {
+        release.logFailure("release " + id);
+        return;
+      }
+    }
+  }
+}
