@@ -1,3 +1,13 @@
+# Generated from deploy/helm/ashlar by dist/render-manifests. See docs/use/KUBERNETES.md.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: chunk-server
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: ashlar, role: chunk-server}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -6,8 +16,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true  # a server resolves its own name before it listens
   selector: {app: ashlar, role: chunk-server}
-  ports:
-    - {name: data, port: 7430}
+  ports: [{name: data, port: 7430}]
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -25,8 +34,13 @@ spec:
     metadata:
       labels: {app: ashlar, role: chunk-server}
     spec:
+      imagePullSecrets: []
+      priorityClassName: system-cluster-critical
+      automountServiceAccountToken: false
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 120
       securityContext: {runAsNonRoot: true, fsGroup: 7420, fsGroupChangePolicy: OnRootMismatch}
+      tolerations: []
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -35,31 +49,34 @@ spec:
                 matchLabels: {app: ashlar, role: chunk-server}
       containers:
         - name: chunk-server
-          image: ashlar:0.5.0
+          image: "ashlar:0.5.0"
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: ASHLAR_CLUSTER
-              value: master-0.master:7420,master-1.master:7420,master-2.master:7420
+              value: "master-0.master:7420,master-1.master:7420,master-2.master:7420"
           args:
             - chunk-server
             - --name=$(POD)
+            - --http=0.0.0.0:7439
             - --listen=$(POD).chunk-server:7430
             - --masters=$(ASHLAR_CLUSTER)
             - --disk=/data/disk1
             - --disk=/data/disk2
-            - --http=0.0.0.0:7439
           ports:
             - {name: http, containerPort: 7439}
+          startupProbe:
+            httpGet: {path: /healthz, port: http, scheme: HTTP}
+            timeoutSeconds: 5
+            failureThreshold: 360
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: http, scheme: HTTP}
             timeoutSeconds: 5
           livenessProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: http, scheme: HTTP}
             timeoutSeconds: 5
             failureThreshold: 12
-          resources:
-            requests: {cpu: 500m, memory: 2Gi}
+          resources: {"requests":{"cpu":"500m","memory":"2Gi"}}
           volumeMounts:
             - {name: disk1, mountPath: /data/disk1}
             - {name: disk2, mountPath: /data/disk2}
@@ -72,12 +89,3 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: {requests: {storage: 100Gi}}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: chunk-server
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: ashlar, role: chunk-server}

@@ -1,3 +1,13 @@
+# Generated from deploy/helm/ashlar by dist/render-manifests. See docs/use/KUBERNETES.md.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: master
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: ashlar, role: master}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -6,9 +16,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true  # a server resolves its own name before it listens
   selector: {app: ashlar, role: master}
-  ports:
-    - {name: client, port: 7420}
-    - {name: raft, port: 7425}
+  ports: [{name: client, port: 7420}, {name: raft, port: 7425}]
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -26,8 +34,13 @@ spec:
     metadata:
       labels: {app: ashlar, role: master}
     spec:
+      imagePullSecrets: []
+      priorityClassName: system-cluster-critical
+      automountServiceAccountToken: false
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 120
       securityContext: {runAsNonRoot: true, fsGroup: 7420, fsGroupChangePolicy: OnRootMismatch}
+      tolerations: []
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -36,32 +49,35 @@ spec:
                 matchLabels: {app: ashlar, role: master}
       containers:
         - name: master
-          image: ashlar:0.5.0
+          image: "ashlar:0.5.0"
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: ASHLAR_CLUSTER
-              value: master-0.master:7420,master-1.master:7420,master-2.master:7420
+              value: "master-0.master:7420,master-1.master:7420,master-2.master:7420"
           args:
             - master
             - --name=$(POD)
+            - --http=0.0.0.0:7429
             - --dir=/data/metadata/master
             - --policy=rs-4-2
             - --client=$(POD).master:7420
             - --raft=$(POD).master:7425
             - --peers=master-0=master-0.master:7425/master-0.master:7420,master-1=master-1.master:7425/master-1.master:7420,master-2=master-2.master:7425/master-2.master:7420
-            - --http=0.0.0.0:7429
           ports:
             - {name: http, containerPort: 7429}
+          startupProbe:
+            httpGet: {path: /healthz, port: http, scheme: HTTP}
+            timeoutSeconds: 5
+            failureThreshold: 360
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: http, scheme: HTTP}
             timeoutSeconds: 5
           livenessProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: http, scheme: HTTP}
             timeoutSeconds: 5
             failureThreshold: 12
-          resources:
-            requests: {cpu: 500m, memory: 2Gi}
+          resources: {"requests":{"cpu":"500m","memory":"2Gi"}}
           volumeMounts:
             - {name: metadata, mountPath: /data/metadata}
   volumeClaimTemplates:
@@ -69,12 +85,3 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: {requests: {storage: 20Gi}}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: master
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: ashlar, role: master}

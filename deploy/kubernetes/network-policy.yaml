@@ -1,4 +1,5 @@
-# Only pods of the same namespace may connect. For authentication, see the patches in tls/.
+# Generated from deploy/helm/ashlar by dist/render-manifests. See docs/use/KUBERNETES.md.
+# Without TLS, only pods of the same namespace may connect.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,7 +1,8 @@
+# Generated from deploy/helm/ashlar by dist/render-manifests. See docs/use/KUBERNETES.md.
 # What the controller's sidecars need. The plugin itself does not use the Kubernetes API.
 apiVersion: v1
 kind: ServiceAccount
-metadata: {name: ashlar-csi-controller, namespace: ashlar}
+metadata: {name: ashlar-csi-controller, namespace: "ashlar"}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -24,16 +25,16 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: ashlar-csi-controller}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: ashlar-csi-controller}
-subjects: [{kind: ServiceAccount, name: ashlar-csi-controller, namespace: ashlar}]
+subjects: [{kind: ServiceAccount, name: ashlar-csi-controller, namespace: "ashlar"}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: ashlar-csi-controller, namespace: ashlar}
+metadata: {name: ashlar-csi-controller, namespace: "ashlar"}
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: ashlar-csi-controller, namespace: ashlar}
+metadata: {name: ashlar-csi-controller, namespace: "ashlar"}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ashlar-csi-controller}
-subjects: [{kind: ServiceAccount, name: ashlar-csi-controller, namespace: ashlar}]
+subjects: [{kind: ServiceAccount, name: ashlar-csi-controller, namespace: "ashlar"}]

@@ -1,19 +1,21 @@
+# Generated from deploy/helm/ashlar by dist/render-manifests. See docs/use/KUBERNETES.md.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
-  name: ashlar-block
+  name: "ashlar-block"
 provisioner: csi.ashlar.dev
 allowVolumeExpansion: true
 parameters:
+  csi.storage.k8s.io/fstype: ext4
   kind: block
-  csi.storage.k8s.io/fstype: ext4  # or xfs
-  # policy: rs-4-2
+reclaimPolicy: Delete
 ---
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
-  name: ashlar-shared
+  name: "ashlar-shared"
 provisioner: csi.ashlar.dev
 allowVolumeExpansion: true
 parameters:
   kind: directory
+reclaimPolicy: Delete

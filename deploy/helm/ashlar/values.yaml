@@ -1,0 +1,68 @@
+# See docs/use/KUBERNETES.md. Give either masters or cluster.nodes.
+
+# Built from deploy/Dockerfile, and pushed to a registry that the nodes can reach.
+image: ashlar:0.5.0
+imagePullSecrets: []  # the names of Secrets
+
+# The masters of a cluster that runs elsewhere, such as [host1:7420, host2:7420, host3:7420].
+masters: []
+
+# The chart issues the credentials of its own cluster. For another, create the two Secrets that the manual names.
+tls: true
+
+cluster:
+  # The nodes that store the data, by their label kubernetes.io/hostname. Add new ones at the end, and keep the order.
+  nodes: []
+  # Directories that exist on each of those nodes. Each is the mount point of one disk.
+  disks: []
+  ssds: []
+  # The first nodes also run a master, which keeps its data in this directory. The number cannot change later.
+  masters: 3
+  metadata: /var/lib/ashlar
+  # Instead of nodes: this many chunk servers, on claims of a storage class. The disks are then only counted.
+  claims:
+    servers: 0
+    storageClass: ""  # the default class
+    diskSize: 100Gi
+    metadataSize: 20Gi
+  # The default is the first of rs-4-2, rs-2-2, mirror-3 and mirror-2 that fits the disks.
+  policy: ""
+  # Further flags, such as --require-encryption.
+  masterArgs: []
+  chunkServerArgs: []
+  resources:
+    requests: {cpu: 500m, memory: 2Gi}
+  tolerations: []
+
+csi:
+  kubeletDir: /var/lib/kubelet
+  # Lets the mounter use the kernel's NBD driver, whose devices outlive the mounter's pod. That needs the host's network.
+  nbd: true
+  maxVolumesPerNode: 64
+  # How long I/O waits for the cluster before it fails, such as 10m. Empty means no limit.
+  ioTimeout: ""
+  nodeSelector: {}
+  sidecarRegistry: registry.k8s.io/sig-storage
+  # Set no memory limit for the mounter: all volumes of a node depend on it.
+  resources:
+    controller:
+      requests: {cpu: 50m, memory: 256Mi}
+    node:
+      requests: {cpu: 50m, memory: 256Mi}
+    mounter:
+      requests: {cpu: 250m, memory: 1Gi}
+    sidecar:
+      requests: {cpu: 10m, memory: 32Mi}
+
+# Each entry takes parameters, mountOptions, reclaimPolicy and default. Set an entry to null to leave it out.
+storageClasses:
+  ashlar-block:
+    parameters:
+      kind: block
+      csi.storage.k8s.io/fstype: ext4
+  ashlar-shared:
+    parameters:
+      kind: directory
+
+# The class ashlar. With auto, it is created if the snapshot controller's resource definitions are installed.
+snapshotClass: auto
