@@ -20,8 +20,9 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
 
   /** A line of {@code volume mapped}. */
   record Row(String name, String device, boolean readOnly, boolean stopped) {
-    private String operand() {
-      return device.startsWith("/") ? device : name;
+    /** Prefers the name, because another volume may have the device by now. */
+    private String operand(boolean only) {
+      return only || !device.startsWith("/") ? name : device;
     }
   }
 
@@ -58,15 +59,17 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
 
   /** Removes the devices of a volume and their mount, once the cluster has all that was written. */
   void release(Id id, Path staging) throws IOException, InterruptedException {
-    for (Row row : of(id)) {
+    List<Row> rows = of(id);
+    for (Row row : rows) {
+      String operand = row.operand(row.equals(rows.getLast()));
       try {
-        var _ = mounter.ashlar("volume", "unmap", row.operand(), "--unmount=" + staging);
+        var _ = mounter.ashlar("volume", "unmap", operand, "--unmount=" + staging);
       } catch (StatusRuntimeException e) {
         if (e.getStatus().getCode() != Status.Code.INVALID_ARGUMENT) {
           throw e;
         }
         Targets.unmount(staging); // the mounter is of release 0.4.0
-        var _ = mounter.ashlar("volume", "unmap", row.operand());
+        var _ = mounter.ashlar("volume", "unmap", operand);
       } catch (IOException e) {
         if (of(id).contains(row)) { // a fenced mapping removes itself
           throw e;
@@ -78,9 +81,10 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
 
   /** Removes a device that has failed. The pods that still have it get errors. */
   void discard(Id id, boolean readOnly) throws IOException, InterruptedException {
-    for (Row row : of(id)) {
+    List<Row> rows = of(id);
+    for (Row row : rows) {
       if (row.readOnly == readOnly) {
-        var _ = mounter.ashlar("volume", "unmap", row.operand(), "--force");
+        var _ = mounter.ashlar("volume", "unmap", row.operand(rows.size() == 1), "--force");
       }
     }
   }

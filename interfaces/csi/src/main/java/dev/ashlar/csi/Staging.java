@@ -98,9 +98,8 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
       mount(request, device, readOnly);
     }
     MountEntry mount = Targets.at(request.path).orElseThrow();
-    if (mount
-        .options()
-        .contains("rw")) { // the volume may be larger than the snapshot that it came from
+    // The volume may be larger than the snapshot that it came from.
+    if (mount.options().contains("rw")) {
       var _ = FileSystems.grow(device, mount);
     }
   }

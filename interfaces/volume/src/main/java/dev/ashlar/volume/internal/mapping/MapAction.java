@@ -199,8 +199,8 @@ public final class MapAction {
             group);
     try {
       serve(mapping);
-      requireOnlyWriter(
-          group, Duration.ZERO); // another host may have passed the check at the same time
+      // Another host may have passed the first check at the same time.
+      requireOnlyWriter(group, Duration.ZERO);
       return mapping;
     } catch (IOException | RuntimeException e) {
       mapping.remove(true);
