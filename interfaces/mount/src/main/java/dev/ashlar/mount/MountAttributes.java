@@ -3,7 +3,6 @@ package dev.ashlar.mount;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.PosixFileSystem;
-import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.linux.Errno;
 import dev.ashlar.mount.fuse.AttributeOperations;
 import dev.ashlar.mount.fuse.FuseCaller;
@@ -23,7 +22,10 @@ import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /** Reads and sets attributes. The kernel has checked the caller's permissions. */
 record MountAttributes(
@@ -64,24 +66,26 @@ record MountAttributes(
    */
   private Attr rootAttributes(long inode) throws AshlarException {
     Attr last = inodes.last().root;
-    CompletableFuture<Attr> answer = new CompletableFuture<>();
-    Thread asking =
-        Thread.startVirtualThread(() -> {
-          try {
-            answer.complete(posix.getattr(inode));
-          } catch (AshlarException | RuntimeException e) {
-            answer.completeExceptionally(e);
-          }
-        });
+    FutureTask<Attr> answer = new FutureTask<>(() -> posix.getattr(inode));
+    Thread.startVirtualThread(answer);
     try {
-      boolean answered =
-          Waits.await(
-              RealWorld.INSTANCE, answer, last == null ? Long.MAX_VALUE : ROOT_WAIT.toNanos());
-      Attr root = answered || last == null ? answer.join() : last;
+      Attr root =
+          answer.get((last == null ? retry.timeout() : ROOT_WAIT).toNanos(), TimeUnit.NANOSECONDS);
       inodes.last().root = root;
       return root;
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof AshlarException cause
+          ? cause
+          : new AshlarException(ErrorCode.INTERNAL, String.valueOf(e.getCause()), e);
+    } catch (TimeoutException | InterruptedException e) {
+      if (e instanceof InterruptedException) {
+        Thread.currentThread().interrupt();
+      } else if (last != null) {
+        return last;
+      }
+      throw new AshlarException(ErrorCode.TIMEOUT, "The masters have not answered", e);
     } finally {
-      asking.interrupt();
+      answer.cancel(true);
     }
   }
 

@@ -1,6 +1,5 @@
 package dev.ashlar.volume;
 
-import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
@@ -10,6 +9,7 @@ import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -292,7 +292,7 @@ final class SharedVolume implements BlockDevice {
   }
 
   /** Notices a takeover while the clients are idle, and another gateway's request for the lease. */
-  void poll() throws AshlarException {
+  void poll() throws AshlarException, InterruptedException {
     AttachedVolume current = writer;
     if (current != null && !wasReplaced(current) && takesTurns && isWanted()) {
       handOver();
@@ -305,7 +305,7 @@ final class SharedVolume implements BlockDevice {
   }
 
   /** Holds new changes back, releases the lease, and leaves the other gateway time to take it. */
-  private void handOver() throws AshlarException {
+  private void handOver() throws AshlarException, InterruptedException {
     transition.lock();
     try {
       handingOver = true;
@@ -316,7 +316,7 @@ final class SharedVolume implements BlockDevice {
         }
       }
       attacher.catalog().removeAttribute(inode, Catalog.WANTED);
-      Waits.sleep(attacher.catalog().world, 2 * Deadline.MAX_PAUSE_MS);
+      attacher.catalog().world.sleep(TimeUnit.MILLISECONDS.toNanos(2 * Deadline.MAX_PAUSE_MS));
     } finally {
       handingOver = false;
       transition.unlock();
