@@ -67,7 +67,7 @@ record MountAttributes(
   private Attr rootAttributes(long inode) throws AshlarException {
     Attr last = inodes.last().root;
     FutureTask<Attr> answer = new FutureTask<>(() -> posix.getattr(inode));
-    Thread.startVirtualThread(answer);
+    Thread.ofVirtual().name("mount-root-attributes").start(answer);
     try {
       Attr root =
           answer.get((last == null ? retry.timeout() : ROOT_WAIT).toNanos(), TimeUnit.NANOSECONDS);

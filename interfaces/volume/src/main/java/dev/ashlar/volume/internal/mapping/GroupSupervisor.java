@@ -137,7 +137,8 @@ final class GroupSupervisor {
   }
 
   private void terminate() throws InterruptedException, ExecutionException {
-    try (ExecutorService threads = Executors.newCachedThreadPool()) {
+    try (ExecutorService threads =
+        Executors.newCachedThreadPool(Thread.ofPlatform().name("mapping-stop-", 0).factory())) {
       List<Callable<Boolean>> tasks = new ArrayList<>();
       for (MappingSupervisor supervisor : byLabel.values()) {
         tasks.add(() -> {

@@ -115,7 +115,7 @@ record MappingGroup(Path directory) {
   static <T> T within(Duration timeout, Callable<T> call)
       throws IOException, InterruptedException, TimeoutException {
     FutureTask<T> task = new FutureTask<>(call);
-    Thread.startVirtualThread(task);
+    Thread.ofVirtual().name("mapping-call").start(task);
     try {
       return task.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
     } catch (ExecutionException e) {
