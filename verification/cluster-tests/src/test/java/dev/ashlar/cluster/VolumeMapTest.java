@@ -252,7 +252,10 @@ class VolumeMapTest {
         "[ $(awk '{ print $2 }' /sys/block/"
             + stalled.substring("/dev/".length())
             + "/inflight) != 0 ]";
-    rig.sh("until " + waiting + "; do sleep 0.1; done");
+    Await.until(
+        "a request in flight",
+        VolumeRig.LIMIT,
+        () -> rig.sh(waiting + " && echo yes || echo no").strip().equals("yes"));
     rig.sh(
         "dd if=data of=" + quick + " bs=1M oflag=direct; ./ashlar volume unmap quick; " + waiting);
     holder.signal("KILL");
