@@ -43,7 +43,8 @@ final class BenchTest {
         JavaProcess.command("dev.ashlar.bench.Main", "-Dashlar.program=" + program(dir));
     Path cluster = dir.resolve("cluster");
     command.addAll(List.of("meta", "--files=1000000", "--size=1", "--masters=1", "--servers=2"));
-    command.addAll(List.of("--policy=mirror-2", "--port=" + Ports.free(), "--dir=" + cluster));
+    command.addAll(
+        List.of("--policy=mirror-2", "--port=" + Ports.forCluster(), "--dir=" + cluster));
     Process bench =
         new ProcessBuilder(command).redirectError(dir.resolve("errors").toFile()).start();
     try {
@@ -73,7 +74,7 @@ final class BenchTest {
     assertEquals(
         0,
         dev.ashlar.bench.Main.measure(
-            "reencode", "--size=16", "--repeat=1", "--masters=1", "--port=" + Ports.free()));
+            "reencode", "--size=16", "--repeat=1", "--masters=1", "--port=" + Ports.forCluster()));
   }
 
   @Test
@@ -125,7 +126,7 @@ final class BenchTest {
     cluster.policy = "rs-2-1";
     cluster.masters = 1;
     cluster.servers = 3;
-    cluster.port = Ports.free();
+    cluster.port = Ports.forCluster();
     cluster.start();
     try {
       Transferred transferred = new Transferred();
@@ -157,7 +158,7 @@ final class BenchTest {
     List<String> arguments = new ArrayList<>(List.of(cases));
     arguments.addAll(List.of("--masters", cases.length == 0 ? "3" : "1", "--servers", "4"));
     arguments.addAll(List.of("--policy", "rs-2-1", "--size", "4", "--files", "10"));
-    arguments.addAll(List.of("--threads", "2", "--repeat", "1", "--port", "" + Ports.free()));
+    arguments.addAll(List.of("--threads", "2", "--repeat", "1", "--port", "" + Ports.forCluster()));
     arguments.addAll(List.of("--json", "--dir", dir.resolve("cluster").toString()));
     ByteArrayOutputStream said = new ByteArrayOutputStream();
     PrintStream out = System.out;

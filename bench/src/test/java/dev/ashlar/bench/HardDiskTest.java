@@ -57,7 +57,7 @@ final class HardDiskTest {
         1,
         3,
         "rs-4-2",
-        Ports.free(),
+        Ports.forCluster(),
         VOLUME_BYTES,
         0,
         0,

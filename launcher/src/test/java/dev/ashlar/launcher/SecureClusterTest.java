@@ -14,7 +14,6 @@ import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.ClusterSettings;
 import dev.ashlar.launcher.local.EmbeddedCluster;
-import dev.ashlar.launcher.local.FreePorts;
 import dev.ashlar.launcher.local.LocalCredentials;
 import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.Readiness;
@@ -70,7 +69,7 @@ final class SecureClusterTest {
     Files.write(dir.resolve("f"), content);
     ca = CertificateAuthority.create(directory.ca());
     issue("admin", "--role admin");
-    int port = FreePorts.base(ClusterSettings.PORTS_FOR_MASTERS + 4);
+    int port = Ports.forCluster();
     start(port, false);
     ashlar("put $D/f /f --credentials=").expect(0);
     ashlar("ls /").expect(1, "runs without credentials");

@@ -15,6 +15,7 @@ public final class Ports {
   private static final int FIRST = 26_000;
   private static final int RANGES = 8;
   private static final int COUNT = 800;
+  private static final int CLUSTER_PORTS = 100;
 
   /** Binding the first port of a range reserves that range until the process ends. */
   private static @Nullable ServerSocket range;
@@ -35,6 +36,11 @@ public final class Ports {
     }
     throw new IOException(
         "None of " + COUNT + " ports from " + reservation.getLocalPort() + " on is free");
+  }
+
+  /** Returns a value for {@code --port}. Clusters use the ports after it, and S3 the one before. */
+  public static int forCluster() throws IOException {
+    return consecutive(CLUSTER_PORTS) + 1;
   }
 
   /** Returns the first of {@code count} consecutive unused ports. */
