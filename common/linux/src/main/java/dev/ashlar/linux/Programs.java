@@ -36,7 +36,6 @@ public final class Programs {
   /** Like {@link #run(List)}, with another timeout. */
   public static Result run(List<String> command, Duration timeout)
       throws IOException, InterruptedException {
-
     Path output = temporaryFile();
     Path errors = temporaryFile();
     try {

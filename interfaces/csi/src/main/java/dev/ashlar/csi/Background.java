@@ -1,18 +1,15 @@
 package dev.ashlar.csi;
 
 import dev.ashlar.cli.Program;
+import dev.ashlar.linux.BackgroundCall;
 import dev.ashlar.linux.Programs;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Work on a thread of its own, which goes on when its caller stops waiting. */
-record Background(FutureTask<?> task) {
+record Background(BackgroundCall<?> running) {
   private static final Logger LOG = LoggerFactory.getLogger(Background.class);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
 
@@ -22,13 +19,13 @@ record Background(FutureTask<?> task) {
   }
 
   static Background call(Work work) {
-    FutureTask<Boolean> task =
-        new FutureTask<>(() -> {
-          work.run();
-          return true;
-        });
-    Thread.ofVirtual().name("csi-background").start(task);
-    return new Background(task);
+    return new Background(
+        new BackgroundCall<>(
+            "csi-background",
+            () -> {
+              work.run();
+              return true;
+            }));
   }
 
   /** Repeats the work until it succeeds. */
@@ -38,7 +35,7 @@ record Background(FutureTask<?> task) {
         try {
           work.run();
           return;
-        } catch (IOException e) {
+        } catch (IOException | RuntimeException e) {
           LOG.warn("Cannot {}, will retry: {}", description, Program.explain(e));
           Thread.sleep(RETRY_DELAY);
         }
@@ -60,16 +57,6 @@ record Background(FutureTask<?> task) {
 
   /** Returns whether the work has ended in time, or throws its failure. */
   boolean await(Duration timeout) throws IOException, InterruptedException {
-    try {
-      task.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
-      return true;
-    } catch (TimeoutException e) {
-      return false;
-    } catch (ExecutionException e) {
-      if (e.getCause() instanceof RuntimeException cause) {
-        throw cause;
-      }
-      throw e.getCause() instanceof IOException cause ? cause : new IOException(e);
-    }
+    return running.await(timeout).isPresent();
   }
 }

@@ -45,8 +45,8 @@ final class ErrorNumbers {
   }
 
   /** The result of a call, or a substitute if its inode no longer exists. */
-  static <T extends @Nullable Object> T unlessRemoved(
-      Calls.Call<T, AshlarException> call, Supplier<T> substitute) throws AshlarException {
+  static <T extends @Nullable Object, E extends IOException> T unlessRemoved(
+      Calls.Call<T, E> call, Supplier<T> substitute) throws E {
     return Calls.recover(call, substitute::get, ErrorCode.NOT_FOUND);
   }
 

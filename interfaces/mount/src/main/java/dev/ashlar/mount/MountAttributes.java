@@ -3,6 +3,7 @@ package dev.ashlar.mount;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.linux.BackgroundCall;
 import dev.ashlar.linux.Errno;
 import dev.ashlar.mount.fuse.AttributeOperations;
 import dev.ashlar.mount.fuse.FuseCaller;
@@ -22,10 +23,6 @@ import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /** Reads and sets attributes. The kernel has checked the caller's permissions. */
 record MountAttributes(
@@ -64,28 +61,19 @@ record MountAttributes(
    * Falls back to the last known attributes during an outage. The kubelet calls stat on a mount
    * point before it has it unmounted, and would otherwise wait as long as I/O does.
    */
-  private Attr rootAttributes(long inode) throws AshlarException {
+  private Attr rootAttributes(long inode) throws IOException {
     Attr last = inodes.last().root;
-    FutureTask<Attr> answer = new FutureTask<>(() -> posix.getattr(inode));
-    Thread.ofVirtual().name("mount-root-attributes").start(answer);
-    try {
-      Attr root =
-          answer.get((last == null ? retry.timeout() : ROOT_WAIT).toNanos(), TimeUnit.NANOSECONDS);
+    try (BackgroundCall<Attr> call =
+        new BackgroundCall<>("mount-root-attributes", () -> posix.getattr(inode))) {
+      Attr root = call.await(last == null ? retry.timeout() : ROOT_WAIT).orElse(last);
+      if (root == null) {
+        throw new AshlarException(ErrorCode.TIMEOUT, "The masters have not answered");
+      }
       inodes.last().root = root;
       return root;
-    } catch (ExecutionException e) {
-      throw e.getCause() instanceof AshlarException cause
-          ? cause
-          : new AshlarException(ErrorCode.INTERNAL, String.valueOf(e.getCause()), e);
-    } catch (TimeoutException | InterruptedException e) {
-      if (e instanceof InterruptedException) {
-        Thread.currentThread().interrupt();
-      } else if (last != null) {
-        return last;
-      }
-      throw new AshlarException(ErrorCode.TIMEOUT, "The masters have not answered", e);
-    } finally {
-      answer.cancel(true);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AshlarException(ErrorCode.TIMEOUT, "Interrupted while waiting for the masters", e);
     }
   }
 

@@ -62,7 +62,7 @@ record MountXattrs(
       aclExpiry.schedule(node);
     }
     byte[] value =
-        ErrorNumbers.<byte @Nullable []>unlessRemoved(
+        ErrorNumbers.<byte @Nullable [], AshlarException>unlessRemoved(
             () -> posix.xattrs().get(inodes.inode(node), checked(name)),
             () -> ofRemoved(node, null));
     if (value == null) {

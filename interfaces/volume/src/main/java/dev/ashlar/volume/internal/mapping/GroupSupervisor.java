@@ -23,6 +23,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
@@ -36,10 +37,14 @@ final class GroupSupervisor {
   private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(1);
   private static final Duration ACCEPT_RETRY = Duration.ofSeconds(1);
 
+  /** More than a group has mappings. Further requests wait in the socket's backlog. */
+  private static final int MAX_REQUESTS = 256;
+
   private final MappingGroup group;
   private final Duration ioTimeout;
   private final MappingGateway gateway;
   private final Map<String, MappingSupervisor> byLabel = new ConcurrentHashMap<>();
+  private final Semaphore requests = new Semaphore(MAX_REQUESTS);
   private final CountDownLatch ended = new CountDownLatch(1);
 
   GroupSupervisor(MappingGroup group, MappingProcesses.Settings settings) throws IOException {
@@ -70,6 +75,7 @@ final class GroupSupervisor {
     while (listener.isOpen()) {
       try {
         SocketChannel socket = listener.accept();
+        requests.acquireUninterruptibly();
         Thread.ofPlatform().daemon().name("mapping-request").start(() -> answer(socket));
       } catch (IOException e) {
         LOG.warn("Cannot accept a request: {}", e.getMessage());
@@ -90,6 +96,8 @@ final class GroupSupervisor {
       socket.write(UTF_8.encode(error + "\n"));
     } catch (IOException e) {
       LOG.debug("The sender of a request has gone: {}", e.getMessage());
+    } finally {
+      requests.release();
     }
   }
 
