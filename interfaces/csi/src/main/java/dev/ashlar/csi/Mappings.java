@@ -8,6 +8,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The block devices of this node's volumes.
@@ -15,6 +17,7 @@ import java.util.stream.Stream;
  * @param ioTimeout how long I/O waits for the cluster
  */
 record Mappings(Mounter mounter, Duration ioTimeout) {
+  private static final Logger LOG = LoggerFactory.getLogger(Mappings.class);
   private static final Pattern STALE =
       Pattern.compile("shows an earlier state|The earlier mapping");
 
@@ -71,9 +74,11 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
         Targets.unmount(staging); // the mounter is of release 0.4.0
         var _ = mounter.ashlar("volume", "unmap", operand);
       } catch (IOException e) {
-        if (of(id).contains(row)) { // a fenced mapping removes itself
+        if (of(id).contains(row)) {
           throw e;
         }
+        LOG.warn(
+            "{}", e.getMessage()); // the cache was lost, or a fenced mapping has removed itself
       }
     }
     Targets.unmount(staging);
@@ -91,6 +96,6 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
 
   /** Reconnects the NBD devices of a mounter that has ended. Their I/O waits until then. */
   void resume() throws IOException, InterruptedException {
-    var _ = mounter.ashlar("volume", "resume", timeoutOption());
+    var _ = mounter.ashlar("volume", "resume");
   }
 }

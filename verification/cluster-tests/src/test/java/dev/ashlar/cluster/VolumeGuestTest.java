@@ -174,7 +174,7 @@ class VolumeGuestTest {
           kill -9 $(pid gateway); wait $writer
           kill -9 $(pid supervisor) $(pid gateway); write third & writer=$!
           [ "$(volume map vm1)" = $device ]; wait $writer
-          kill -9 $(pid supervisor); volume resume; write fourth
+          kill -9 $(pid supervisor); volume resume --cluster 127.0.0.1:1; write fourth
           volume resize vm1 128m; volume map vm1; echo "grown $(blockdev --getsize64 $device)"
           mount --bind /mnt /host/mnt; chroot /host /sbin/resize2fs $device; umount /host/mnt
           if volume unmap vm1; then exit 1; fi

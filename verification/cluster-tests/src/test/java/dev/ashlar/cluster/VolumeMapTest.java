@@ -232,6 +232,15 @@ class VolumeMapTest {
   }
 
   @Test
+  void unmountThatLosesTheCacheRemovesTheDeviceAndFails() {
+    rig.volume("create cached 64m");
+    rig.sh("mkfs.ext4 -q %1$s; mount %1$s mnt; cp data mnt/".formatted(map("cached")));
+    rig.sh("kill -9 " + mapped("pid"));
+    rig.mustFail("./ashlar volume unmap cached --unmount mnt", "cached writes may be lost");
+    assertEquals("", mapped("name"));
+  }
+
+  @Test
   void stalledMappingDelaysNoOther() throws IOException {
     rig.sh("./ashlar volume create stalled 256m; ./ashlar volume create quick 8m");
     String stalled = map("stalled");

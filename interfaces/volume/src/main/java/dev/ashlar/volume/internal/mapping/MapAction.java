@@ -236,13 +236,15 @@ public final class MapAction {
         Logs.toStandardError();
       }
       mapping.save();
+      MappingProcesses.saveSettings(mapping, in);
       foreground = new GroupSupervisor(group, settings);
       foreground.serve(mapping);
       return;
     }
     try (MappingLock _ = mapping.hasOwnProcesses() ? null : MappingLock.of(group.directory())) {
       mapping.save();
-      MappingProcesses.requireSupervisor(group, in);
+      MappingProcesses.saveSettings(mapping, in);
+      MappingProcesses.requireSupervisor(group, in.terminal());
     }
     group.send(MappingGroup.Request.SERVE, mapping);
   }

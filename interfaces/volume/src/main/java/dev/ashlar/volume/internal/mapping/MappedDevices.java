@@ -2,6 +2,7 @@ package dev.ashlar.volume.internal.mapping;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.Connection;
@@ -48,11 +49,7 @@ public final class MappedDevices {
 
   public static final VolumeAction RESUME =
       VolumeAction.of(
-          "resume",
-          "reconnect the NBD devices whose supervisor has died",
-          MappedDevices::resume,
-          MappingProcesses.IO_TIMEOUT,
-          MappingProcesses.LOG);
+          "resume", "reconnect the NBD devices whose supervisor has died", MappedDevices::resume);
 
   /** udev opens a device briefly after each writer has closed it. */
   private static final Duration IDLE_WAIT = Duration.ofSeconds(3);
@@ -124,15 +121,22 @@ public final class MappedDevices {
     }
   }
 
-  private static void resume(VolumeCall call)
-      throws UsageException, IOException, InterruptedException {
+  /** A group that does not start keeps no other from starting. */
+  private static void resume(VolumeCall call) throws IOException, InterruptedException {
     MapAction.requireRoot();
+    List<String> failures = new ArrayList<>();
     for (Mapping mapping : Mapping.all(Mapping.root(call.terminal()))) {
       try (MappingLock _ = MappingLock.of(mapping.group().directory())) {
         if (mapping.isCurrent() && mapping.hasNbdDevice()) {
-          MappingProcesses.requireSupervisor(mapping.group(), call.invocation());
+          MappingProcesses.requireSupervisor(mapping.group(), call.terminal());
         }
+      } catch (IOException e) {
+        failures.add(mapping.volume() + " (" + Program.explain(e) + ")");
       }
+    }
+    if (!failures.isEmpty()) {
+      throw new FailedException(
+          "Cannot resume " + String.join(", ", failures) + "; run 'ashlar volume map' for each");
     }
   }
 
@@ -143,8 +147,9 @@ public final class MappedDevices {
     boolean force = call.has("force");
     try (MappingLock _ = force ? null : MappingLock.ofCommands(mapping.directory())) {
       LocalDevice device = mapping.device().orElse(null);
+      List<String> flushErrors = new ArrayList<>();
       if (device != null && call.has("unmount")) {
-        unmount(device, Path.of(call.invocation().text("unmount", "")), call.terminal());
+        unmount(device, Path.of(call.invocation().text("unmount", "")), flushErrors);
       } else if (device != null
           && !force
           && !Deadline.await(IDLE_WAIT, () -> device.usage().isEmpty())) {
@@ -154,6 +159,12 @@ public final class MappedDevices {
         if (mapping.isCurrent()) {
           mapping.remove(force || call.has("unmount"));
         }
+      }
+      if (!flushErrors.isEmpty()) {
+        throw new FailedException(
+            mapping.volume()
+                + " is unmapped, but cached writes may be lost; check its file system. "
+                + flushErrors.getFirst());
       }
     }
   }
@@ -169,7 +180,7 @@ public final class MappedDevices {
   /**
    * The mount is gone at once, but this waits until the cluster has everything that was written.
    */
-  private static void unmount(LocalDevice device, Path directory, Terminal terminal)
+  private static void unmount(LocalDevice device, Path directory, List<String> flushErrors)
       throws IOException, InterruptedException {
     MountSet mounts = new MountSet(device.withDependents(), Set.of());
     Optional<KernelMount> mount = KernelMount.at(directory);
@@ -178,7 +189,7 @@ public final class MappedDevices {
       try {
         Libc.unmount(directory, Libc.MNT_DETACH);
         KernelMount.removeCopies(directory);
-        flush(terminal, "sync", "-f", "/proc/" + ProcessHandle.current().pid() + "/fd/" + root);
+        flush(flushErrors, "sync", "-f", "/proc/" + ProcessHandle.current().pid() + "/fd/" + root);
       } finally {
         Libc.close(root);
       }
@@ -188,16 +199,16 @@ public final class MappedDevices {
     }
     for (Path node :
         mounts.devices().reversed()) { // includes a file system that is mounted elsewhere
-      flush(terminal, "blockdev", "--flushbufs", node.toString());
+      flush(flushErrors, "blockdev", "--flushbufs", node.toString());
     }
   }
 
   /** A failure is final, and so must not keep the device. */
-  private static void flush(Terminal terminal, String... command)
+  private static void flush(List<String> errors, String... command)
       throws IOException, InterruptedException {
     Programs.Result result = Programs.run(List.of(command), FLUSH_TIMEOUT);
     if (result.exitCode() != 0) {
-      terminal.err().println("Cached writes may be lost: " + Terminal.harmless(result.errors()));
+      errors.add(result.errors());
     }
   }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.internal.process.PidFile;
+import dev.ashlar.linux.BackgroundCall;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import java.io.BufferedReader;
@@ -19,9 +20,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 
@@ -64,6 +62,10 @@ record MappingGroup(Path directory) {
 
   UnixDomainSocketAddress supervisorSocket() {
     return UnixDomainSocketAddress.of(directory.resolve("private", "ctl"));
+  }
+
+  Path settingsFile() {
+    return directory.resolve("private", "settings");
   }
 
   PidFile supervisor() {
@@ -111,15 +113,11 @@ record MappingGroup(Path directory) {
         .orElseThrow(() -> new EOFException("The mapping's supervisor has ended; see its log"));
   }
 
-  /** Gives a timeout to a call on a socket, which the caller then closes. */
+  /** Gives a timeout to a call on a socket, which is closed if that expires. */
   static <T> T within(Duration timeout, Callable<T> call)
       throws IOException, InterruptedException, TimeoutException {
-    FutureTask<T> task = new FutureTask<>(call);
-    Thread.ofVirtual().name("mapping-call").start(task);
-    try {
-      return task.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (ExecutionException e) {
-      throw e.getCause() instanceof IOException cause ? cause : new IOException(e);
+    try (BackgroundCall<T> running = new BackgroundCall<>("mapping-call", call)) {
+      return running.await(timeout).orElseThrow(TimeoutException::new);
     }
   }
 

@@ -1,5 +1,7 @@
 package dev.ashlar.volume.internal.mapping;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -15,6 +17,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.VolumeHost;
@@ -22,6 +25,7 @@ import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.cli.VolumeAction;
 import dev.ashlar.volume.nbd.NbdServer;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -53,6 +57,7 @@ public final class MappingProcesses {
 
   private static final Duration DEFAULT_IO_TIMEOUT = Duration.ofMinutes(10);
   private static final String READY = "Ready";
+  private static final String SEPARATOR = "\0";
   private static final JavaCommand.Memory SUPERVISOR_MEMORY = new JavaCommand.Memory(256, 8, 1024);
   private static final JavaCommand.Memory GATEWAY_MEMORY = new JavaCommand.Memory(1024, 32, 1024);
 
@@ -84,25 +89,44 @@ public final class MappingProcesses {
     return Logs.prepareFile(Logs.chosenFile(in, "mappings.log"));
   }
 
-  /** Starts the group's supervisor unless it runs. Needs the group's lock. */
-  static void requireSupervisor(MappingGroup group, Invocation in)
-      throws UsageException, IOException, InterruptedException {
+  /**
+   * Records the settings of a group. One that is shared keeps those of its first mapping, whichever
+   * command restarts it. Needs the group's lock.
+   */
+  static void saveSettings(Mapping mapping, Invocation in) throws UsageException, IOException {
+    Path file = mapping.group().settingsFile();
+    if (mapping.hasOwnProcesses() || !Files.exists(file)) {
+      List<String> values = new ArrayList<>(Settings.of(in).arguments());
+      values.add(logFile(in).toString());
+      AtomicFile.replace(file, String.join(SEPARATOR, values).getBytes(UTF_8));
+    }
+  }
+
+  /**
+   * Starts the group's supervisor with its saved settings, unless it runs. Needs the group's lock.
+   */
+  static void requireSupervisor(MappingGroup group, Terminal terminal)
+      throws IOException, InterruptedException {
     if (group.supervisor().process().isPresent()) {
       return;
     }
-    List<String> arguments = arguments(SUPERVISOR, group, Settings.of(in));
-    arguments.add(logFile(in).toString());
+    List<String> arguments =
+        arguments(
+            SUPERVISOR,
+            group,
+            List.of(Files.readString(group.settingsFile()).split(SEPARATOR, -1)));
+
     List<String> command =
         withSmallHeaps(JavaCommand.server(JavaCommand.Kind.MASTER, SUPERVISOR_MEMORY, arguments));
-    if (BackgroundProcess.start(
-            "mapping", "supervisor", command, READY::equals, _ -> {}, in.terminal())
+    if (BackgroundProcess.start("mapping", "supervisor", command, READY::equals, _ -> {}, terminal)
         != ExitCode.GOOD) {
-      throw new FailedException("The supervisor did not start; see " + logFile(in));
+      throw new FailedException("The supervisor did not start; see " + arguments.getLast());
     }
   }
 
   static List<String> gatewayCommand(MappingGroup group, Settings settings) {
-    return withSmallHeaps(JavaCommand.gateway(GATEWAY_MEMORY, arguments(GATEWAY, group, settings)));
+    return withSmallHeaps(
+        JavaCommand.gateway(GATEWAY_MEMORY, arguments(GATEWAY, group, settings.arguments())));
   }
 
   /** Makes glibc return freed buffers to the system, as bin/ashlar does for other gateways. */
@@ -113,9 +137,9 @@ public final class MappingProcesses {
         .toList();
   }
 
-  private static List<String> arguments(String command, MappingGroup group, Settings settings) {
+  private static List<String> arguments(String command, MappingGroup group, List<String> settings) {
     List<String> arguments = new ArrayList<>(List.of(command, group.directory().toString()));
-    arguments.addAll(settings.arguments());
+    arguments.addAll(settings);
     return arguments;
   }
 
