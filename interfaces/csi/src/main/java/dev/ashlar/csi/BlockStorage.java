@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.AttachedVolume;
@@ -42,11 +43,7 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   }
 
   boolean hasWriter(Id volume) throws AshlarException {
-    return info(volume)
-        .filter(info ->
-            info.servedBy() != null
-                || info.clients().stream().anyMatch(client -> !client.readOnly()))
-        .isPresent();
+    return Calls.orElse(() -> volumes.hasWriter(volume.volumeName()), false, ErrorCode.NOT_FOUND);
   }
 
   /**

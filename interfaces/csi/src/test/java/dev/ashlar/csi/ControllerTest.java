@@ -11,11 +11,14 @@ import static dev.ashlar.csi.v1.VolumeCapability.Mode.MULTI_NODE_READER_ONLY;
 import static dev.ashlar.csi.v1.VolumeCapability.Mode.SINGLE_NODE_WRITER;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.csi.v1.CapacityRange;
 import dev.ashlar.csi.v1.CapacityRequest;
@@ -25,6 +28,8 @@ import dev.ashlar.csi.v1.Volume;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.csi.v1.VolumePage;
 import dev.ashlar.linux.Programs;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.ProcessCluster;
@@ -37,6 +42,7 @@ import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -232,6 +238,16 @@ class ControllerTest {
     String writer = writerOf(inode);
 
     attachments.detach(read);
+    Attachments.Attachment stale = read;
+    AshlarException late =
+        assertThrows(
+            AshlarException.class,
+            () ->
+                attachments
+                    .volumes()
+                    .detachByForce(
+                        attachments.volume(), stale.directory(), stale.name(), stale.inode()));
+    assertEquals(ErrorCode.CONFLICT, late.code());
     assertEquals(writer, writerOf(inode));
     assertTrue(attachments.of("b").isPresent());
     csi.detach(id, "b");
@@ -243,6 +259,21 @@ class ControllerTest {
     attachments.detach(read);
     assertTrue(attachments.of("a").isPresent());
     csi.detach(id, "");
+    csi.delete(id);
+  }
+
+  @Test
+  void detachNeedsNoDataOfTheVolume() throws IOException {
+    String id = csi.create("v", RAW, MIB, "");
+    Attachments attachments = new Cluster(fs).attachments(Id.parse(id).orElseThrow());
+    var _ = attachments.attach("a", Attachments.Access.EXCLUSIVE);
+    FileHandle log = fs.open(fs.resolve(pathOf(id)).attr().inode(), OpenMode.WRITE);
+    fs.write(log, log.size(), ByteBuffer.allocate(4096));
+    fs.release(log);
+
+    csi.detach(id, "a");
+    assertEquals(List.of(), attachments.some());
+    fs.unlink(fs.resolve("/.volumes").attr().inode(), Id.parse(id).orElseThrow().name());
     csi.delete(id);
   }
 

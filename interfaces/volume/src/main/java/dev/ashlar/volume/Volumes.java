@@ -156,6 +156,13 @@ public final class Volumes {
     attacher.detachByForce(name, new Command.Unlink(directory, link), linkInode);
   }
 
+  /** Whether a process writes a volume, or has a client that may. This asks only the masters. */
+  public boolean hasWriter(VolumeName name) throws AshlarException {
+    long inode = identity(name);
+    return catalog.writer(inode).isPresent()
+        || new ClientRegistry(catalog).writableClient(inode).isPresent();
+  }
+
   Attacher attacher() {
     return attacher;
   }

@@ -95,6 +95,14 @@ class PermissionsTest {
   }
 
   @Test
+  void limitedCredentialsCannotDetachEvenTheirOwnLink() {
+    long link = StateFixture.attr(w.ask(new Command.Symlink(app, "link", "node", 0, 0))).inode();
+    Command detach = new Command.Detach(new Command.Unlink(app, "link"), link, secret, List.of());
+    List.of(ALICE, APP, VM).forEach(caller -> denied(caller, detach));
+    StateFixture.done(w.ask(detach));
+  }
+
+  @Test
   void inodeNumbersDoNotBypassSearchPermissionOrLimits() {
     for (Caller caller : List.of(ALICE, APP, VM)) {
       for (Command command :

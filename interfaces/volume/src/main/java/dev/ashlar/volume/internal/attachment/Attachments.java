@@ -103,8 +103,11 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
 
   /** Returns the node's attachment, which may be an earlier one, or else one that keeps it out. */
   public Attachment attach(String node, Access access) throws AshlarException {
-    return new Retry(RealWorld.INSTANCE, RACE_TIMEOUT, e -> RACES.contains(e.code()))
-        .call(() -> tryAttach(node, access));
+    return retry().call(() -> tryAttach(node, access));
+  }
+
+  private static Retry retry() {
+    return new Retry(RealWorld.INSTANCE, RACE_TIMEOUT, e -> RACES.contains(e.code()));
   }
 
   private Attachment tryAttach(String node, Access access) throws AshlarException {
@@ -134,20 +137,24 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
    * partitioned one looks like one that has let go. The gateway of any other watches its link.
    */
   public void detach(Attachment attachment) throws AshlarException {
+    var _ = retry().call(() -> Calls.attempt(() -> tryDetach(attachment), ErrorCode.CONFLICT));
+    removeEmptyDirectory();
+  }
+
+  /** Fails with NOT_FOUND if the link is removed or the volume's log is replaced meanwhile. */
+  private void tryDetach(Attachment attachment) throws AshlarException {
+    if (!of(attachment.node).equals(Optional.of(attachment))) {
+      return;
+    }
     Long log = Calls.orNull(() -> volumes.identity(volume), ErrorCode.NOT_FOUND);
     Command.Unlink link = new Command.Unlink(attachment.directory, attachment.name);
-    Calls.Action<AshlarException> change =
-        () -> {
-          if (log != null && attachment.access == Access.EXCLUSIVE) {
-            volumes.detachByForce(volume, link.parent(), link.name(), attachment.inode);
-          } else if (log != null && fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
-            fs.detach(new Command.Detach(link, attachment.inode, log, List.of()));
-          } else {
-            fs.unlink(link.parent(), link.name());
-          }
-        };
-    Calls.attempt(change, ErrorCode.CONFLICT, ErrorCode.NOT_FOUND);
-    removeEmptyDirectory();
+    if (log != null && attachment.access == Access.EXCLUSIVE) {
+      volumes.detachByForce(volume, link.parent(), link.name(), attachment.inode);
+    } else if (log != null && fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
+      fs.detach(new Command.Detach(link, attachment.inode, log, List.of()));
+    } else {
+      fs.unlink(link.parent(), link.name());
+    }
   }
 
   public void detachAll() throws AshlarException {
