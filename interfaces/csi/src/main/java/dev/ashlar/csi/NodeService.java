@@ -218,7 +218,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
         throw Refusals.of(Status.FAILED_PRECONDITION, id + " is not mapped on " + node);
       }
       if (served.stream().anyMatch(row -> !row.readOnly())) {
-        grow(mappings.map(id.name(), List.of()), mount);
+        grow(staging().map(id, /* attached= */ false, /* readOnly= */ false), mount);
       }
     }
     return ExpandResponse.newBuilder().setCapacityBytes(bytes).build();

@@ -75,7 +75,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
 
   private void stageFileSystem(Request request, boolean readOnly)
       throws IOException, InterruptedException {
-    if (!readOnly && access(request) != Attachments.Access.EXCLUSIVE) {
+    if (!readOnly && access(request.id, request.attached) != Attachments.Access.EXCLUSIVE) {
       throw Refusals.of(
           Status.FAILED_PRECONDITION,
           request.id + " is attached for several nodes, so its file system cannot be writable");
@@ -155,13 +155,13 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
   /** Maps a volume, and replaces a mapping that has failed. */
   String device(Request request, boolean readOnly) throws IOException, InterruptedException {
     try {
-      return map(request, readOnly);
+      return map(request.id, request.attached, readOnly);
     } catch (IOException e) {
       if (!Mappings.isStale(e)) {
         throw e;
       }
       discard(request, readOnly);
-      return map(request, readOnly);
+      return map(request.id, request.attached, readOnly);
     }
   }
 
@@ -171,31 +171,31 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
   }
 
   /** A node that has lost its attachment must not map the volume again. */
-  private String map(Request request, boolean readOnly) throws IOException, InterruptedException {
-    Attachments.Access access = access(request);
+  String map(Id id, boolean attached, boolean readOnly) throws IOException, InterruptedException {
+    Attachments.Access access = access(id, attached);
     List<String> options = List.of();
     if (readOnly || access == Attachments.Access.READ) {
       options = List.of("--read-only");
     } else if (access == Attachments.Access.WRITE) {
-      options = List.of("--shared", "--while=" + cluster.attachments(request.id).sharedPath(node));
+      options = List.of("--shared", "--while=" + cluster.attachments(id).sharedPath(node));
     }
-    String device = mappings.map(request.id.name(), options);
+    String device = mappings.map(id.name(), options);
     try {
-      var _ = access(request);
+      var _ = access(id, attached);
     } catch (StatusRuntimeException e) {
-      mappings.discard(request.id, readOnly);
+      mappings.discard(id, readOnly);
       throw e;
     }
     return device;
   }
 
-  private Attachments.Access access(Request request) throws IOException {
-    Attachments attachments = cluster.attachments(request.id);
+  private Attachments.Access access(Id id, boolean attached) throws IOException {
+    Attachments attachments = cluster.attachments(id);
     Optional<Attachments.Attachment> own = attachments.of(node);
-    if (own.isEmpty() && (request.attached || !attachments.some().isEmpty())) {
+    if (own.isEmpty() && (attached || !attachments.some().isEmpty())) {
       throw Refusals.of(
           Status.FAILED_PRECONDITION,
-          request.id
+          id
               + " is not attached to the node "
               + node
               + ". If it was detached by force, delete its VolumeAttachment");
