@@ -13,6 +13,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -28,6 +29,7 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
   private final Path dir;
   private final List<String> settings;
   private final String address;
+  private final List<String> mapped = new CopyOnWriteArrayList<>();
 
   BenchCluster(String program, Path dir, List<String> settings, String address) {
     this.program = program;
@@ -213,6 +215,7 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
     ProcessBuilder builder =
         new ProcessBuilder(command).redirectOutput(ProcessBuilder.Redirect.DISCARD);
     builder.environment().put("ASHLAR_CLUSTER", address);
+    builder.environment().put("ASHLAR_MAPPINGS", mappings().toString());
     builder.environment().put(Credentials.VARIABLE, adminDirectory());
     Path errors = Files.createTempFile("ashlar-bench", ".err");
     try {
@@ -273,8 +276,23 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
     return dir.resolve("mount").toAbsolutePath();
   }
 
+  Path mappings() {
+    return dir.resolve("m").toAbsolutePath();
+  }
+
+  /** Returns the device of a volume, which is unmapped when the cluster is closed. */
+  Path map(String volume) throws IOException {
+    Path link = dir.resolve(volume);
+    run("volume", "map", volume, "--link=" + link, "--log=" + dir.resolve("mappings.log"));
+    mapped.add(volume);
+    return link.toRealPath();
+  }
+
   /** Only for {@link Leftovers}, which does it once. */
   void remove() throws IOException {
+    for (String volume : mapped) {
+      run("volume", "unmap", "--force", volume);
+    }
     if (MountEntry.all().stream()
         .anyMatch(mount -> mount.point().equals(mountPoint().toString()))) {
       run("umount", "--force", mountPoint().toString());

@@ -40,7 +40,7 @@ public final class Main {
   private static final String MOUNT_FSYNC = "mount-fsync";
   private static final String VOLUME_FSYNC = "volume-fsync";
   private static final List<String> FIO_CASES =
-      List.of(VOLUME, VOLUME_JOBS, MOUNT, VOLUME_FSYNC, MOUNT_FSYNC);
+      List.of(VOLUME, VOLUME_JOBS, MOUNT, VOLUME_FSYNC, MOUNT_FSYNC, MappingsCase.NAME);
 
   private static final String SCALE = "scale";
 
@@ -51,6 +51,7 @@ public final class Main {
              ashlar bench volume-jobs [OPTIONS]    only their speed, on the work of a VM or database
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
+             ashlar bench mappings [OPTIONS]       measure the memory of many mapped volumes; needs root and fio
              ashlar bench hard-disks [OPTIONS]     measure a volume and a rebuild on modelled hard disks; needs root and fio
              ashlar bench slow-network [OPTIONS]   measure a remote client and a rebuild on limited links; needs root and fio
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
@@ -70,18 +71,19 @@ public final class Main {
       In hard-disks and slow-network, each server is a host with two disks. A modelled disk takes 8 ms
       per seek and moves 180 MB/s. A figure in B/B is bytes on the disks or the link per byte of data.
 
-        --size MIB       size of the large file or the volume, default 1024; for volume 2048; for s3 256
+        --size MIB       size of the large file or the volume, default 1024; for volume 2048; for s3 256;
+                         for mappings 100
         --files N        number of small files, default 2000; scale: the larger size, default 10000000;
-                         snapshots, and keys of the s3 listing: default 1000000
+                         snapshots, and keys of the s3 listing: default 1000000; mappings: volumes, default 30
         --threads N      threads of the parallel cases, default 8; for s3 32
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
         --seconds N      duration of a timed workload, default 10; for volume 12; scale: idle time, default 60
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume 7; for mount and s3 6; for scale, snapshots, reencode, metrics,
+        --servers N      default 10; for volume 7; for mount, mappings and s3 6; for scale, snapshots, reencode, metrics,
                          hard-disks and slow-network 3
-        --policy P       default rs-6-3; for volume, mount, s3, hard-disks and slow-network rs-4-2;
+        --policy P       default rs-6-3; for volume, mount, mappings, s3, hard-disks and slow-network rs-4-2;
                          for scale, snapshots, reencode and metrics rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          a new directory for the cluster, deleted afterwards; default a temporary one
@@ -171,6 +173,7 @@ public final class Main {
       boolean snapshots = cases.equals(List.of(SnapshotCase.NAME));
       boolean threeServers =
           scale || metrics || snapshots || cases.equals(List.of(ReencodeCase.NAME));
+      boolean mappings = cases.contains(MappingsCase.NAME);
       boolean s3 = cases.equals(List.of(S3Case.NAME));
       peer = line.hasOption("peer") ? S3Case.peer(line.getOptionValue("peer")) : null;
       boolean hosts =
@@ -183,7 +186,7 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-jobs, mount, volume-fsync, mount-fsync, or one of hard-disks, slow-network, scale, snapshots, reencode, s3, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, mappings, volume-fsync, mount-fsync, or one of hard-disks, slow-network, scale, snapshots, reencode, s3, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = hosts || cases.stream().anyMatch(FIO_CASES::contains);
@@ -221,14 +224,22 @@ public final class Main {
                       number(
                           line,
                           "size",
-                          volume ? VolumeCase.DEFAULT_MIB : s3 ? S3Case.DEFAULT_MIB : 1024)
+                          volume
+                              ? VolumeCase.DEFAULT_MIB
+                              : s3
+                                  ? S3Case.DEFAULT_MIB
+                                  : mappings ? MappingsCase.DEFAULT_MIB : 1024)
                   << 20,
               number(
                   line,
                   "files",
                   scale
                       ? ScaleCase.DEFAULT_FILES
-                      : snapshots ? SnapshotCase.DEFAULT_FILES : s3 ? S3Case.DEFAULT_KEYS : 2000),
+                      : snapshots
+                          ? SnapshotCase.DEFAULT_FILES
+                          : s3
+                              ? S3Case.DEFAULT_KEYS
+                              : mappings ? MappingsCase.DEFAULT_VOLUMES : 2000),
               number(line, "threads", s3 ? S3Case.DEFAULT_CONNECTIONS : 8),
               number(line, "repeat", 3),
               number(
@@ -348,6 +359,7 @@ public final class Main {
           case "failover" -> new FailoverCase(settings, cluster, out).run();
           case "machine" -> new MachineCase(settings, out).run(source);
           case "start" -> new StartCase(settings, cluster, out).run(source);
+          case MappingsCase.NAME -> new MappingsCase(settings, cluster, out).run();
           case MOUNT -> new MountCase(settings, cluster, out).run(source);
           case MOUNT_FSYNC -> new MountCase(settings, cluster, out).runFsync(source);
           case VOLUME_FSYNC -> new VolumeCase(settings, cluster, out).runFsync(source);

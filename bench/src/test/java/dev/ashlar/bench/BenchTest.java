@@ -69,6 +69,15 @@ final class BenchTest {
 
   @Test
   @Tag("slow")
+  void mappingsShareTwoProcesses(@TempDir Path dir) throws Exception {
+    assumeTrue(
+        HardDiskCase.isSupported() && Fio.isInstalled(), "needs root, FUSE, loop devices and fio");
+    String text = measure(dir, "mappings", "--seconds", "1");
+    assertTrue(text.contains("\"processes\":2.00"), text);
+  }
+
+  @Test
+  @Tag("slow")
   void reencodingEnds(@TempDir Path dir) throws Exception {
     System.setProperty("ashlar.program", program(dir).toString());
     assertEquals(
