@@ -184,7 +184,9 @@ public final class MapAction {
       throws UsageException, IOException, InterruptedException {
     LocalDevice.Driver chosen = chooseDriver();
     MappingGroup group =
-        new MappingGroup(in.has("foreground") ? directory : Mapping.directory(root(), groupKey()));
+        in.has("foreground")
+            ? new MappingGroup(directory)
+            : MappingGroup.withRoom(root(), groupKey());
     requireMappable(group);
 
     Mapping mapping =

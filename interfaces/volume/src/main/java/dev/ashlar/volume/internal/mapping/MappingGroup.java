@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -38,6 +39,22 @@ record MappingGroup(Path directory) {
   private static final Pattern SOCKET = Pattern.compile("/ashlar-\\p{XDigit}+/private/nbd ");
   private static final Duration SERVE_TIMEOUT = Duration.ofMinutes(6);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+
+  /** A gateway serves half as many more, which leaves room for commands that run at once. */
+  private static final int FULL_MAPPINGS = 64;
+
+  /** The first group for a key that is not full. It may not exist yet. */
+  static MappingGroup withRoom(Path root, List<String> key) throws IOException {
+    List<MappingGroup> used = Mapping.all(root).stream().map(Mapping::group).toList();
+    for (int i = 0; ; i++) {
+      MappingGroup group =
+          new MappingGroup(
+              Mapping.directory(root, List.of(String.join("\n", key), String.valueOf(i))));
+      if (Collections.frequency(used, group) < FULL_MAPPINGS) {
+        return group;
+      }
+    }
+  }
 
   /** Whether the description of a gateway is that of any group, on any host. */
   static boolean isPrivateGateway(String gateway) {
