@@ -18,7 +18,6 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Implements CSI volumes of the block kind as Ashlar volumes. */
@@ -71,12 +70,7 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
 
   @Override
   public Map<String, Instant> snapshots(Id volume) throws AshlarException {
-    return info(volume).stream()
-        .flatMap(info -> info.snapshots().stream())
-        .collect(
-            Collectors.toMap(
-                snapshot -> snapshot.name().replaceFirst("^.*@", ""),
-                snapshot -> Instant.parse(snapshot.created())));
+    return volumes.snapshotTimes(volume.volumeName());
   }
 
   @Override
@@ -107,7 +101,9 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   /** A gateway keeps the volume for a moment after its last client, so this waits for that. */
   @Override
   public void requireDeletable(Id volume) throws AshlarException {
-    VolumeInfo info = info(volume).orElse(null);
+    VolumeInfo info =
+        Calls.orElse(() -> info(volume), Optional.<VolumeInfo>empty(), ErrorCode.CORRUPT)
+            .orElse(null);
     Deadline deadline = new Deadline(RealWorld.INSTANCE, DETACH_WAIT);
     while (info != null && (!info.clients().isEmpty() || info.servedBy() != null)) {
       if (!info.clients().isEmpty() || !deadline.pause()) {

@@ -263,8 +263,9 @@ class ControllerTest {
   }
 
   @Test
-  void detachNeedsNoDataOfTheVolume() throws IOException {
+  void damagedVolumeIsDetachedRestoredAndDeleted() throws IOException {
     String id = csi.create("v", RAW, MIB, "");
+    String snapshot = csi.snapshot(id, "intact");
     Attachments attachments = new Cluster(fs).attachments(Id.parse(id).orElseThrow());
     var _ = attachments.attach("a", Attachments.Access.EXCLUSIVE);
     FileHandle log = fs.open(fs.resolve(pathOf(id)).attr().inode(), OpenMode.WRITE);
@@ -273,8 +274,7 @@ class ControllerTest {
 
     csi.detach(id, "a");
     assertEquals(List.of(), attachments.some());
-    fs.unlink(fs.resolve("/.volumes").attr().inode(), Id.parse(id).orElseThrow().name());
-    csi.delete(id);
+    List.of(csi.create("restored", RAW, MIB, snapshot), id, snapshot).forEach(csi::delete);
   }
 
   @Test

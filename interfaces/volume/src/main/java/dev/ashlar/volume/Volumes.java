@@ -24,6 +24,8 @@ import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.log.RangeSet;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,6 +34,7 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -161,6 +164,18 @@ public final class Volumes {
     long inode = identity(name);
     return catalog.writer(inode).isPresent()
         || new ClientRegistry(catalog).writableClient(inode).isPresent();
+  }
+
+  /** When each snapshot of a volume was taken, by its short name. This asks only the masters. */
+  public Map<String, Instant> snapshotTimes(VolumeName name) throws AshlarException {
+    return catalog.snapshots(name).stream()
+        .collect(
+            Collectors.toMap(
+                entry -> entry.name().substring(entry.name().indexOf('@') + 1),
+                entry ->
+                    Instant.EPOCH
+                        .plusNanos(entry.attr().modifiedNs())
+                        .truncatedTo(ChronoUnit.SECONDS)));
   }
 
   Attacher attacher() {
