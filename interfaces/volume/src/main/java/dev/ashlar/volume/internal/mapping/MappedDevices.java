@@ -1,5 +1,6 @@
 package dev.ashlar.volume.internal.mapping;
 
+import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Program;
@@ -30,16 +31,18 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MappedDevices {
   public static final VolumeAction UNMAP =
-      VolumeAction.of(
+      new VolumeAction(
           "unmap NAME|DEVICE",
           "remove a block device that is not in use",
-          MappedDevices::unmap,
-          VolumeAction.flag(
-              "force", "also if the device is in use; data in the kernel's cache is lost"),
-          VolumeAction.option(
-              "unmount",
-              "DIR",
-              "unmount DIR and write the cache; then only a mount of this namespace keeps the device"));
+          List.of(
+              VolumeAction.flag(
+                  "force", "also if the device is in use; data in the kernel's cache is lost"),
+              VolumeAction.option(
+                  "unmount",
+                  "DIR",
+                  "unmount DIR and write the cache; then only a mount of this namespace keeps the device")),
+          MappedDevices::unmap);
+
   public static final VolumeAction MAPPED =
       VolumeAction.of(
           "mapped",
@@ -140,14 +143,15 @@ public final class MappedDevices {
     }
   }
 
-  private static void unmap(VolumeCall call)
+  private static int unmap(VolumeCall call)
       throws UsageException, IOException, InterruptedException {
     MapAction.requireRoot();
     Mapping mapping = select(call);
     boolean force = call.has("force");
+    List<String> flushErrors = new ArrayList<>();
     try (MappingLock _ = force ? null : MappingLock.ofCommands(mapping.directory())) {
       LocalDevice device = mapping.device().orElse(null);
-      List<String> flushErrors = new ArrayList<>();
+
       if (device != null && call.has("unmount")) {
         unmount(device, Path.of(call.invocation().text("unmount", "")), flushErrors);
       } else if (device != null
@@ -160,13 +164,18 @@ public final class MappedDevices {
           mapping.remove(force || call.has("unmount"));
         }
       }
+    } finally {
       if (!flushErrors.isEmpty()) {
-        throw new FailedException(
-            mapping.volume()
-                + " is unmapped, but cached writes may be lost; check its file system. "
-                + flushErrors.getFirst());
+        call.terminal()
+            .err()
+            .println(
+                "Check the content of "
+                    + mapping.volume()
+                    + ", because cached writes may be lost: "
+                    + Terminal.harmless(flushErrors.getFirst()));
       }
     }
+    return flushErrors.isEmpty() ? ExitCode.GOOD : ExitCode.FAILED;
   }
 
   private static FailedException inUse(LocalDevice device) throws IOException {
@@ -199,6 +208,7 @@ public final class MappedDevices {
     }
     for (Path node :
         mounts.devices().reversed()) { // includes a file system that is mounted elsewhere
+      flush(flushErrors, "sync", node.toString()); // blockdev does not report write errors
       flush(flushErrors, "blockdev", "--flushbufs", node.toString());
     }
   }

@@ -34,6 +34,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
+import org.jspecify.annotations.Nullable;
 
 /** The hidden commands that run the two processes of a {@link MappingGroup}. */
 public final class MappingProcesses {
@@ -78,6 +79,27 @@ public final class MappingProcesses {
           ioTimeout);
     }
 
+    static Settings parse(List<String> arguments) {
+      return new Settings(arguments.get(0), arguments.get(1), Duration.parse(arguments.get(2)));
+    }
+
+    @Nullable Credentials loadCredentials() throws IOException {
+      return credentials.isEmpty() ? null : Credentials.load(Path.of(credentials));
+    }
+
+    void requireCredentials() throws FailedException {
+      try {
+        var _ = loadCredentials();
+      } catch (IOException e) {
+        throw new FailedException(
+            "The mapped volumes need valid credentials in "
+                + credentials
+                + ": "
+                + Program.explain(e),
+            e);
+      }
+    }
+
     List<String> arguments() {
       return List.of(cluster, credentials, ioTimeout.toString());
     }
@@ -110,11 +132,9 @@ public final class MappingProcesses {
     if (group.supervisor().process().isPresent()) {
       return;
     }
-    List<String> arguments =
-        arguments(
-            SUPERVISOR,
-            group,
-            List.of(Files.readString(group.settingsFile()).split(SEPARATOR, -1)));
+    List<String> saved = List.of(Files.readString(group.settingsFile()).split(SEPARATOR, -1));
+    Settings.parse(saved).requireCredentials();
+    List<String> arguments = arguments(SUPERVISOR, group, saved);
 
     List<String> command =
         withSmallHeaps(JavaCommand.server(JavaCommand.Kind.MASTER, SUPERVISOR_MEMORY, arguments));
@@ -146,8 +166,7 @@ public final class MappingProcesses {
   /** Returns the exit code. */
   public static int run(List<String> arguments, Terminal terminal) {
     MappingGroup group = new MappingGroup(Path.of(arguments.get(1)));
-    Settings settings =
-        new Settings(arguments.get(2), arguments.get(3), Duration.parse(arguments.get(4)));
+    Settings settings = Settings.parse(arguments.subList(2, arguments.size()));
     try {
       if (arguments.getFirst().equals(GATEWAY)) {
         runGateway(group, settings);
@@ -173,9 +192,7 @@ public final class MappingProcesses {
     AshlarFileSystem fs =
         AshlarFileSystem.connect(
             config.withMemoryBytes(Math.min(config.memoryBytes(), GATEWAY_MEMORY_BYTES / 2)),
-            settings.credentials.isEmpty()
-                ? null
-                : Credentials.load(Path.of(settings.credentials)));
+            settings.loadCredentials());
     String process =
         "ashlar nbd at "
             + group.gatewaySocket().getPath()
