@@ -31,16 +31,31 @@ record Background(BackgroundCall<?> running) {
   /** Repeats the work until it succeeds. */
   static Background retry(String description, Work work) {
     return call(() -> {
-      while (true) {
-        try {
-          work.run();
-          return;
-        } catch (IOException | RuntimeException e) {
-          LOG.warn("Cannot {}, will retry: {}", description, Program.explain(e));
-          Thread.sleep(RETRY_DELAY);
-        }
+      while (!attempt(description, work)) {
+        Thread.sleep(RETRY_DELAY);
       }
     });
+  }
+
+  /** Runs the work now, and again after each interval. */
+  static void repeat(String description, Duration interval, Work work) {
+    var _ =
+        call(() -> {
+          while (true) {
+            var _ = attempt(description, work);
+            Thread.sleep(interval);
+          }
+        });
+  }
+
+  private static boolean attempt(String description, Work work) throws InterruptedException {
+    try {
+      work.run();
+      return true;
+    } catch (IOException | RuntimeException e) {
+      LOG.warn("Cannot {}, will retry: {}", description, Program.explain(e));
+      return false;
+    }
   }
 
   /** For a caller that stops waiting. */

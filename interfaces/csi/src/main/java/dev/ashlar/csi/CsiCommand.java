@@ -23,8 +23,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,6 +37,7 @@ final class CsiCommand extends DescribedCommand {
   /** The commands take a number of at most nine digits, which is given in seconds. */
   private static final Duration NO_LIMIT = Duration.ofDays(10_000);
 
+  private static final Duration RESUME_INTERVAL = Duration.ofMinutes(1);
   private static final Duration START_WAIT = Duration.ofSeconds(8);
 
   /** Fewer than one gateway can serve. */
@@ -107,7 +106,7 @@ final class CsiCommand extends DescribedCommand {
         RpcServer server = new RpcServer()) {
       if (in.has("serve-mounter")) {
         server.add(Rpc.RUN, mounter::run);
-        var _ = Background.retry("resume the NBD devices", mappings::resume);
+
       } else {
         Cluster cluster = new Cluster(fs);
         NodeService own =
@@ -116,8 +115,12 @@ final class CsiCommand extends DescribedCommand {
 
         Plugin.register(server, cluster, in.has("controller"), own);
         if (in.has("controller")) {
-          Thread.ofVirtual().name("csi-collector").start(() -> collectRegularly(cluster));
+          Background.repeat(
+              "remove the data of a deleted volume", Duration.ofHours(1), cluster::collectAll);
         }
+      }
+      if (!in.has("mounter") && (node != null || in.has("serve-mounter"))) {
+        Background.repeat("resume the NBD devices", RESUME_INTERVAL, mappings::resume);
       }
       server.start(socket);
       LOG.info("Serving at {}{}", SCHEME, socket);
@@ -152,17 +155,6 @@ final class CsiCommand extends DescribedCommand {
     }
     LOG.warn("The cluster does not answer; until it does, volumes can only be released");
     var _ = Background.retry("reach the cluster", joining);
-  }
-
-  private static void collectRegularly(Cluster cluster) {
-    while (true) {
-      try {
-        cluster.collectAll();
-      } catch (IOException e) {
-        LOG.warn("Cannot remove the data of a deleted volume, will retry: {}", e.getMessage());
-      }
-      LockSupport.parkNanos(TimeUnit.HOURS.toNanos(1));
-    }
   }
 
   private static Path socket(Invocation in, String option) throws UsageException {

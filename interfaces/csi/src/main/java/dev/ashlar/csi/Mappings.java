@@ -3,8 +3,10 @@ package dev.ashlar.csi;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -20,6 +22,8 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
   private static final Logger LOG = LoggerFactory.getLogger(Mappings.class);
   private static final Pattern STALE =
       Pattern.compile("shows an earlier state|The earlier mapping");
+
+  private static final Path NBD_MODULE = Path.of("/sys/module/nbd");
 
   /** A line of {@code volume mapped}. */
   record Row(String name, String device, boolean readOnly, boolean stopped) {
@@ -62,7 +66,8 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
 
   /** Removes the devices of a volume and their mount, once the cluster has all that was written. */
   void release(Id id, Path staging) throws IOException, InterruptedException {
-    List<Row> rows = of(id);
+    // Read-only devices come first: they never wait for the cluster, and no fence removes them.
+    List<Row> rows = of(id).stream().sorted(Comparator.comparing(row -> !row.readOnly)).toList();
     for (Row row : rows) {
       String operand = row.operand(row.equals(rows.getLast()));
       try {
@@ -94,8 +99,10 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
     }
   }
 
-  /** Reconnects the NBD devices of a mounter that has ended. Their I/O waits until then. */
+  /** Reconnects the NBD devices whose supervisor has ended. Their I/O waits until then. */
   void resume() throws IOException, InterruptedException {
-    var _ = mounter.ashlar("volume", "resume");
+    if (Files.exists(NBD_MODULE)) {
+      var _ = mounter.ashlar("volume", "resume");
+    }
   }
 }

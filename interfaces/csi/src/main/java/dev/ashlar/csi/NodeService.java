@@ -213,12 +213,13 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
           id + " has only " + bytes + " bytes: expand it at the controller first");
     }
     if (id.kind() == Id.Kind.BLOCK) {
+      boolean attached = cluster.attachments(id).of(node).isPresent();
       List<Mappings.Row> served = mappings.of(id).stream().filter(row -> !row.stopped()).toList();
       if (served.isEmpty()) {
         throw Refusals.of(Status.FAILED_PRECONDITION, id + " is not mapped on " + node);
       }
       if (served.stream().anyMatch(row -> !row.readOnly())) {
-        grow(staging().map(id, /* attached= */ false, /* readOnly= */ false), mount);
+        grow(staging().map(id, attached, /* readOnly= */ false), mount);
       }
     }
     return ExpandResponse.newBuilder().setCapacityBytes(bytes).build();
