@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -28,11 +29,15 @@ record MappingsCase(Settings settings, BenchCluster cluster, Consumer<Result> ou
   private static final int DEPTH_PER_VOLUME = 8;
 
   void run() throws IOException, InterruptedException {
-    List<String> devices = new ArrayList<>();
-    for (int i = 0; i < settings.files(); i++) {
-      cluster.run("volume", "create", "v" + i, "" + settings.bytes());
-      devices.add(cluster.map("v" + i).toString());
-    }
+    List<String> devices = new CopyOnWriteArrayList<>();
+    var _ =
+        Parallel.run(
+            Runtime.getRuntime().availableProcessors(),
+            settings.files(),
+            i -> {
+              cluster.run("volume", "create", "v" + i, "" + settings.bytes());
+              devices.add(cluster.map("v" + i).toString());
+            });
     List<Long> pids = pids();
     out.accept(
         Result.of("idle")
