@@ -233,7 +233,11 @@ public final class MappedDevices {
         Mapping.all(Mapping.root(call.terminal())).stream()
             .filter(mapping ->
                 mapping.volume().equals(operand)
-                    || mapping.device().filter(device -> device.path().equals(path)).isPresent())
+                    || (path != null
+                        && mapping
+                            .device()
+                            .filter(device -> device.path().equals(path))
+                            .isPresent()))
             .toList();
     if (matches.isEmpty()) {
       throw new FailedException(
