@@ -41,13 +41,9 @@ final class SpareSegments {
   /** The spares take at most this fraction of the free space, and are deleted at twice that. */
   private static final int FREE_SPACE_DIVISOR = 8;
 
-  // A hard disk needs a rotation for any sync, and two more for the file system's journal.
-  private static final long MIN_SYNC_NS = 4_000_000;
-  private static final long MIN_GAIN_NS = 10_000_000;
-  private static final int PROBES = 5;
-
   private final Path directory;
   private final List<Path> files;
+  private final HardDiskProbe probe = new HardDiskProbe();
   private @Nullable Boolean hardDisk;
 
   /**
@@ -85,8 +81,8 @@ final class SpareSegments {
           Files.deleteIfExists(file);
         } else if (size(file) < segmentBytes
             && COUNT * segmentBytes <= allowedBytes
-            && isHardDisk()) {
-          return extend(file, segmentBytes);
+            && !Boolean.FALSE.equals(hardDisk)) {
+          return hardDisk == null ? measure() : extend(file, segmentBytes);
         }
       }
     } catch (IOException | UnsupportedOperationException e) {
@@ -110,21 +106,13 @@ final class SpareSegments {
     return file.toFile().length();
   }
 
-  /** Times syncs, because virtual disks misreport whether they rotate. */
-  private boolean isHardDisk() throws IOException {
-    if (hardDisk == null) {
-      try (FileChannel probe =
-          LinuxFiles.open(directory.resolve(PREFIX + "probe"), CREATE, WRITE, DELETE_ON_CLOSE)) {
-        long growingNs = Long.MAX_VALUE;
-        long overwritingNs = Long.MAX_VALUE;
-        for (int i = 0; i < PROBES && overwritingNs >= MIN_SYNC_NS; i++) {
-          growingNs = Math.min(growingNs, timeSync(probe, i));
-          overwritingNs = Math.min(overwritingNs, timeSync(probe, i));
-        }
-        hardDisk = overwritingNs >= MIN_SYNC_NS && growingNs - overwritingNs >= MIN_GAIN_NS;
-      }
+  /** Returns whether the disk is a hard disk, or still may be one. */
+  private boolean measure() throws IOException {
+    try (FileChannel file =
+        LinuxFiles.open(directory.resolve(PREFIX + "probe"), CREATE, WRITE, DELETE_ON_CLOSE)) {
+      hardDisk = probe.round(page -> timeSync(file, page));
     }
-    return hardDisk;
+    return !Boolean.FALSE.equals(hardDisk);
   }
 
   private static long timeSync(FileChannel file, long page) throws IOException {
