@@ -28,6 +28,7 @@ import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.testing.ProcessCluster;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -68,6 +69,9 @@ class NodeTest {
   private static Driver mounter;
   private static Driver b;
   private final Deque<Pod> pods = new ArrayDeque<>();
+
+  /** Each call starts processes, so only some tests check that it can be repeated. */
+  private boolean repeatsCalls;
 
   @BeforeAll
   static void start() throws IOException {
@@ -118,8 +122,12 @@ class NodeTest {
       pods.push(this);
     }
 
+    private <Q> void send(MethodDescriptor<Q, ?> method, Q request) {
+      var _ = repeatsCalls ? node.call(method, request) : node.once(method, request);
+    }
+
     void stage() {
-      node.call(
+      send(
           Rpc.NODE_STAGE_VOLUME,
           StageRequest.newBuilder()
               .setVolumeId(id)
@@ -130,7 +138,7 @@ class NodeTest {
     }
 
     void publish(Path at, boolean readOnly) {
-      node.call(
+      send(
           Rpc.NODE_PUBLISH_VOLUME,
           PublishRequest.newBuilder()
               .setVolumeId(id)
@@ -180,8 +188,8 @@ class NodeTest {
     }
 
     void unstage() {
-      node.call(Rpc.NODE_UNPUBLISH_VOLUME, at(target));
-      node.call(Rpc.NODE_UNSTAGE_VOLUME, at(staging));
+      send(Rpc.NODE_UNPUBLISH_VOLUME, at(target));
+      send(Rpc.NODE_UNSTAGE_VOLUME, at(staging));
     }
 
     void stop() {
@@ -194,6 +202,7 @@ class NodeTest {
   @ParameterizedTest
   @ValueSource(strings = {"raw", "ext4", "xfs", "shared"})
   void aVolumeServesThroughARestartGrowsAndIsRestored(String kind) throws IOException {
+    repeatsCalls = true;
     VolumeCapability capability = Driver.capability(kind);
     Pod pod = new Pod(b, a.create(kind, capability, BYTES, ""), capability).start();
     a.expand(pod.id, 2 * BYTES); // for a raw device, before its first write
@@ -392,6 +401,7 @@ class NodeTest {
 
   @Test
   void rawDeviceMigratesWhileBothNodesHaveIt() throws IOException {
+    repeatsCalls = true;
     VolumeCapability writers = with(RAW, MULTI_NODE_MULTI_WRITER);
     Pod source = new Pod(a, a.create("migrated", writers, BYTES, ""), writers).start();
     source.write("one");
