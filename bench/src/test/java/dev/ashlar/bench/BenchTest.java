@@ -72,7 +72,7 @@ final class BenchTest {
   void mappingsShareTwoProcesses(@TempDir Path dir) throws Exception {
     assumeTrue(
         HardDiskCase.isSupported() && Fio.isInstalled(), "needs root, FUSE, loop devices and fio");
-    String text = measure(dir, "mappings", "--seconds", "1");
+    String text = measure(dir, "meta", "mappings", "--seconds", "1");
     assertTrue(text.contains("\"processes\":2.00"), text);
   }
 
