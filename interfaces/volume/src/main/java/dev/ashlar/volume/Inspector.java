@@ -17,8 +17,10 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Describes volumes, damaged ones included, without taking their leases. */
@@ -96,7 +98,7 @@ record Inspector(Catalog catalog) {
         footer == null ? 0 : footer.mappedBlocks() * BLOCK_BYTES,
         footer == null ? 0 : footer.logBlocks() * BLOCK_BYTES,
         file.policy(),
-        modified(file),
+        modified(file).toString(),
         catalog.attribute(file.inode(), Catalog.ORIGIN).orElse(null),
         catalog.writer(file.inode()).orElse(null),
         snapshots,
@@ -111,9 +113,7 @@ record Inspector(Catalog catalog) {
     return oldestFirst.stream()
         .map(entry ->
             new VolumeInfo.Snapshot(
-                entry.name().substring(entry.name().indexOf('@') + 1),
-                modified(entry.attr()),
-                estimate(savings, entry)))
+                shortName(entry), modified(entry.attr()).toString(), estimate(savings, entry)))
         .toList();
   }
 
@@ -126,8 +126,17 @@ record Inspector(Catalog catalog) {
     }
   }
 
-  private static String modified(Attr file) {
-    return Instant.EPOCH.plusNanos(file.modifiedNs()).truncatedTo(ChronoUnit.SECONDS).toString();
+  Map<String, Instant> snapshotTimes(VolumeName name) throws AshlarException {
+    return catalog.snapshots(name).stream()
+        .collect(Collectors.toMap(Inspector::shortName, entry -> modified(entry.attr())));
+  }
+
+  private static String shortName(MasterReply.Entry snapshot) {
+    return snapshot.name().substring(snapshot.name().indexOf('@') + 1);
+  }
+
+  private static Instant modified(Attr file) {
+    return Instant.EPOCH.plusNanos(file.modifiedNs()).truncatedTo(ChronoUnit.SECONDS);
   }
 
   private static void requireLoss(AshlarException e) throws AshlarException {

@@ -25,7 +25,6 @@ import dev.ashlar.volume.log.RangeSet;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,7 +33,6 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -168,14 +166,7 @@ public final class Volumes {
 
   /** When each snapshot of a volume was taken, by its short name. This asks only the masters. */
   public Map<String, Instant> snapshotTimes(VolumeName name) throws AshlarException {
-    return catalog.snapshots(name).stream()
-        .collect(
-            Collectors.toMap(
-                entry -> entry.name().substring(entry.name().indexOf('@') + 1),
-                entry ->
-                    Instant.EPOCH
-                        .plusNanos(entry.attr().modifiedNs())
-                        .truncatedTo(ChronoUnit.SECONDS)));
+    return new Inspector(catalog).snapshotTimes(name);
   }
 
   Attacher attacher() {
