@@ -63,7 +63,9 @@ record MappingsCase(Settings settings, BenchCluster cluster, Consumer<Result> ou
       options.add("--runtime=" + settings.seconds());
     }
     AtomicLong peakBytes = new AtomicLong();
-    try (ScheduledExecutorService sampler = Executors.newSingleThreadScheduledExecutor()) {
+    try (ScheduledExecutorService sampler =
+        Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().name("bench-memory").factory())) {
       var _ =
           sampler.scheduleWithFixedDelay(
               () -> peakBytes.accumulateAndGet(residentBytes(pids), Math::max),

@@ -101,6 +101,7 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
   /** A gateway keeps the volume for a moment after its last client, so this waits for that. */
   @Override
   public void requireDeletable(Id volume) throws AshlarException {
+    // A corrupt volume has no writer to wait for, and removing it checks that again.
     VolumeInfo info =
         Calls.orElse(() -> info(volume), Optional.<VolumeInfo>empty(), ErrorCode.CORRUPT)
             .orElse(null);

@@ -106,7 +106,6 @@ final class CsiCommand extends DescribedCommand {
         RpcServer server = new RpcServer()) {
       if (in.has("serve-mounter")) {
         server.add(Rpc.RUN, mounter::run);
-
       } else {
         Cluster cluster = new Cluster(fs);
         NodeService own =

@@ -82,8 +82,8 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
         if (of(id).contains(row)) {
           throw e;
         }
-        LOG.warn(
-            "{}", e.getMessage()); // the cache was lost, or a fenced mapping has removed itself
+        // The cache was lost, or a fenced mapping has removed itself.
+        LOG.warn("{}", e.getMessage());
       }
     }
     Targets.unmount(staging);

@@ -40,7 +40,7 @@ record MappingGroup(Path directory) {
   private static final Duration SERVE_TIMEOUT = Duration.ofMinutes(6);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
 
-  /** A gateway serves half as many more, which leaves room for commands that run at once. */
+  /** Below the limit of a gateway, because concurrent commands may choose the same group. */
   private static final int FULL_MAPPINGS = 64;
 
   /** The first group for a key that is not full. It may not exist yet. */
