@@ -241,6 +241,17 @@ class VolumeMapTest {
   }
 
   @Test
+  void foregroundMappingNeedsNoLogDirectory() {
+    rig.volume("create plain 8m");
+    rig.sh(
+        """
+        touch .local; mkfifo device; ./ashlar volume map plain --driver loop --foreground >device & job=$!
+        read -r path <device; dd if=data of=$path bs=1M oflag=direct
+        ./ashlar volume unmap plain; wait $job || true
+        """);
+  }
+
+  @Test
   void stalledMappingDelaysNoOther() throws IOException {
     rig.sh("./ashlar volume create stalled 256m; ./ashlar volume create quick 8m");
     String stalled = map("stalled");

@@ -233,7 +233,7 @@ public final class MapAction {
     MappingGroup group = mapping.group();
     if (mapping.hasOwnProcesses() && in.has("foreground")) {
       if (in.has("log")) {
-        Logs.toFile(MappingProcesses.logFile(in));
+        Logs.toFile(Logs.prepareFile(MappingProcesses.logFile(in)));
       } else {
         Logs.toStandardError();
       }

@@ -107,8 +107,8 @@ public final class MappingProcesses {
 
   private MappingProcesses() {}
 
-  static Path logFile(Invocation in) throws FailedException {
-    return Logs.prepareFile(Logs.chosenFile(in, "mappings.log"));
+  static Path logFile(Invocation in) {
+    return Logs.chosenFile(in, "mappings.log");
   }
 
   /**
@@ -134,13 +134,14 @@ public final class MappingProcesses {
     }
     List<String> saved = List.of(Files.readString(group.settingsFile()).split(SEPARATOR, -1));
     Settings.parse(saved).requireCredentials();
+    Path log = Logs.prepareFile(Path.of(saved.getLast()));
     List<String> arguments = arguments(SUPERVISOR, group, saved);
 
     List<String> command =
         withSmallHeaps(JavaCommand.server(JavaCommand.Kind.MASTER, SUPERVISOR_MEMORY, arguments));
     if (BackgroundProcess.start("mapping", "supervisor", command, READY::equals, _ -> {}, terminal)
         != ExitCode.GOOD) {
-      throw new FailedException("The supervisor did not start; see " + arguments.getLast());
+      throw new FailedException("The supervisor did not start; see " + log);
     }
   }
 
