@@ -39,20 +39,23 @@ final class FullClusterAdmission {
     this.cleaner = cleaner;
   }
 
-  /** Fails with RETRY if the write must wait for space that is being freed, or with NO_SPACE. */
-  void admit(long offset, int length) throws AshlarException {
+  /**
+   * Returns whether the write may use the reserve. Fails with RETRY if it must wait for space that
+   * is being freed, or with NO_SPACE.
+   */
+  boolean admit(long offset, int length) throws AshlarException {
     if (!writer.checkFull()) {
       state.change(() -> {
         allowance = -1;
         starved = false;
       });
-      return;
+      return false;
     }
     long first = offset / BLOCK_BYTES;
     long end = Math.ceilDiv(offset + length, BLOCK_BYTES);
     long added = addedBlocks(first, end);
     if (state.locked(() -> tryAdmit(end - first, added))) {
-      return;
+      return true;
     }
     if (state.locked(this::isBrieflyStarved) || cleaner.expectsSpace()) {
       var _ = cleaner.step(false);

@@ -218,10 +218,9 @@ public final class Volume implements BlockDevice {
       for (int done = 0; done < source.remaining(); ) {
         long at = offset + done;
         int length = pieceLength(at, source.remaining() - done);
-        path.admission.admit(at, length);
+        boolean full = path.admission.admit(at, length);
         path.cleaner.admit(Blocks.covering(length));
-        append(at, source.slice(source.position() + done, length));
-        done += length;
+        done += append(at, source.slice(source.position() + done, length), full);
       }
     } catch (AshlarException e) {
       throw VolumeReader.inVolumeTerms(e, offset, source.remaining());
@@ -235,8 +234,21 @@ public final class Volume implements BlockDevice {
 
   /** Writes without regard to garbage and free space. */
   void append(long offset, ByteBuffer source) throws AshlarException {
-    for (ByteBuffer rest = source.slice(); rest.hasRemaining(); ) {
-      writable().writer.makeRoom();
+    var _ = append(offset, source, /* mayUseReserve= */ true);
+  }
+
+  /**
+   * Returns the number of bytes written. It stops early if the cluster has become full since the
+   * admission, or all the writes that wait for room would go to the reserve.
+   */
+  private int append(long offset, ByteBuffer source, boolean mayUseReserve) throws AshlarException {
+    LogWriter writer = writable().writer;
+    ByteBuffer rest = source.slice();
+    while (rest.hasRemaining()) {
+      writer.makeRoom();
+      if (writer.isFull() && !mayUseReserve) {
+        break;
+      }
       long at = offset + rest.position();
       int bytes = Math.min(rest.remaining(), BLOCK_BYTES - (int) (at % BLOCK_BYTES));
       if (bytes < BLOCK_BYTES) {
@@ -246,6 +258,9 @@ public final class Volume implements BlockDevice {
         bytes =
             BLOCK_BYTES
                 * state.locked(() -> {
+                  if (writer.isOverLimit()) {
+                    return 0; // other writers have taken the room
+                  }
                   int count =
                       state.put(state.map.seek(block), block, rest.remaining() / BLOCK_BYTES, rest);
                   state.tail.noteWrite(count);
@@ -254,6 +269,7 @@ public final class Volume implements BlockDevice {
       }
       rest.position(rest.position() + bytes);
     }
+    return rest.position();
   }
 
   /** Changes part of a block, and starts over if the block changed or moved while it was read. */

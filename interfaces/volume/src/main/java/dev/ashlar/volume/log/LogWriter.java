@@ -30,7 +30,7 @@ public final class LogWriter {
   private static final long SPACE_PROBE_INTERVAL_NS = 500_000_000;
 
   /** The smallest early upload. Each becomes a chunk, so smaller groups wait for their commit. */
-  private static final long MIN_WRITE_AHEAD_BYTES = 4 << 20;
+  private static final long MIN_WRITE_AHEAD_BYTES = 3 << 20;
 
   private final LogFile file;
   private final LogTail tail;
@@ -141,12 +141,12 @@ public final class LogWriter {
 
   /** Commits until the tail is within its memory limit. */
   public void makeRoom() throws AshlarException {
-    if (!overLimit()) {
+    if (!isOverLimit()) {
       return;
     }
     ioLock.lock();
     try {
-      while (overLimit()) {
+      while (isOverLimit()) {
         commitSome();
       }
     } finally {
@@ -232,7 +232,8 @@ public final class LogWriter {
     return full ? clock.getAsLong() - lastRefusalNs >= SPACE_PROBE_INTERVAL_NS : !hasCommitted;
   }
 
-  private boolean overLimit() {
+  /** Whether the tail exceeds its memory limit. */
+  public boolean isOverLimit() {
     return locked(tail::bufferedBytes) > bufferLimit.getAsLong();
   }
 

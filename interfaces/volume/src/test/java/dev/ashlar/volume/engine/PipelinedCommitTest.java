@@ -140,7 +140,7 @@ final class PipelinedCommitTest {
         if (inNewSegment) {
           volume.state().change(() -> volume.state().tail.startSegmentFrom(0));
         }
-        volume.write(MIB, ByteBuffer.allocate(4 * MIB));
+        volume.write(MIB, ByteBuffer.allocate(3 * MIB));
         var _ = threads.submit(flush);
         file.uploaded.acquire();
         volume.write(5 * MIB, ByteBuffer.allocate(2 * MIB));
@@ -149,7 +149,7 @@ final class PipelinedCommitTest {
       }
     }
     volume.flush();
-    assertEquals(List.of(1L, 4L, 2L), file.commitMib);
+    assertEquals(List.of(1L, 3L, 2L), file.commitMib);
   }
 
   @Test

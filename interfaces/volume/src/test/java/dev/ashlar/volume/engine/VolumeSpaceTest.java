@@ -112,6 +112,15 @@ final class VolumeSpaceTest {
   }
 
   @Test
+  void writeThatWaitsForRoomWhileTheClusterFillsStaysOutOfTheReserve() throws Exception {
+    assertTrue(write(0, 1));
+    log.capacityBlocks = log.allocatedBlocks();
+    volume.write(0, filled(1, 257 * BLOCK_BYTES)); // two batches exceed the buffer
+    assertFalse(write(CAPACITY, 256));
+    assertEquals(257, volume.state().map.mappedBlocks());
+  }
+
+  @Test
   void repeatedAttemptsToAddDataLeaveRoomToOverwriteAndTrim() throws Exception {
     int end = fill(0, 64);
     for (int attempt = 0; attempt < 40; attempt++) {
