@@ -172,16 +172,14 @@ record MountAttributes(
   private static Capacity limited(Capacity all, TreeReply.Quota quota) {
     Capacity capacity = all;
     if (quota.maxBytes() > 0) {
-      long used = Math.min(quota.maxBytes(), quota.used().allocatedBytes());
-      long free = Math.min(all.freeBytes(), quota.maxBytes() - used);
-      capacity = new Capacity(used + free, free, all.nodes(), all.freeNodes());
+      long usedBytes = Math.min(quota.maxBytes(), quota.used().allocatedBytes());
+      long freeBytes = Math.min(all.freeBytes(), quota.maxBytes() - usedBytes);
+      capacity = new Capacity(usedBytes + freeBytes, freeBytes, all.nodes(), all.freeNodes());
     }
-    if (quota.maxFiles() > 0) {
-      long used = Math.min(quota.maxFiles(), quota.used().inodes());
-      long free = Math.min(all.freeNodes(), quota.maxFiles() - used);
-      capacity = new Capacity(capacity.bytes(), capacity.freeBytes(), used + free, free);
-    }
-    return capacity;
+    long maxFiles = quota.maxFiles() > 0 ? quota.maxFiles() : Long.MAX_VALUE;
+    long used = Math.min(maxFiles, quota.used().inodes());
+    long free = Math.min(all.freeNodes(), maxFiles - used);
+    return new Capacity(capacity.bytes(), capacity.freeBytes(), used + free, free);
   }
 
   @Override
