@@ -11,6 +11,7 @@ import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.mount.linux.KernelMount;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -203,7 +204,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
   }
 
   /** A read-only device keeps the size and the content that it had at its start. */
-  private ExpandResponse expand(PathRequest request) throws IOException, InterruptedException {
+  ExpandResponse expand(PathRequest request) throws IOException, InterruptedException {
     MountEntry mount = published(request);
     Id id = cluster.existing(request.getVolumeId());
     long bytes = cluster.size(id).orElse(0);
@@ -216,13 +217,22 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
       boolean attached = cluster.attachments(id).of(node).isPresent();
       List<Mappings.Row> served = mappings.of(id).stream().filter(row -> !row.stopped()).toList();
       if (served.isEmpty()) {
-        throw Refusals.of(Status.FAILED_PRECONDITION, id + " is not mapped on " + node);
+        throw notMapped(id);
       }
       if (served.stream().anyMatch(row -> !row.readOnly())) {
-        grow(staging().map(id, attached, /* readOnly= */ false), mount);
+        String device = staging().map(id, attached, /* readOnly= */ false);
+        if (served.stream().noneMatch(row -> row.device().equals(device))) {
+          mappings.discard(id, /* readOnly= */ false); // a fence had just removed the mapping
+          throw notMapped(id);
+        }
+        grow(device, mount);
       }
     }
     return ExpandResponse.newBuilder().setCapacityBytes(bytes).build();
+  }
+
+  private StatusRuntimeException notMapped(Id id) {
+    return Refusals.of(Status.FAILED_PRECONDITION, id + " is not mapped on " + node);
   }
 
   /** The pod's own mount may be read-only. */

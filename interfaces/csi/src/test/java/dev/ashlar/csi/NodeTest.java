@@ -28,6 +28,7 @@ import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.testing.ProcessCluster;
+import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -38,6 +39,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;
@@ -251,6 +253,36 @@ class NodeTest {
   }
 
   @Test
+  void expansionDoesNotMapAVolumeThatAFenceHasJustRemoved() throws Exception {
+    VolumeCapability ext4 = Driver.capability("ext4");
+    Pod pod = new Pod(a, a.create("fenced", ext4, BYTES, ""), ext4).start();
+    Id id = Id.parse(pod.id).orElseThrow();
+    Mounter local =
+        Mounter.local(
+            List.of(
+                "env",
+                "ASHLAR_CLUSTER=" + cluster.address(),
+                "ASHLAR_MAPPINGS=" + dir.resolve("a/m"),
+                "HOME=" + dir.resolve("a"),
+                cluster.program().toString()));
+    Mounter late =
+        request -> {
+          if (request.getArguments(1).equals("map")) {
+            var _ = local.ashlar("volume", "unmap", id.name(), "--force");
+          }
+          return local.run(request);
+        };
+    // The first half of a detach: the mapping has not noticed it yet.
+    Attachments.Attachment link = new Cluster(fs).attachments(id).of("a").orElseThrow();
+    fs.unlink(link.directory(), link.name());
+
+    NodeService node =
+        new NodeService(new Cluster(fs), "a", new Mappings(late, Duration.ofMinutes(1)), 0);
+    fails(Status.Code.FAILED_PRECONDITION, () -> node.expand(pod.at(pod.target)));
+    assertEquals(List.of(), node.mappings().of(id));
+  }
+
+  @Test
   void newPodGetsAVolumeAfterItsProcessesDied() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("died", ext4, BYTES, ""), ext4).start();
@@ -439,6 +471,8 @@ class NodeTest {
     Pod second = new Pod(b, first.id, SHARED).start();
     first.write("one");
     assertEquals("one", second.read());
+    assertEquals(
+        1, b.once(Rpc.NODE_GET_VOLUME_STATS, second.at(second.target)).getUsage(1).getUsed());
     assertThrows(IOException.class, () -> second.write("x".repeat(2 << 20)));
   }
 }
