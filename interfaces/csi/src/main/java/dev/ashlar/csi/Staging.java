@@ -1,8 +1,11 @@
 package dev.ashlar.csi;
 
+import dev.ashlar.cli.Program;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.mount.linux.KernelMount;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -95,13 +98,31 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
     }
 
     if (KernelMount.at(request.path).isEmpty()) {
-      mount(request, device, readOnly);
+      try {
+        mount(request, device, readOnly);
+      } catch (IOException e) {
+        throw explainIfFull(request.id, e);
+      }
     }
     MountEntry mount = Targets.at(request.path).orElseThrow();
     // The volume may be larger than the snapshot that it came from.
     if (mount.options().contains("rw")) {
       var _ = FileSystems.grow(device, mount);
     }
+  }
+
+  /** Without space for its writes, e2fsck takes a sound file system for a damaged one. */
+  private IOException explainIfFull(Id id, IOException failure) throws IOException {
+    if (failure instanceof AshlarException
+        || cluster.fs().admin().space("").usableFreeBytes() > 0) {
+      return failure;
+    }
+    return new AshlarException(
+        ErrorCode.NO_SPACE,
+        "The cluster is full. Free some space before any repair of "
+            + id
+            + " (see 'ashlar health'). "
+            + Program.explain(failure));
   }
 
   private void removeUnusable(Request request, MountEntry staged, String device, boolean readOnly)

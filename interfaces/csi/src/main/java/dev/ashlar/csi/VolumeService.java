@@ -1,5 +1,6 @@
 package dev.ashlar.csi;
 
+import dev.ashlar.cli.Program;
 import dev.ashlar.csi.v1.CapacityRange;
 import dev.ashlar.csi.v1.CapacityRequest;
 import dev.ashlar.csi.v1.CapacityResponse;
@@ -77,6 +78,8 @@ record VolumeService(Cluster cluster) {
     } catch (IOException | StatusRuntimeException e) {
       if (Refusals.isFinal(e) && cluster.size(id).isEmpty()) { // nobody will call again
         abandon(id, source);
+      } else if (Refusals.isFinal(e) && e instanceof IOException) { // a retry must finish it
+        throw Refusals.of(Status.ABORTED, id + " is not complete yet: " + Program.explain(e));
       }
       throw e;
     }
