@@ -60,6 +60,8 @@ public final class DiskDirectory implements DiskHome {
   /** Some file systems are created with this directory, which only root can read. */
   private static final String LOST_AND_FOUND = "lost+found";
 
+  private static final int SECTOR_BYTES = 512;
+
   static final String IDENTITY = "disk.identity";
   private static final String STAMP = "masters.stamp";
   private static final String LOCK = "lock";
@@ -354,8 +356,14 @@ public final class DiskDirectory implements DiskHome {
   public void writeStamp(byte[] stamp) throws IOException {
     check();
     String hex = HexFormat.of().formatHex(stamp);
-    AtomicFile.replace(
-        directory.resolve(STAMP), (hex + " " + crc(hex) + "\n").getBytes(StandardCharsets.UTF_8));
+    byte[] line = (hex + " " + crc(hex) + "\n").getBytes(StandardCharsets.UTF_8);
+    Path file = directory.resolve(STAMP);
+    if (file.toFile().length() == line.length && line.length <= SECTOR_BYTES) {
+      // Atomic too. A new file would stall a hard disk, and all its stripes, for six seeks.
+      Files.write(file, line, StandardOpenOption.WRITE, StandardOpenOption.DSYNC);
+    } else {
+      AtomicFile.replace(file, line);
+    }
   }
 
   @Override
