@@ -27,6 +27,9 @@ final class SpaceReclaimer {
   private final int punchBytes;
   private final ArrayDeque<Extent> unpunched = new ArrayDeque<>();
 
+  /** Holes in a {@linkplain #isPrefilled prefilled} segment, which wait until it ends. */
+  private final ArrayDeque<Extent> postponed = new ArrayDeque<>();
+
   /** By segment id; no entry is 0. */
   private final Map<Integer, Long> unpunchedBySegment = new HashMap<>();
 
@@ -45,7 +48,7 @@ final class SpaceReclaimer {
   }
 
   boolean hasWork() {
-    return !unpunched.isEmpty() || state.epochs.hasRetired();
+    return unpunchedBytes > 0 || state.epochs.hasRetired();
   }
 
   /** Whether holes are still to be punched into a segment. */
@@ -67,7 +70,8 @@ final class SpaceReclaimer {
   /**
    * Frees some space that no reader uses any more. Returns false if there was nothing to do.
    *
-   * @param maxBytes punching stops after the hole that reaches this size
+   * @param maxBytes punching stops after the hole that reaches this size; without a limit, no hole
+   *     is postponed
    * @param hasTime asked after each hole, because requests wait meanwhile, and a hole may cost a
    *     seek
    */
@@ -86,11 +90,20 @@ final class SpaceReclaimer {
     }
     for (Extent e : ExtentLists.merge(extents)) {
       if (e.length() >= punchBytes) {
-        unpunched.add(e);
+        (isPrefilled(e) ? postponed : unpunched).add(e);
         count(e, 1);
       }
     }
+    while (!postponed.isEmpty()
+        && (maxBytes == Long.MAX_VALUE || !isPrefilled(postponed.getFirst()))) {
+      unpunched.add(postponed.remove());
+    }
     return punch(maxBytes, punched, hasTime) || !retired.isEmpty();
+  }
+
+  private boolean isPrefilled(Extent hole) {
+    BlockLog.Segment segment = state.log.segment(LogAddress.segment(hole.address()));
+    return segment != null && segment.file().isPrefilled();
   }
 
   /** Takes the next hole. A large one is split at a page boundary. */

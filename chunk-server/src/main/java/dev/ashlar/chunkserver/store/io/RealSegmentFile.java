@@ -41,7 +41,7 @@ public final class RealSegmentFile implements SegmentFile {
   private boolean decided;
   private long reserved;
 
-  /** The zeros that the file was created with, until the first write. */
+  /** The zeros that the file was created with, while an appender can use them. */
   private long spareBytes;
 
   private volatile @Nullable CachedReads cached; // this and the next three: guarded by this
@@ -106,8 +106,8 @@ public final class RealSegmentFile implements SegmentFile {
       appender = owner.direct() ? openAppender(position + left) : null;
       if (appender == null && spareBytes > 0) {
         truncate(position); // only an appender removes the zeros when the segment ends
+        spareBytes = 0;
       }
-      spareBytes = 0;
     }
     DirectAppender direct = appender;
     if (direct != null) {
@@ -252,6 +252,11 @@ public final class RealSegmentFile implements SegmentFile {
   }
 
   @Override
+  public boolean isPrefilled() {
+    return appender != null && appender.end() < spareBytes;
+  }
+
+  @Override
   public boolean punch(long position, long length) throws IOException {
     return LinuxFiles.punch(path, position, length);
   }
@@ -356,6 +361,7 @@ public final class RealSegmentFile implements SegmentFile {
     DirectAppender direct = appender;
     appender = null;
     decided = false;
+    spareBytes = 0;
     try {
       if (direct != null) {
         direct.close();

@@ -84,4 +84,12 @@ public interface SegmentFile extends AutoCloseable {
 
   @Override
   void close() throws IOException;
+
+  /**
+   * Whether appends overwrite the zeros of a spare. A sync then costs a hard disk one seek, but
+   * three after a hole was punched.
+   */
+  default boolean isPrefilled() {
+    return false;
+  }
 }
