@@ -86,7 +86,8 @@ final class DiskLoop implements Runnable {
         begin();
         boolean more = reclaimSpace(idle);
         checkpointIfDue();
-        boolean quiescent = idle && !state.checkpointer.waiting();
+        boolean quiescent =
+            idle && !state.checkpointer.waiting() && punchRate.idleNs() >= SPARES_IDLE_NS;
         wait =
             more
                 ? 0
