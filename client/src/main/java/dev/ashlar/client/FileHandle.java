@@ -51,12 +51,12 @@ public final class FileHandle implements Closeable {
   }
 
   /**
-   * From now on, uploads large appends while they are written, rather than when a buffer is full.
-   * For a writer that syncs after every few MiB.
+   * Sets whether large appends are uploaded while they are written, rather than when a buffer is
+   * full. For a writer that syncs after every few MiB.
    */
-  public void uploadEarly() {
+  public void uploadEarly(boolean enabled) {
     if (file instanceof MutableFile mutable) {
-      mutable.uploadEarly();
+      mutable.uploadEarly(enabled);
     }
   }
 

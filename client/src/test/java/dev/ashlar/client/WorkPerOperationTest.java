@@ -124,6 +124,19 @@ class WorkPerOperationTest {
     assertEquals(6, reads(), "also for one read into a buffer");
   }
 
+  /** A volume's gateway has this memory, and its groups slightly exceed a power of two. */
+  @Test
+  void blocksOfJustOverAMebibyteTakeOneRequestEach() throws Exception {
+    int bytes = (4 << 20) + SMALL;
+    try (FakeCluster six = new FakeCluster(6, Policy.parse("rs-4-2"));
+        AshlarFileSystem gateway =
+            AshlarFileSystem.connect(
+                six.config().withMemoryBytes(80 << 20), new StillWorld(), toMasters, toServers)) {
+      FakeCluster.put(gateway, "f", new byte[bytes], StageOptions.DEFAULT.withExpectedSize(bytes));
+      assertEquals(6, six.servers.stream().mapToInt(FakeChunkServer::writes).sum());
+    }
+  }
+
   /** Buffers come from a pool, so allocations must stay far below the file's size. */
   @Test
   void allocationsOnTheCallingThread() throws Exception {

@@ -156,15 +156,18 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   @Override
   public void write(long offset, ByteBuffer source) throws AshlarException {
     syncSize = offset + source.remaining();
-    change(current -> append(current, offset, source));
+    change(current -> append(current, offset, source, /* mayGrow= */ true));
   }
 
-  private void append(FileHandle target, long offset, ByteBuffer source) throws AshlarException {
+  /** A group that may still grow is uploaded in parts. A complete one takes fewer requests. */
+  private void append(FileHandle target, long offset, ByteBuffer source, boolean mayGrow)
+      throws AshlarException {
     appendLock.lock();
     try {
       // A handle keeps its data after a failure. Writing it again would take twice the space.
       if (offset >= target.size()) {
         writtenSize = Math.max(writtenSize, offset + source.remaining());
+        target.uploadEarly(mayGrow);
         fs.write(target, offset, source);
       }
     } finally {
@@ -199,7 +202,7 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
       if (current.size() == receivedBytes) {
         current.startUpload(); // ends the chunk of the earlier data
         for (ByteBuffer batch : batches) {
-          append(current, Math.max(offset, current.size()), batch);
+          append(current, Math.max(offset, current.size()), batch, /* mayGrow= */ false);
         }
         current.startUpload();
       }
@@ -247,7 +250,6 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
         target,
         current -> {
           fs.useReserve(current, reserveAllowed);
-          current.uploadEarly();
           action.run(current);
         });
     changed = target;

@@ -502,7 +502,7 @@ class MutableFilesTest {
       }
       return forward.get();
     });
-    handle.uploadEarly();
+    handle.uploadEarly(true);
     byte[] model = new byte[7 * MIB / 2];
     overwrite(handle, model, 0, 3 * MIB);
     assertTrue(sent.get(60, TimeUnit.SECONDS));
@@ -514,7 +514,7 @@ class MutableFilesTest {
   @Test
   void earlyUploadIncludesAnAppendAfterAHoleAtTheEnd() throws IOException {
     FileHandle handle = create("early", "", new byte[0]);
-    handle.uploadEarly();
+    handle.uploadEarly(true);
     byte[] model = new byte[2 * MIB];
     overwrite(handle, model, 0, 2 * MIB);
     fs.punchHole(handle, MIB, MIB);
@@ -528,7 +528,7 @@ class MutableFilesTest {
   @Test
   void changesDuringAnEarlyUploadAreKept() throws IOException {
     FileHandle handle = create("early", "", new byte[0]);
-    handle.uploadEarly();
+    handle.uploadEarly(true);
     AtomicBoolean fails = new AtomicBoolean();
     client.intercept((request, forward) ->
         request instanceof ChunkRequest.WriteBlock && fails.getAndSet(false)

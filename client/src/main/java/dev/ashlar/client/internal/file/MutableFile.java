@@ -243,8 +243,8 @@ public final class MutableFile implements WritableFile {
   }
 
   /** See {@code FileHandle#uploadEarly}. */
-  public void uploadEarly() {
-    edits.uploadsEarly = true;
+  public void uploadEarly(boolean enabled) {
+    edits.uploadsEarly = enabled;
   }
 
   public void punchHole(long offset, long length) throws AshlarException {

@@ -79,7 +79,7 @@ public final class ContentWriter implements AutoCloseable {
    * data that is kept in case a chunk must be sent again.
    */
   private static int pieceBytes(long memoryPerBlock) {
-    return memoryPerBlock >= 2L * BlockLayout.BLOCK_BYTES
+    return memoryPerBlock >= BlockLayout.BLOCK_BYTES + 2L * PayloadPool.MAX_PIECE_BYTES
         ? PayloadPool.MAX_PIECE_BYTES
         : (int) Math.min(PayloadPool.SLOT_BYTES, memoryPerBlock / 4);
   }
