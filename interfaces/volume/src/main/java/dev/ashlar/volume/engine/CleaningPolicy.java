@@ -21,7 +21,7 @@ final class CleaningPolicy {
   private static final int CHECKPOINT_PAYOFF = 8;
 
   /** A large volume collects so many dead segments, because a checkpoint interrupts an upload. */
-  private static final int SEGMENTS_PER_CHECKPOINT = 4;
+  private static final int SEGMENTS_PER_CHECKPOINT = 8;
 
   private final boolean detached;
   private final int segmentFill;
@@ -87,7 +87,8 @@ final class CleaningPolicy {
   }
 
   boolean shouldCheckpoint(boolean idle) {
-    long batched = Math.min(target() / 4, (long) SEGMENTS_PER_CHECKPOINT * segmentFill);
+    long allowed = Math.max(target() / 4, target() - usage.garbage());
+    long batched = Math.min(allowed, (long) SEGMENTS_PER_CHECKPOINT * segmentFill);
     long minGain = Math.min(Math.max(checkpointBlocks * CHECKPOINT_PAYOFF, batched), available / 8);
     return usage.reclaimable() > (idle && !shouldCopy(true) ? 0 : minGain);
   }
