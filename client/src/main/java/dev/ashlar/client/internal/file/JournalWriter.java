@@ -49,6 +49,9 @@ final class JournalWriter {
   /** A journal with fewer records costs more than committing each fsync. */
   private static final int BREAK_EVEN_RECORDS = 3;
 
+  /** Bounds the encoded numbers of an entry, and those of each of its writes. */
+  private static final int MAX_HEADER_BYTES = 40;
+
   private static final int MIN_SKIPPED = 2;
   private static final int MAX_SKIPPED = 64;
 
@@ -124,11 +127,16 @@ final class JournalWriter {
   boolean tryAppend(JournalFormat.Entry entry) {
     ChunkPlace journal = Objects.requireNonNull(active);
     boolean durable = false;
+    int maxBytes = MAX_HEADER_BYTES;
+    for (JournalFormat.Write write : entry.writes()) {
+      maxBytes += MAX_HEADER_BYTES + write.bytes().length;
+    }
+    ByteBuf record = PayloadPool.buffer(maxBytes);
     try {
-      byte[] record = RecordCodec.encode(entry);
-      bytes += record.length;
+      RecordCodec.encode(entry, record);
+      bytes += record.readableBytes();
       ranges += entry.writes().size();
-      boolean isLarge = record.length > JournalFormat.MAX_RECORD_BYTES;
+      boolean isLarge = record.readableBytes() > JournalFormat.MAX_RECORD_BYTES;
       if (isLarge && !onSsds) {
         large.avoidJournal();
       } else if (records < JournalFormat.MAX_RECORDS
@@ -150,6 +158,7 @@ final class JournalWriter {
     } catch (AshlarException e) {
       LOG.debug("The journal of file {} ends: {}", lease.inode(), e.getMessage());
     } finally {
+      record.release();
       if (!durable) {
         stop();
       }
@@ -157,7 +166,7 @@ final class JournalWriter {
     return durable;
   }
 
-  private void replicate(ChunkPlace journal, byte[] record) throws AshlarException {
+  private void replicate(ChunkPlace journal, ByteBuf record) throws AshlarException {
     ServerHealth health = services.writeHealth();
     if (journal.blocks().stream()
         .anyMatch(replica -> !replica.reachable() || health.isAvoided(replica.server()))) {
@@ -167,8 +176,7 @@ final class JournalWriter {
         journal.blocks().stream().mapToLong(health::writePatienceNs).max().orElseThrow();
     Duration timeout = Duration.ofNanos(Math.min(patienceNs, MAX_APPEND_NS));
     long sentNs = services.world().nanoTime();
-    ByteBuf shared = PayloadPool.buffer(record.length).writeBytes(record);
-    int[] crcs = Checksums.slices(shared.nioBuffer());
+    int[] crcs = Checksums.slices(record.nioBuffer());
     CompletableFuture<?>[] stored = new CompletableFuture<?>[journal.blocks().size()];
     for (int i = 0; i < stored.length; i++) {
       BlockPlace replica = journal.blocks().get(i);
@@ -179,11 +187,10 @@ final class JournalWriter {
                   replica.server(),
                   new ReplicaRequest.AppendJournal(
                       replica.disk(), journal.token(), records + 1, crcs),
-                  shared.retainedDuplicate(),
+                  record.retainedDuplicate(),
                   timeout)
               .thenAccept(RpcReply::close);
     }
-    shared.release();
     try {
       var _ =
           Detached.await(

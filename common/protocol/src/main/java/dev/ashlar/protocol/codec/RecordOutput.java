@@ -130,9 +130,9 @@ public final class RecordOutput {
       throw new IllegalArgumentException(
           "A record of more than " + Limits.ENCODED_BYTES + " bytes cannot be encoded: split it");
     }
-    bytes =
-        Arrays.copyOf(
-            bytes, (int) Math.min(Limits.ENCODED_BYTES, Math.max(needed, 2L * bytes.length)));
+    // With a margin, or the length prefix around a large field would double the buffer.
+    long capacity = Math.max(needed + FIRST_BYTES, 2L * bytes.length);
+    bytes = Arrays.copyOf(bytes, (int) Math.min(Limits.ENCODED_BYTES, capacity));
   }
 
   private static byte[] utf8(String value) {
