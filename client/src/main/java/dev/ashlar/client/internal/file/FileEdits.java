@@ -56,6 +56,9 @@ final class FileEdits {
   /** The sync after which an early upload timed out. Further ones would only make small chunks. */
   private volatile long slowSince = -1;
 
+  /** The version whose journal grows too slowly for early uploads. */
+  private volatile long slowJournalVersion = -1;
+
   /** The attributes for which the set-ID bits were last cleared. Guarded by the write lock. */
   private @Nullable Attr unprivileged;
 
@@ -128,7 +131,9 @@ final class FileEdits {
     // Large journaled fsyncs are a stream too, and the commit that ends the journal waits for them.
     boolean streams =
         unsynced.exceedsEveryJournal()
-            || unsynced.isLarge() && pending.bytes() > 2 * LargeFsyncs.MAX_BYTES;
+            || unsynced.isLarge()
+                && pending.bytes() > 2 * LargeFsyncs.MAX_BYTES
+                && publisher.attr().version() != slowJournalVersion;
     if (!pending.hasRoom(1)) {
       flushBuffer();
     } else if (uploadsEarly && streams && unsynced.since() != slowSince) {
@@ -144,6 +149,9 @@ final class FileEdits {
           () -> {
             if (mutate(() -> pending.stopGrowing(flush))) {
               slowSince = since;
+              if (flush.length() < 2 * LargeFsyncs.MAX_BYTES) {
+                slowJournalVersion = publisher.attr().version();
+              }
             }
           });
     }
