@@ -41,6 +41,11 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
         : Optional.of(volumes.info(volume.volumeName()));
   }
 
+  /** Whether the disks of the volume's device class are full. */
+  boolean lacksSpace(Id volume) throws AshlarException {
+    return fs.admin().space(file(volume).map(Attr::policy).orElse("")).usableFreeBytes() == 0;
+  }
+
   boolean hasWriter(Id volume) throws AshlarException {
     return Calls.orElse(() -> volumes.hasWriter(volume.volumeName()), false, ErrorCode.NOT_FOUND);
   }

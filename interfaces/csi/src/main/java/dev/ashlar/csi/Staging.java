@@ -112,9 +112,13 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
   }
 
   /** Without space for its writes, e2fsck takes a sound file system for a damaged one. */
-  private IOException explainIfFull(Id id, IOException failure) throws IOException {
-    if (failure instanceof AshlarException
-        || cluster.fs().admin().space("").usableFreeBytes() > 0) {
+  private IOException explainIfFull(Id id, IOException failure) {
+    try {
+      if (failure instanceof AshlarException || !cluster.blocks().lacksSpace(id)) {
+        return failure;
+      }
+    } catch (AshlarException e) {
+      failure.addSuppressed(e);
       return failure;
     }
     return new AshlarException(
