@@ -51,6 +51,10 @@ final class SpaceReclaimer {
     return unpunchedBytes > 0 || state.epochs.hasRetired();
   }
 
+  boolean hasPostponed() {
+    return !postponed.isEmpty();
+  }
+
   /** Whether holes are still to be punched into a segment. */
   boolean hasUnpunched(int segment) {
     return unpunchedBySegment.containsKey(segment);

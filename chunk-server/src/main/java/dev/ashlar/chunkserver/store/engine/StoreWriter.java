@@ -246,7 +246,8 @@ final class StoreWriter {
     long startNs = clockNs.getAsLong();
     long backlog = reclaimer.unpunchedBytes();
     long allowance = rate.allowance(startNs, writes + state.epochs.pins(), backlog);
-    return allowance < backlog && capacity.full(SPARE_BYTES + 4 * backlog) != null
+    boolean delayed = allowance < backlog || reclaimer.hasPostponed();
+    return delayed && capacity.full(SPARE_BYTES + 4 * backlog) != null
         ? reclaimer.step(
             Long.MAX_VALUE, _ -> {}, () -> clockNs.getAsLong() - startNs < PunchRate.URGENT_STEP_NS)
         : reclaimer.step(
