@@ -239,7 +239,7 @@ public final class Volume implements BlockDevice {
 
   /**
    * Returns the number of bytes written. It stops early if the cluster has become full since the
-   * admission, or all the writes that wait for room would go to the reserve.
+   * admission. Otherwise all waiting writes would use the reserve.
    */
   private int append(long offset, ByteBuffer source, boolean mayUseReserve) throws AshlarException {
     LogWriter writer = writable().writer;
