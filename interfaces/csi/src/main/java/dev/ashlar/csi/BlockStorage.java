@@ -41,9 +41,9 @@ record BlockStorage(AshlarFileSystem fs, Volumes volumes) implements Storage {
         : Optional.of(volumes.info(volume.volumeName()));
   }
 
-  /** Whether the disks of the volume's device class are full. */
-  boolean lacksSpace(Id volume) throws AshlarException {
-    return fs.admin().space(file(volume).map(Attr::policy).orElse("")).usableFreeBytes() == 0;
+  /** The usable free space in the volume's device class. */
+  long freeBytes(Id volume) throws AshlarException {
+    return fs.admin().space(file(volume).map(Attr::policy).orElse("")).usableFreeBytes();
   }
 
   boolean hasWriter(Id volume) throws AshlarException {

@@ -8,24 +8,16 @@ import dev.ashlar.linux.Programs;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
-import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** Formats, checks, mounts and grows the file systems on this node's block devices. */
 record FileSystems(Cluster cluster) {
   private static final int BLKID_FOUND_NOTHING = 2;
-  private static final Duration CHECK_TIMEOUT = Duration.ofDays(1);
-
   private static final int XFS_IN_PROGRESS = 126;
-  private static final int CAP_SYS_RESOURCE = 24;
-  private static final int E2FSCK_CORRECTED = 1;
-
-  /** ext4 leaves a last block group unused if it is very small. */
-  private static final long MIN_GROWTH_BYTES = 4 << 20;
 
   /**
    * Returns the type of the file system. Formats a volume only if nothing has ever been written to
@@ -56,7 +48,7 @@ record FileSystems(Cluster cluster) {
               + ", and is not formatted over: change the fsType, or use it as a raw device");
     }
     if (found.equals("ext4") && !readOnly) {
-      checkExt4(id, device);
+      new Ext4(cluster.blocks(), id, device).prepare();
     }
     return found;
   }
@@ -122,56 +114,17 @@ record FileSystems(Cluster cluster) {
             : Programs.output("mkfs.ext4", "-F", "-q", "-m0", "-b4096", "-Enodiscard", device);
   }
 
-  /** Returns false if the file system can grow only while it is unmounted. */
-  static boolean grow(String device, MountEntry mount) throws IOException, InterruptedException {
-    if (mount.type().equals("xfs")) {
-      var _ = Programs.output("xfs_growfs", "-d", mount.point());
-    } else if (canGrowMountedExt4()) {
-      var _ = Programs.output("resize2fs", device);
-    } else {
-      return !hasRoomForExt4(device);
+  /** Returns why the file system cannot grow now, if so. It stays usable at its old size. */
+  Optional<String> grow(Id id, String device, MountEntry mount)
+      throws IOException, InterruptedException {
+    if (cluster.blocks().freeBytes(id) == 0) {
+      return Optional.of(
+          id + " cannot grow while the cluster is full: free some space, and restart the pod");
     }
-    return true;
-  }
-
-  private static boolean canGrowMountedExt4() throws IOException {
-    return Files.readAllLines(Path.of("/proc/self/status")).stream()
-        .filter(line -> line.startsWith("CapEff:"))
-        .anyMatch(line -> new BigInteger(line.substring(7).strip(), 16).testBit(CAP_SYS_RESOURCE));
-  }
-
-  /**
-   * Replays the journal, and repairs what errors have left. Without the right to grow a mounted
-   * ext4, this grows it too, which is not journaled.
-   */
-  private static void checkExt4(Id id, String device) throws IOException, InterruptedException {
-    boolean grows = !canGrowMountedExt4() && hasRoomForExt4(device);
-    Programs.Result check =
-        Programs.run(List.of("e2fsck", grows ? "-fp" : "-p", device), CHECK_TIMEOUT);
-    if (check.exitCode() > E2FSCK_CORRECTED) {
-      throw new IOException(
-          "e2fsck cannot repair "
-              + id
-              + " by itself. Take a snapshot, and run 'e2fsck "
-              + device
-              + "' on this node: "
-              + check.output()
-              + " "
-              + check.errors());
+    if (mount.type().equals("ext4")) {
+      return new Ext4(cluster.blocks(), id, device).growMounted();
     }
-    if (grows) {
-      var _ = Programs.run(List.of("resize2fs", device), CHECK_TIMEOUT).checked("resize2fs");
-    }
-  }
-
-  private static boolean hasRoomForExt4(String device) throws IOException, InterruptedException {
-    long used =
-        Programs.output("env", "LC_ALL=C", "dumpe2fs", "-h", device)
-            .lines()
-            .filter(line -> line.matches("Block (count|size): +\\d+"))
-            .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
-            .reduce(1, Math::multiplyExact);
-    return Long.parseLong(Programs.output("blockdev", "--getsize64", device)) - used
-        >= MIN_GROWTH_BYTES;
+    var _ = Programs.output("xfs_growfs", "-d", mount.point());
+    return Optional.empty();
   }
 }

@@ -225,7 +225,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
           mappings.discard(id, /* readOnly= */ false); // a fence had just removed the mapping
           throw notMapped(id);
         }
-        grow(device, mount);
+        grow(id, device, mount);
       }
     }
     return ExpandResponse.newBuilder().setCapacityBytes(bytes).build();
@@ -236,7 +236,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
   }
 
   /** The pod's own mount may be read-only. */
-  private static void grow(String device, MountEntry published)
+  private void grow(Id id, String device, MountEntry published)
       throws IOException, InterruptedException {
     Optional<MountEntry> writable =
         MountEntry.all().stream()
@@ -245,10 +245,12 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
                     && mount.source().equals(device)
                     && mount.options().contains("rw"))
             .findFirst();
-    if (writable.isPresent() && !FileSystems.grow(device, writable.get())) {
-      throw Refusals.of(
-          Status.FAILED_PRECONDITION,
-          "Without CAP_SYS_RESOURCE, ext4 grows only when it is mounted anew: restart the pod");
+    Optional<String> obstacle =
+        writable.isEmpty()
+            ? Optional.empty()
+            : new FileSystems(cluster).grow(id, device, writable.get());
+    if (obstacle.isPresent()) { // with this code, the kubelet still starts the pod
+      throw Refusals.of(Status.FAILED_PRECONDITION, obstacle.get());
     }
   }
 }

@@ -107,14 +107,14 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
     MountEntry mount = Targets.at(request.path).orElseThrow();
     // The volume may be larger than the snapshot that it came from.
     if (mount.options().contains("rw")) {
-      var _ = FileSystems.grow(device, mount);
+      var _ = new FileSystems(cluster).grow(request.id, device, mount);
     }
   }
 
   /** Without space for its writes, e2fsck takes a sound file system for a damaged one. */
   private IOException explainIfFull(Id id, IOException failure) {
     try {
-      if (failure instanceof AshlarException || !cluster.blocks().lacksSpace(id)) {
+      if (failure instanceof AshlarException || cluster.blocks().freeBytes(id) > 0) {
         return failure;
       }
     } catch (AshlarException e) {
@@ -123,9 +123,9 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
     }
     return new AshlarException(
         ErrorCode.NO_SPACE,
-        "The cluster is full. Free some space before any repair of "
+        "The cluster is full, so "
             + id
-            + " (see 'ashlar health'). "
+            + " cannot be mounted. First free some space (see 'ashlar health'). "
             + Program.explain(failure));
   }
 

@@ -8,6 +8,12 @@ import org.jspecify.annotations.Nullable;
 
 /** The backend of one kind of CSI volume, block or directory. Every change is idempotent. */
 interface Storage {
+  /**
+   * The prefix of the snapshots that the driver takes for itself, and deletes with their volume. No
+   * key has it.
+   */
+  String TEMPORARY_SNAPSHOT = "_for-";
+
   /** Empty if the volume does not exist. A directory without a quota has 0. */
   OptionalLong size(Id volume) throws IOException;
 

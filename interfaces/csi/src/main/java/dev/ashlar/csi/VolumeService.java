@@ -35,9 +35,6 @@ record VolumeService(Cluster cluster) {
   /** Stands for an absent field of a record. */
   private static final String NONE = "-";
 
-  /** The name prefix of the temporary snapshot for a clone. No key has this prefix. */
-  private static final String FOR_CLONE = "_for-";
-
   void register(RpcServer server) {
     server.add(Rpc.CREATE_VOLUME, request -> "the name " + request.getName(), this::create);
     server.add(Rpc.DELETE_VOLUME, DeleteRequest::getId, this::delete);
@@ -78,6 +75,7 @@ record VolumeService(Cluster cluster) {
     } catch (IOException | StatusRuntimeException e) {
       if (Refusals.isFinal(e) && cluster.size(id).isEmpty()) { // nobody will call again
         abandon(id, source);
+        var _ = sizeOfSource(source); // names a source that was deleted meanwhile
       } else if (Refusals.isFinal(e) && e instanceof IOException) { // a retry must finish it
         throw Refusals.of(Status.ABORTED, id + " is not complete yet: " + Program.explain(e));
       }
@@ -125,7 +123,7 @@ record VolumeService(Cluster cluster) {
   private void abandon(Id id, @Nullable Id source) throws IOException {
     cluster.storage(id).delete(id);
     if (source != null) {
-      cluster.storage(id).deleteSnapshot(source.at(FOR_CLONE + id.name()));
+      cluster.storage(id).deleteSnapshot(source.at(Storage.TEMPORARY_SNAPSHOT + id.name()));
     }
     cluster.volumes().remove(id.key());
   }
@@ -164,7 +162,9 @@ record VolumeService(Cluster cluster) {
     Storage storage = cluster.storage(id);
     CapacityRange range = request.getCapacityRange();
     Id temporary =
-        source != null && source.snapshot().isEmpty() ? source.at(FOR_CLONE + id.name()) : null;
+        source != null && source.snapshot().isEmpty()
+            ? source.at(Storage.TEMPORARY_SNAPSHOT + id.name())
+            : null;
     OptionalLong present = storage.size(id);
     if (present.isPresent()
         && ((range.getLimitBytes() > 0 && present.getAsLong() > range.getLimitBytes())
@@ -205,7 +205,7 @@ record VolumeService(Cluster cluster) {
       Storage storage = cluster.storage(id);
       storage.unschedule(id);
       for (String snapshot : storage.snapshots(id).keySet()) {
-        if (snapshot.startsWith(FOR_CLONE)) {
+        if (snapshot.startsWith(Storage.TEMPORARY_SNAPSHOT)) {
           storage.deleteSnapshot(id.at(snapshot));
         }
       }

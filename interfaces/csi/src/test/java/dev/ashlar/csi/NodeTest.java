@@ -253,6 +253,40 @@ class NodeTest {
   }
 
   @Test
+  void ext4GrowsBeyondItsReservedGroupDescriptors() throws IOException {
+    VolumeCapability ext4 = Driver.capability("ext4");
+    Pod pod = new Pod(a, a.create("tiny", ext4, 8 * MIB, ""), ext4).start();
+    pod.write("one");
+    pod.unstage();
+    a.expand(pod.id, 20_000 * MIB);
+    assertEquals("one", pod.start().read());
+    assertTrue(pod.totalBytes() > 15_000 * MIB);
+    assertEquals(Map.of(), new BlockStorage(fs).snapshots(Id.parse(pod.id).orElseThrow()));
+  }
+
+  @Test
+  void claimThatAGrowthHasDamagedNamesItsSnapshot() throws IOException {
+    VolumeCapability ext4 = Driver.capability("ext4");
+    Pod pod = new Pod(a, a.create("torn", ext4, 8 * MIB, ""), ext4).start();
+    pod.write("one");
+    pod.unstage();
+    BlockStorage blocks = new BlockStorage(fs);
+    Id id = Id.parse(pod.id).orElseThrow();
+    Id before = id.at("_for-growth");
+    blocks.createSnapshot(before);
+    try (var volume = blocks.volumes().attach(id.volumeName(), () -> 16 * MIB)) {
+      volume.trim(4096, MIB);
+    }
+    String message = assertThrows(StatusRuntimeException.class, pod::stage).getMessage();
+    assertTrue(message.contains("'ashlar volume rollback " + before.volumeName()), message);
+
+    pod.unstage();
+    blocks.volumes().rollback(before.volumeName());
+    assertEquals("one", pod.start().read());
+    assertEquals(Map.of(), blocks.snapshots(id));
+  }
+
+  @Test
   void expansionDoesNotMapAVolumeThatAFenceHasJustRemoved() throws Exception {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("fenced", ext4, BYTES, ""), ext4).start();
