@@ -74,8 +74,8 @@ final class GroupSize {
       halves ^= periods == periodsBetweenTrials;
       return;
     }
-    // Two groups cost twice the commits, so they must be clearly quicker.
-    boolean trialWon = halves ? medianNs < usualNs * 15 / 16 : medianNs * 15 / 16 < usualNs;
+    // Two groups win a close trial: they lose less time to late writers, which the median hides.
+    boolean trialWon = halves ? medianNs * 31 / 32 < usualNs : medianNs < usualNs * 31 / 32;
     halves ^= !trialWon;
     periodsBetweenTrials =
         trialWon

@@ -105,11 +105,9 @@ final class GroupCommitTest {
   void groupSizeFollowsTheHigherThroughputDespiteStalls() {
     GroupSize size = new GroupSize();
     assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
-    assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 48), 30);
+    assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 53), 30);
     assertEquals(
-        36,
-        wholeGroups(new GroupSize(), writers -> writers == 8 ? 120 : 100, 400),
-        "the first period and two trials");
+        36, wholeGroups(new GroupSize(), _ -> 100, 400), "the first period and two trials");
     var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
     assertEquals(40, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
   }
