@@ -131,11 +131,11 @@ class VolumeMapTest {
 
   @Test
   void unmapReportsTheLostCacheOfARawDevice() {
-    rig.volume("create cached 8m");
-    String device = map("cached");
+    rig.volume("create rawdev 8m");
+    String device = map("rawdev");
     // The open descriptor keeps the write in the cache.
     rig.mustFail(
-        "exec 5< %s; kill -9 %s %s; dd if=data of=%1$s bs=4k count=1; ./ashlar volume unmap cached --unmount=mnt"
+        "exec 5< %s; kill -9 %s %s; dd if=data of=%1$s bs=4k count=1; ./ashlar volume unmap rawdev --unmount=mnt"
             .formatted(device, mapped("pid"), mapped("gatewayPid")),
         "cached writes may be lost");
     assertEquals("", mapped("name"));
