@@ -335,6 +335,60 @@ class NfsServer(Case):
         self.fails(errno.ESTALE, reopened, removed)
 
 
+class MovedDirectories(Case):
+    """Mount b has moved directories that the kernel of mount a still has in their old parent."""
+
+    def move(self, *names):
+        for name in names:
+            (self.a / "old" / name / name).mkdir(parents=True)
+            (self.b / "new").mkdir(exist_ok=True)
+            os.rename(self.b / "old" / name, self.b / "new" / name)
+
+    def assert_path(self, path, fd):
+        path.stat()
+        self.assertEqual(str(path.resolve()), os.readlink(f"/proc/self/fd/{fd}"))
+
+    def test_rename(self):
+        self.move("x", "y")
+        os.rename(self.a / "new/x", self.a / "old/back")
+        os.rename(self.a / "new/y", self.a / "y")
+        os.rename(self.a / "y", self.a / "new/again")
+        self.assertEqual((["x"], ["y"]), (os.listdir(self.b / "old/back"), os.listdir(self.b / "new/again")))
+        self.assert_path(self.a / "new/again", self.open(self.a / "new/again", os.O_RDONLY))
+
+    def test_exchange(self):
+        self.move("x", "y")
+        os.rename(self.b / "new/y", self.b / "y")
+        for expected in "y", "x":
+            self.assertEqual(0, libc.renameat2(-100, bytes(self.a / "new/x"), -100, bytes(self.a / "y"), 2))
+            self.assertEqual([expected], os.listdir(self.b / "new/x"))
+
+    def test_use_while_the_old_parent_is_locked(self):
+        def create():
+            while not done.is_set():
+                (self.a / "old/busy").mkdir()
+                (self.a / "old/busy").rmdir()
+
+        self.move(*"012345")
+        done = threading.Event()
+        with ThreadPoolExecutor() as pool:
+            creator = pool.submit(create)
+            try:
+                for name in "012345":
+                    (self.a / "new" / name / name / "file").write_text(name)
+                    self.assertEqual(name, (self.b / "new" / name / name / "file").read_text())
+            finally:
+                done.set()
+            creator.result()
+
+    def test_open_directory_follows(self):
+        (self.a / "old/x").mkdir(parents=True)
+        fd = self.open(self.a / "old/x", os.O_RDONLY)
+        self.move("x")
+        os.rename(self.a / "new/x", self.a / "x")
+        self.assert_path(self.a / "x", fd)
+
+
 class ReplacedNames(Case):
     """Mount a has just used a name when mount b gives it to another inode."""
 

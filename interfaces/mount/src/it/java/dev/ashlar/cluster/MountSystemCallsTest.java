@@ -84,6 +84,6 @@ class MountSystemCallsTest {
   @Test
   @Tag("extended")
   void cachedNames() {
-    runCases("--cache-names", "Rights TwoMounts.test_close_to_open");
+    runCases("--cache-names", "Rights MovedDirectories TwoMounts.test_close_to_open");
   }
 }

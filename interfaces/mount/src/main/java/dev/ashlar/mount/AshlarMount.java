@@ -23,6 +23,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,7 +59,12 @@ public final class AshlarMount implements Closeable {
     this.device = device;
     posix = new PosixFileSystem(fs, PosixOptions.DEFAULT.withGrace(GRACE).withWriteBack(writeBack));
     Inodes inodes =
-        new Inodes(root, posix, cacheNames ? Inodes.TTL : Duration.ZERO, new LastAttributes());
+        new Inodes(
+            root,
+            posix,
+            cacheNames ? Inodes.TTL : Duration.ZERO,
+            new LastAttributes(),
+            new MovedDirectories(ThreadLocalRandom.current().nextLong()));
     HandleTable handles = new HandleTable();
     // The library gives up on chunk servers within seconds, but waits for the masters itself. The
     // margin keeps that wait from being repeated. A call that timed out may have taken effect.

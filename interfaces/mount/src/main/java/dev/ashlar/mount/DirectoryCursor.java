@@ -83,6 +83,13 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
         return;
       }
       NodeInfo info = inodes.describeEntry(volumes.seen(inode, entry.name(), entry.attr()));
+      if (entry.attr().isDirectory() && inodes.nameTtl().isPositive()) { // READDIRPLUS
+        var _ =
+            inodes
+                .moved()
+                .noteUnlessMoved(
+                    new MovedDirectories.Entry(inodes.node(inode), entry.name()), info.node());
+      }
       listed.add(entry.name());
       offset = offsets.add(inode, entry.name());
       reply.add(entry.name(), offset, info.stat().ino(), info.stat().mode(), info);

@@ -11,17 +11,22 @@ import java.time.Duration;
 
 /**
  * Translates between inodes and the kernel's nodes. Inode numbers are never reused, so they serve
- * as node ids and no table is needed.
+ * as node ids, except for the temporary ids of {@link MovedDirectories}.
  *
  * @param nameTtl how long the kernel may cache a name. It answers many calls on a cached name
  *     without a request, so only zero makes every call by path act on the current file
  */
-record Inodes(long root, PosixFileSystem posix, Duration nameTtl, LastAttributes last) {
+record Inodes(
+    long root,
+    PosixFileSystem posix,
+    Duration nameTtl,
+    LastAttributes last,
+    MovedDirectories moved) {
   static final Duration TTL = Duration.ofMillis(500);
   private static final int SECTOR = 512;
 
   long inode(long node) {
-    return node == FuseFileSystem.ROOT ? root : node;
+    return node == FuseFileSystem.ROOT ? root : moved.inode(node);
   }
 
   long node(long inode) {

@@ -44,6 +44,7 @@ record MountAttributes(
 
   @Override
   public NodeInfo getattr(long node) throws IOException {
+    inodes.moved().attributesRead(FuseCaller.current().pid(), node);
     long inode = inodes.inode(node);
     HandleTable.RecentOpen open = handles.recentOpen(inode);
     Duration age = open == null ? RECENT : Duration.ofNanos(System.nanoTime() - open.startedNs());

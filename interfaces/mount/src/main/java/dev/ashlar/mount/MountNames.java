@@ -3,6 +3,7 @@ package dev.ashlar.mount;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.linux.Errno;
+import dev.ashlar.mount.MovedDirectories.Entry;
 import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.mount.fuse.NameOperations;
 import dev.ashlar.mount.fuse.NewNode;
@@ -10,6 +11,7 @@ import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 
 /** Implements the FUSE namespace operations. */
@@ -32,7 +34,16 @@ record MountNames(
         || name.equals("..")) { // for a file handle, which may be that of any inode
       return inodes.describe(name.equals(".") ? posix.getattr(directory) : posix.parent(directory));
     }
-    return inodes.describeEntry(volumes.seen(directory, name, retried.lookup(directory, name)));
+    Attr attr = volumes.seen(directory, name, retried.lookup(directory, name));
+    NodeInfo found = inodes.describeEntry(attr);
+    return attr.isDirectory()
+        ? inodes.moved().lookedUp(FuseCaller.current().pid(), new Entry(parent, name), found)
+        : found;
+  }
+
+  @Override
+  public void forget(long node, long count) {
+    inodes.moved().forget(node);
   }
 
   @Override
@@ -43,11 +54,9 @@ record MountNames(
   @Override
   public NodeInfo mkdir(NewNode node) throws IOException {
     long parent = inodes.inode(node.parent());
-    return inodes.describeEntry(
-        volumes.seen(
-            parent,
-            node.name(),
-            posix.mkdir(parent, node.name(), xattrs.permissions(node), owner(node))));
+    Attr attr = posix.mkdir(parent, node.name(), xattrs.permissions(node), owner(node));
+    var _ = inodes.moved().noteUnlessMoved(new Entry(node.parent(), node.name()), attr.inode());
+    return inodes.describeEntry(volumes.seen(parent, node.name(), attr));
   }
 
   @Override
@@ -115,6 +124,13 @@ record MountNames(
           Calls.asCall(() -> posix.renameWithWhiteout(from, name, to, newName, noReplace, owner)));
     }
     handles.attributesChanged();
+    inodes
+        .moved()
+        .renamed(
+            FuseCaller.current().pid(),
+            new Entry(parent, name),
+            new Entry(newParent, newName),
+            flags == RENAME_EXCHANGE);
     volumes.named(to, newName);
   }
 }
