@@ -381,6 +381,21 @@ class MovedDirectories(Case):
                 done.set()
             creator.result()
 
+    def test_rename_after_a_move_back(self):
+        self.move("x")
+        os.listdir(self.a / "new")
+        self.fails(errno.EINVAL, os.readlink, self.a / "new/x")  # moves the dentry without a GETATTR
+        os.rename(self.b / "new/x", self.b / "old/x")
+        os.rename(self.a / "old/x", self.a / "x")
+        self.assertEqual(["x"], os.listdir(self.b / "x"))
+
+    def test_local_rename_keeps_mounts(self):
+        (self.a / "old/x").mkdir(parents=True)
+        (self.a / "new").mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "none", self.a / "old/x"], check=True)
+        os.rename(self.a / "old", self.a / "new/old")
+        subprocess.run(["umount", self.a / "new/old/x"], check=True)
+
     def test_open_directory_follows(self):
         (self.a / "old/x").mkdir(parents=True)
         fd = self.open(self.a / "old/x", os.O_RDONLY)

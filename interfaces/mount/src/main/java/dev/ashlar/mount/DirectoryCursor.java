@@ -84,11 +84,8 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
       }
       NodeInfo info = inodes.describeEntry(volumes.seen(inode, entry.name(), entry.attr()));
       if (entry.attr().isDirectory() && inodes.nameTtl().isPositive()) { // READDIRPLUS
-        var _ =
-            inodes
-                .moved()
-                .noteUnlessMoved(
-                    new MovedDirectories.Entry(inodes.node(inode), entry.name()), info.node());
+        var name = new MovedDirectories.Entry(inodes.node(inode), entry.name());
+        var _ = inodes.moved().noteUnlessMoved(name, info.node(), System.nanoTime());
       }
       listed.add(entry.name());
       offset = offsets.add(inode, entry.name());

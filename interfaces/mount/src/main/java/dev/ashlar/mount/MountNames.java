@@ -34,10 +34,13 @@ record MountNames(
         || name.equals("..")) { // for a file handle, which may be that of any inode
       return inodes.describe(name.equals(".") ? posix.getattr(directory) : posix.parent(directory));
     }
+    long startedNs = System.nanoTime();
     Attr attr = volumes.seen(directory, name, retried.lookup(directory, name));
     NodeInfo found = inodes.describeEntry(attr);
     return attr.isDirectory()
-        ? inodes.moved().lookedUp(FuseCaller.current().pid(), new Entry(parent, name), found)
+        ? inodes
+            .moved()
+            .lookedUp(FuseCaller.current().pid(), new Entry(parent, name), found, startedNs)
         : found;
   }
 
@@ -55,7 +58,11 @@ record MountNames(
   public NodeInfo mkdir(NewNode node) throws IOException {
     long parent = inodes.inode(node.parent());
     Attr attr = posix.mkdir(parent, node.name(), xattrs.permissions(node), owner(node));
-    var _ = inodes.moved().noteUnlessMoved(new Entry(node.parent(), node.name()), attr.inode());
+    var _ =
+        inodes
+            .moved()
+            .noteUnlessMoved(
+                new Entry(node.parent(), node.name()), attr.inode(), System.nanoTime());
     return inodes.describeEntry(volumes.seen(parent, node.name(), attr));
   }
 
@@ -126,11 +133,7 @@ record MountNames(
     handles.attributesChanged();
     inodes
         .moved()
-        .renamed(
-            FuseCaller.current().pid(),
-            new Entry(parent, name),
-            new Entry(newParent, newName),
-            flags == RENAME_EXCHANGE);
+        .renamed(new Entry(parent, name), new Entry(newParent, newName), flags == RENAME_EXCHANGE);
     volumes.named(to, newName);
   }
 }
