@@ -7,6 +7,7 @@ import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
@@ -17,40 +18,53 @@ record Ext4(BlockStorage blocks, Id id, String device) {
   private static final int E2FSCK_CORRECTED = 1;
   private static final int GROUP_DESCRIPTOR_BYTES = 64;
 
-  /** ext4 leaves a last block group unused if it is very small. */
-  private static final long MIN_GROWTH_BYTES = 4 << 20;
+  /** The bitmaps and the superblock of a block group, and the data that makes it worth adding. */
+  private static final int MIN_GROUP_BLOCKS = 64;
 
   /** Growing writes less than this fraction of the added size. */
   private static final int METADATA_DIVISOR = 1024;
 
   /**
-   * Replays the journal, and repairs what errors have left. Without the right to grow a mounted
-   * ext4, this grows it too. That is not journaled, so a snapshot protects it.
+   * Replays the journal and repairs errors. Without CAP_SYS_RESOURCE, this also grows the file
+   * system. An offline resize is not journaled, so a snapshot protects it.
    */
   void prepare() throws IOException, InterruptedException {
-    Id snapshot = id.at(Storage.TEMPORARY_SNAPSHOT + "growth");
+    Id snapshot = snapshot();
     try {
       check("-p");
       blocks.deleteSnapshot(snapshot);
       long growth = canGrowMounted() ? 0 : unusedBytes();
-      if (growth >= MIN_GROWTH_BYTES && blocks.freeBytes(id) > growth / METADATA_DIVISOR) {
+      if (growth > 0 && blocks.freeBytes(id) > growth / METADATA_DIVISOR) {
         check("-fp");
         blocks.createSnapshot(snapshot);
         growUnmounted(growth);
         blocks.deleteSnapshot(snapshot);
       }
     } catch (IOException e) {
-      if (e instanceof AshlarException || !blocks.snapshots(id).containsKey(snapshot.snapshot())) {
-        throw e;
+      if (!(e instanceof AshlarException)) {
+        requireFinishedGrowth(String.valueOf(e.getMessage()));
       }
+      throw e;
+    }
+  }
+
+  private Id snapshot() {
+    return id.at(Storage.TEMPORARY_SNAPSHOT + "growth");
+  }
+
+  /** Explains damage. A fenced node can leave an old snapshot, so the advice discards nothing. */
+  void requireFinishedGrowth(String damage) throws IOException {
+    Instant taken = blocks.snapshots(id).get(snapshot().snapshot());
+    if (taken != null) {
       throw new IOException(
-          "Growing "
+          "A resize of "
               + id
-              + " did not finish. Stop its pod, and run 'ashlar volume rollback "
-              + snapshot.volumeName()
-              + "' instead of a repair. The cause: "
-              + e.getMessage(),
-          e);
+              + " that began at "
+              + taken
+              + " did not finish. If nothing has written to it since, stop its pod and run 'ashlar volume snapshot restore "
+              + snapshot().volumeName()
+              + "'. Otherwise: "
+              + damage);
     }
   }
 
@@ -84,7 +98,7 @@ record Ext4(BlockStorage blocks, Id id, String device) {
   Optional<String> growMounted() throws IOException, InterruptedException {
     if (canGrowMounted()) {
       var _ = Programs.output("resize2fs", device);
-    } else if (unusedBytes() >= MIN_GROWTH_BYTES) {
+    } else if (unusedBytes() > 0) {
       return Optional.of(
           "Without CAP_SYS_RESOURCE, ext4 grows only when it is mounted again, and if the cluster has space: restart the pod");
     }
@@ -97,9 +111,15 @@ record Ext4(BlockStorage blocks, Id id, String device) {
         .anyMatch(line -> new BigInteger(line.substring(7).strip(), 16).testBit(CAP_SYS_RESOURCE));
   }
 
+  /** Returns 0 for a remainder that is too small for the metadata of another block group. */
   private long unusedBytes() throws IOException, InterruptedException {
-    return Long.parseLong(Programs.output("blockdev", "--getsize64", device))
-        - field("Block count") * field("Block size");
+    long blockBytes = field("Block size");
+    long count = field("Block count");
+    long unused =
+        Long.parseLong(Programs.output("blockdev", "--getsize64", device)) / blockBytes - count;
+    long descriptors = count / field("Blocks per group") * GROUP_DESCRIPTOR_BYTES / blockBytes;
+    long overhead = descriptors + field("Reserved GDT blocks") + field("Inode blocks per group");
+    return unused < overhead + MIN_GROUP_BLOCKS ? 0 : unused * blockBytes;
   }
 
   /** A number in the superblock; 0 if it is absent. */

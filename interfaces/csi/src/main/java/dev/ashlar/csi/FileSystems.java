@@ -39,6 +39,9 @@ record FileSystems(Cluster cluster) {
     if (!readOnly && (unfinished != null || mayFormat)) {
       cluster.formatting().remove(id.toString());
     }
+    if (found.isEmpty()) { // blkid may reject a torn superblock
+      new Ext4(cluster.blocks(), id, device).requireFinishedGrowth("it has no valid superblock");
+    }
     if (!Requirements.accepts(capability, found)) {
       throw Refusals.of(
           Status.FAILED_PRECONDITION,

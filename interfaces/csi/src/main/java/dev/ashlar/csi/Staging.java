@@ -16,9 +16,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Makes a volume ready on this node, once for all of its pods, and replaces what has failed. */
 record Staging(Cluster cluster, String node, Mappings mappings) {
+  private static final Logger LOG = LoggerFactory.getLogger(Staging.class);
   private static final Duration POLL = Duration.ofSeconds(1);
 
   /** Longer than an election. */
@@ -107,7 +110,14 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
     MountEntry mount = Targets.at(request.path).orElseThrow();
     // The volume may be larger than the snapshot that it came from.
     if (mount.options().contains("rw")) {
-      var _ = new FileSystems(cluster).grow(request.id, device, mount);
+      try {
+        var _ = new FileSystems(cluster).grow(request.id, device, mount);
+      } catch (IOException e) {
+        if (e instanceof AshlarException || FileSystems.hasFailed(mount)) {
+          throw e;
+        }
+        LOG.warn("{} keeps its old size: {}", request.id, Program.explain(e));
+      }
     }
   }
 

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 /** The backend of one kind of CSI volume, block or directory. Every change is idempotent. */
 interface Storage {
   /**
-   * The prefix of the snapshots that the driver takes for itself, and deletes with their volume. No
-   * key has it.
+   * The prefix of the snapshots that the driver takes for itself, and deletes with their volume.
+   * {@link Id#key} never returns it.
    */
   String TEMPORARY_SNAPSHOT = "_for-";
 

@@ -265,6 +265,15 @@ class NodeTest {
   }
 
   @Test
+  void expansionTooSmallForABlockGroupIsComplete() throws IOException {
+    VolumeCapability ext4 = Driver.capability("ext4");
+    Pod pod = new Pod(a, a.create("remainder", ext4, 10_368 * MIB, ""), ext4).start();
+    a.expand(pod.id, 10_373 * MIB);
+    assertEquals(
+        10_373 * MIB, a.once(Rpc.NODE_EXPAND_VOLUME, pod.at(pod.target)).getCapacityBytes());
+  }
+
+  @Test
   void claimThatAGrowthHasDamagedNamesItsSnapshot() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("torn", ext4, 8 * MIB, ""), ext4).start();
@@ -274,14 +283,17 @@ class NodeTest {
     Id id = Id.parse(pod.id).orElseThrow();
     Id before = id.at("_for-growth");
     blocks.createSnapshot(before);
-    try (var volume = blocks.volumes().attach(id.volumeName(), () -> 16 * MIB)) {
-      volume.trim(4096, MIB);
+    for (int offset : List.of(4096, 0)) { // the second round also destroys the superblock
+      try (var volume = blocks.volumes().attach(id.volumeName(), () -> 16 * MIB)) {
+        volume.trim(offset, MIB);
+      }
+      String message = assertThrows(StatusRuntimeException.class, pod::stage).getMessage();
+      assertTrue(
+          message.contains("'ashlar volume snapshot restore " + before.volumeName()), message);
+      pod.unstage();
     }
-    String message = assertThrows(StatusRuntimeException.class, pod::stage).getMessage();
-    assertTrue(message.contains("'ashlar volume rollback " + before.volumeName()), message);
 
-    pod.unstage();
-    blocks.volumes().rollback(before.volumeName());
+    blocks.volumes().remove(blocks.volumes().restore(before.volumeName()).orElseThrow());
     assertEquals("one", pod.start().read());
     assertEquals(Map.of(), blocks.snapshots(id));
   }
