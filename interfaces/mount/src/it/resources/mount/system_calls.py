@@ -394,6 +394,8 @@ class MovedDirectories(Case):
         (self.a / "new").mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "none", self.a / "old/x"], check=True)
         os.rename(self.a / "old", self.a / "new/old")
+        for _ in range(2):  # two lookups without a GETATTR look like a retry
+            self.fails(errno.EINVAL, os.readlink, self.a / "new/old")
         subprocess.run(["umount", self.a / "new/old/x"], check=True)
 
     def test_open_directory_follows(self):
