@@ -16,18 +16,23 @@ final class LargeFsyncs {
   private static final int MIN_COMMITS_BETWEEN_TRIALS = 16;
   private static final int MAX_COMMITS_BETWEEN_TRIALS = 1_024;
 
-  /** So many quick records in a row show that the journal pays. */
-  private static final int PROVEN_RECORDS = 32;
+  // The bounds of the saved time that carries over to the next journal, in commits.
+  private static final int MAX_LOSS = 2;
+  private static final int MAX_CREDIT = 8;
 
   /** The fsyncs to commit before the next one goes to a journal. */
   private int commitsLeft = FIRST_COMMITS;
 
   private int commitsBetweenTrials = MIN_COMMITS_BETWEEN_TRIALS;
-  private int records;
 
-  // Moving averages.
+  /** A moving average. */
   private long commitNs;
-  private long appendNs;
+
+  /** The time that records have saved compared with commits. */
+  private long savedNs;
+
+  /** The time of the records whose data is not committed yet. */
+  private long appendedNs;
 
   boolean prefersJournal() {
     return commitsLeft == 0;
@@ -39,13 +44,29 @@ final class LargeFsyncs {
     commitsLeft = Math.max(0, commitsLeft - 1);
   }
 
-  /** A record must be clearly quicker than a commit, because its data is still to be striped. */
+  /** A record must be an eighth quicker than a commit, because it costs more CPU and traffic. */
   void appended(long tookNs) {
-    appendNs += (Math.min(tookNs, commitNs) - appendNs) / 8; // one stall must not decide
-    if (appendNs > commitNs * 2 / 3) {
-      avoidJournal();
-    } else if (++records == PROVEN_RECORDS) {
+    appendedNs += tookNs;
+    save(Math.max(commitNs * 7 / 8 - tookNs, -commitNs / 2)); // one stall must not decide
+  }
+
+  /**
+   * Charges the records for the commit that stripes their data. Time beyond that of the records
+   * themselves has other causes, such as small writes.
+   */
+  void journalCommitted(long tookNs) {
+    save(-Math.clamp(tookNs - commitNs, 0, appendedNs));
+    appendedNs = 0;
+    if (savedNs > 0) {
+      savedNs = Math.min(savedNs, MAX_CREDIT * commitNs);
       commitsBetweenTrials = MIN_COMMITS_BETWEEN_TRIALS;
+    }
+  }
+
+  private void save(long ns) {
+    savedNs += ns;
+    if (savedNs < -MAX_LOSS * commitNs) {
+      avoidJournal();
     }
   }
 
@@ -57,7 +78,7 @@ final class LargeFsyncs {
   void avoidJournal() {
     commitsLeft = commitsBetweenTrials;
     commitsBetweenTrials = Math.min(4 * commitsBetweenTrials, MAX_COMMITS_BETWEEN_TRIALS);
-    records = 0;
-    appendNs = 0;
+    savedNs = 0;
+    appendedNs = 0;
   }
 }

@@ -376,10 +376,15 @@ public final class MutableFile implements WritableFile {
   private void publish(
       PendingChanges.Snapshot snapshot, long modifiedNs, @Nullable Name newName, boolean release)
       throws AshlarException {
+    boolean endsJournal = hasJournal();
+    long startNs = services.world().nanoTime();
     if (smallFiles == null
         || newName != null
         || !publisher.tryPublishShared(smallFiles, snapshot, modifiedNs, release)) {
       publisher.publish(snapshot, modifiedNs, newName, release);
+    }
+    if (endsJournal) {
+      largeFsyncs.journalCommitted(services.world().nanoTime() - startNs);
     }
   }
 

@@ -5,8 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import org.junit.jupiter.api.Test;
 
 class LargeFsyncsTest {
-  /** How many of 1,000 fsyncs go to journals, which end after 64 records. */
   private static int journaled(long commitMs, long appendMs) {
+    return journaled(commitMs, appendMs, 64, commitMs);
+  }
+
+  /** How many of 1,000 fsyncs go to journals, whose commits take {@code endMs}. */
+  private static int journaled(long commitMs, long appendMs, int perJournal, long endMs) {
     LargeFsyncs fsyncs = new LargeFsyncs();
     int records = 0;
     for (int i = 0; i < 1_000; i++) {
@@ -16,8 +20,9 @@ class LargeFsyncsTest {
       }
       boolean stalls = i % 500 >= 495;
       fsyncs.appended((stalls ? 800 : appendMs) * 1_000_000);
-      if (++records % 64 == 0) {
+      if (++records % perJournal == 0) {
         fsyncs.journalEnded();
+        fsyncs.journalCommitted(endMs * 1_000_000);
       }
     }
     return records;
@@ -29,12 +34,27 @@ class LargeFsyncsTest {
   }
 
   @Test
+  void aSmallGainCountsIfTheDataIsStripedMeanwhile() {
+    assertTrue(journaled(22, 17) > 900);
+  }
+
+  @Test
+  void aGainThatTheFinalCommitTakesBackDoesNotCount() {
+    assertTrue(journaled(33, 21, 20, 400) < 100);
+  }
+
+  @Test
+  void rareLargeRecordsDoNotPayForTheCommitOfSmallOnes() {
+    assertTrue(journaled(20, 5, 1, 100) > 450); // every other fsync measures a commit
+  }
+
+  @Test
   void aSlowNetworkAvoidsTheJournal() {
     assertTrue(journaled(26, 28) < 50);
   }
 
   @Test
   void fastDisksAvoidTheJournal() {
-    assertTrue(journaled(4, 4) < 50);
+    assertTrue(journaled(4, 4) < 75);
   }
 }
