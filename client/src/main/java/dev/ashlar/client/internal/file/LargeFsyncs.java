@@ -15,6 +15,7 @@ final class LargeFsyncs {
   private static final int FIRST_COMMITS = 4;
   private static final int MIN_COMMITS_BETWEEN_TRIALS = 16;
   private static final int MAX_COMMITS_BETWEEN_TRIALS = 1_024;
+  private static final int JOURNALS_PER_SAMPLE = 8;
 
   // The bounds of the saved time that carries over to the next journal, in commits.
   private static final int MAX_LOSS = 2;
@@ -24,6 +25,7 @@ final class LargeFsyncs {
   private int commitsLeft = FIRST_COMMITS;
 
   private int commitsBetweenTrials = MIN_COMMITS_BETWEEN_TRIALS;
+  private int journals;
 
   /** A moving average. */
   private long commitNs;
@@ -70,9 +72,11 @@ final class LargeFsyncs {
     }
   }
 
-  /** Makes the next fsync commit, so that the time of a commit stays known. */
+  /** Sometimes makes the next fsync commit, so that the time of a commit stays known. */
   void journalEnded() {
-    commitsLeft = Math.max(1, commitsLeft);
+    if (++journals % JOURNALS_PER_SAMPLE == 0 || savedNs <= 0) {
+      commitsLeft = Math.max(1, commitsLeft);
+    }
   }
 
   void avoidJournal() {

@@ -45,7 +45,12 @@ class LargeFsyncsTest {
 
   @Test
   void rareLargeRecordsDoNotPayForTheCommitOfSmallOnes() {
-    assertTrue(journaled(20, 5, 1, 100) > 450); // every other fsync measures a commit
+    assertTrue(journaled(20, 5, 1, 100) > 800);
+  }
+
+  @Test
+  void aWinningJournalIsStillComparedWithCommits() {
+    assertTrue(journaled(20, 5, 1, 20) < 900);
   }
 
   @Test
