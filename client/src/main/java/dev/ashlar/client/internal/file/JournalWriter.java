@@ -127,17 +127,16 @@ final class JournalWriter {
   boolean tryAppend(JournalFormat.Entry entry) {
     ChunkPlace journal = Objects.requireNonNull(active);
     boolean durable = false;
-    int maxBytes = MAX_HEADER_BYTES;
+    int dataBytes = 0;
     for (JournalFormat.Write write : entry.writes()) {
-      maxBytes += MAX_HEADER_BYTES + write.bytes().length;
+      dataBytes += write.bytes().length;
     }
-    ByteBuf record = PayloadPool.buffer(maxBytes);
+    ByteBuf record = PayloadPool.buffer(dataBytes + (1 + entry.writes().size()) * MAX_HEADER_BYTES);
     try {
       RecordCodec.encode(entry, record);
       bytes += record.readableBytes();
       ranges += entry.writes().size();
-      boolean isLarge = record.readableBytes() > JournalFormat.MAX_RECORD_BYTES;
-      if (isLarge && !onSsds) {
+      if (record.readableBytes() > JournalFormat.MAX_RECORD_BYTES && !onSsds) {
         large.avoidJournal();
       } else if (records < JournalFormat.MAX_RECORDS
           && bytes <= JournalFormat.maxBytes(onSsds)
@@ -145,8 +144,8 @@ final class JournalWriter {
           && remainingMs() > 0) {
         long startNs = services.world().nanoTime();
         replicate(journal, record);
-        if (isLarge) {
-          large.appended(services.world().nanoTime() - startNs);
+        if (onSsds && dataBytes > LargeFsyncs.MIN_BYTES) {
+          large.appended(dataBytes, services.world().nanoTime() - startNs);
         }
         if (records == 0) {
           // A replica cannot tell the first record of a new journal from that of a deleted one.

@@ -17,8 +17,10 @@ final class LargeFsyncs {
   private static final int MAX_COMMITS_BETWEEN_TRIALS = 1_024;
   private static final int JOURNALS_PER_SAMPLE = 8;
 
-  // The bounds of the saved time that carries over to the next journal, in commits.
+  /** The journal is avoided once it has lost the time of so many commits. */
   private static final int MAX_LOSS = 2;
+
+  /** The saved time that carries over to the next journal, in commits. */
   private static final int MAX_CREDIT = 8;
 
   /** The fsyncs to commit before the next one goes to a journal. */
@@ -33,8 +35,9 @@ final class LargeFsyncs {
   /** The time that records have saved compared with commits. */
   private long savedNs;
 
-  /** The time of the records whose data is not committed yet. */
-  private long appendedNs;
+  // The large records whose data is not committed yet.
+  private int records;
+  private long recordBytes;
 
   boolean prefersJournal() {
     return commitsLeft == 0;
@@ -42,23 +45,25 @@ final class LargeFsyncs {
 
   /** Notes the commit of a large fsync that included little else. */
   void committed(long tookNs) {
-    commitNs += (tookNs - commitNs) / 2;
+    // A stall neither starts the average nor raises it much.
+    boolean restart = commitNs == 0 || tookNs < commitNs / 4;
+    commitNs = restart ? tookNs : (3 * commitNs + Math.min(tookNs, 2 * commitNs)) / 4;
     commitsLeft = Math.max(0, commitsLeft - 1);
   }
 
   /** A record must be an eighth quicker than a commit, because it costs more CPU and traffic. */
-  void appended(long tookNs) {
-    appendedNs += tookNs;
+  void appended(int bytes, long tookNs) {
+    records++;
+    recordBytes += bytes;
     save(Math.max(commitNs * 7 / 8 - tookNs, -commitNs / 2)); // one stall must not decide
   }
 
-  /**
-   * Charges the records for the commit that stripes their data. Time beyond that of the records
-   * themselves has other causes, such as small writes.
-   */
-  void journalCommitted(long tookNs) {
-    save(-Math.clamp(tookNs - commitNs, 0, appendedNs));
-    appendedNs = 0;
+  /** Charges the large records their share of a journal's commit, at most one commit each. */
+  void journalCommitted(long bytes, long tookNs) {
+    double share = Math.min(1, (double) recordBytes / Math.max(1, bytes));
+    save(-Math.clamp((long) (share * (tookNs - commitNs)), 0, records * commitNs));
+    records = 0;
+    recordBytes = 0;
     if (savedNs > 0) {
       savedNs = Math.min(savedNs, MAX_CREDIT * commitNs);
       commitsBetweenTrials = MIN_COMMITS_BETWEEN_TRIALS;
@@ -83,6 +88,7 @@ final class LargeFsyncs {
     commitsLeft = commitsBetweenTrials;
     commitsBetweenTrials = Math.min(4 * commitsBetweenTrials, MAX_COMMITS_BETWEEN_TRIALS);
     savedNs = 0;
-    appendedNs = 0;
+    records = 0;
+    recordBytes = 0;
   }
 }

@@ -377,6 +377,7 @@ public final class MutableFile implements WritableFile {
       PendingChanges.Snapshot snapshot, long modifiedNs, @Nullable Name newName, boolean release)
       throws AshlarException {
     boolean endsJournal = hasJournal();
+    long bytes = pending.bytes();
     long startNs = services.world().nanoTime();
     if (smallFiles == null
         || newName != null
@@ -384,7 +385,7 @@ public final class MutableFile implements WritableFile {
       publisher.publish(snapshot, modifiedNs, newName, release);
     }
     if (endsJournal) {
-      largeFsyncs.journalCommitted(services.world().nanoTime() - startNs);
+      largeFsyncs.journalCommitted(bytes, services.world().nanoTime() - startNs);
     }
   }
 
