@@ -45,7 +45,7 @@ final class LargeFsyncs {
 
   /** Notes the commit of a large fsync that included little else. */
   void committed(long tookNs) {
-    // A stall neither starts the average nor raises it much.
+    // A stall raises the average only a little. A much quicker commit replaces a stalled start.
     boolean restart = commitNs == 0 || tookNs < commitNs / 4;
     commitNs = restart ? tookNs : (3 * commitNs + Math.min(tookNs, 2 * commitNs)) / 4;
     commitsLeft = Math.max(0, commitsLeft - 1);
