@@ -37,7 +37,7 @@ public record RaftSettings(
   /** How long after the last read the lease is still renewed. */
   public static final Duration READ_IDLE_AFTER = Duration.ofSeconds(1);
 
-  /** How often a leader proposes a tick when there are no reads. */
+  /** How often a leader proposes a tick that the read lease does not need. */
   public static final Duration IDLE_TICK = Duration.ofSeconds(2);
 
   /**

@@ -56,9 +56,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Implements {@link Replicator} with Apache Ratis, which is used only as a replicated log. Ratis
  * reads are avoided, because in the bundled version they return stale data once one read was
- * confirmed at an index. Instead, the leader proposes a tick every {@link RaftSettings#TICK} while
- * there are reads, and every committed entry renews a {@link ReadLease}. Without a valid lease, a
- * read goes through the log.
+ * confirmed at an index. Instead, every committed entry renews a {@link ReadLease}, and a {@link
+ * TickSchedule} adds entries while there are reads. Without a valid lease, a read goes through the
+ * log.
  */
 public final class RatisReplicator implements Replicator {
   private static final Duration FULL_TRANSFER_INTERVAL = Duration.ofMinutes(1);
@@ -82,12 +82,7 @@ public final class RatisReplicator implements Replicator {
   private final RatisAdmin admin;
   private final ExecutorService replies;
   private final ScheduledExecutorService ticker;
-
-  /** The time of the latest read. */
-  private volatile long readNs = System.nanoTime();
-
-  /** When this master proposed its last tick. Ticker thread only. */
-  private long tickedNs = System.nanoTime();
+  private final TickSchedule ticks = new TickSchedule(System.nanoTime());
 
   /** Ticker thread only. */
   private final DiskStallDetector disk = new DiskStallDetector(System.nanoTime());
@@ -244,20 +239,13 @@ public final class RatisReplicator implements Replicator {
     return TimeUnit.MILLISECONDS.toNanos(System.currentTimeMillis());
   }
 
-  /**
-   * Runs the periodic checks, and proposes a tick if one is due. Ticks are rare without reads,
-   * because each costs a sync on every master.
-   */
+  /** Runs the periodic checks, and proposes a tick if one is due. */
   private void tick(Supplier<byte[]> command) {
     try {
       long now = System.nanoTime();
       checkHealth(now);
       checkFreeSpace(now);
-      boolean due =
-          now - readNs < RaftSettings.READ_IDLE_AFTER.toNanos()
-              || now - tickedNs >= RaftSettings.IDLE_TICK.toNanos();
-      if (due && isLeader() && !admin.transferring()) {
-        tickedNs = now;
+      if (isLeader() && !admin.transferring() && ticks.tryTick(now)) {
         var _ = batcher.propose(command.get());
       }
     } catch (RuntimeException
@@ -348,12 +336,15 @@ public final class RatisReplicator implements Replicator {
 
   @Override
   public CompletableFuture<byte[]> propose(byte[] command) {
-    return batcher.propose(command);
+    CompletableFuture<byte[]> reply = batcher.propose(command);
+    ticks.proposed(System.nanoTime());
+    var _ = reply.whenComplete((_, _) -> ticks.answered());
+    return reply;
   }
 
   @Override
   public CompletableFuture<Void> readBarrier() {
-    readNs = System.nanoTime();
+    ticks.read(System.nanoTime());
     if (isLeader() && lease.valid(term(), System.nanoTime())) {
       return CompletableFuture.completedFuture(null);
     }
