@@ -18,14 +18,18 @@ final class GroupSize {
 
   private static final int MAX_PERIODS_BETWEEN_TRIALS = 32;
 
+  /** Two groups are usually faster, so a short stream is spared the trial. */
+  private static final int PERIODS_BEFORE_FIRST_TRIAL = 4;
+
   private record Commit(int writers, long endNs) {}
 
   // The most concurrent writers while the current group gathered, and the one before it.
   private int peak;
   private int previousPeak;
 
-  private boolean halves;
-  private int periodsBetweenTrials = 1;
+  private boolean hasCommitted;
+  private boolean halves = true;
+  private int periodsBetweenTrials = PERIODS_BEFORE_FIRST_TRIAL;
 
   /** The periods since the last trial. */
   private int periods;
@@ -42,7 +46,7 @@ final class GroupSize {
 
   /** The number of writers that is worth waiting for. */
   int wanted() {
-    return Math.ceilDiv(Math.max(peak, previousPeak), halves ? 2 : 1);
+    return Math.ceilDiv(Math.max(peak, previousPeak), halves && hasCommitted ? 2 : 1);
   }
 
   /** Notes that a group takes no more writers. */
@@ -53,6 +57,7 @@ final class GroupSize {
 
   /** Notes the end of a commit. */
   void committed(int groupSize, long nowNs) {
+    hasCommitted = true; // the number of writers is known now
     period.add(new Commit(groupSize, nowNs));
     if (period.size() == COMMITS_PER_PERIOD) {
       // Pairs, because two groups take unequal turns. The median, so that a stall decides nothing.

@@ -23,6 +23,7 @@ final class GroupCommitTest {
   private final AtomicInteger flushes = new AtomicInteger();
   private final Semaphore gate = new Semaphore(0);
   private volatile boolean failing;
+  private long nowNs;
   private final GroupCommit commits =
       new GroupCommit(() -> {
         flushes.incrementAndGet();
@@ -82,13 +83,12 @@ final class GroupCommitTest {
   }
 
   /** Returns how many of 1,000 commits of eight writers' stream had all of them. */
-  private static int wholeGroups(GroupSize size, IntToLongFunction timePerWrite) {
+  private int wholeGroups(GroupSize size, IntToLongFunction timePerWrite) {
     return wholeGroups(size, timePerWrite, 1_000);
   }
 
-  private static int wholeGroups(GroupSize size, IntToLongFunction timePerWrite, int commits) {
+  private int wholeGroups(GroupSize size, IntToLongFunction timePerWrite, int commits) {
     int whole = 0;
-    long nowNs = 0;
     for (int i = 0; i < commits; i++) {
       size.observe(8);
       int writers = size.wanted();
@@ -104,10 +104,10 @@ final class GroupCommitTest {
   @Test
   void groupSizeFollowsTheHigherThroughputDespiteStalls() {
     GroupSize size = new GroupSize();
-    assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 70), 30);
+    assertEquals(905, wholeGroups(size, writers -> writers == 8 ? 50 : 70), "after 4 periods");
     assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 53), 30);
     assertEquals(
-        36, wholeGroups(new GroupSize(), _ -> 100, 400), "the first period and two trials");
+        25, wholeGroups(new GroupSize(), _ -> 100, 400), "the first commit and two trials");
     var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
     assertEquals(40, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
   }
@@ -116,17 +116,18 @@ final class GroupCommitTest {
   void trialThatWonByChanceIsSoonReversed() {
     GroupSize size = new GroupSize();
     IntToLongFunction usual = writers -> writers == 8 ? 120 : 100;
-    var _ = wholeGroups(size, usual, 12);
-    var _ = wholeGroups(size, _ -> 10, 12); // two groups win their first trial
-    while (wholeGroups(size, usual, 12) == 0) {
-      // until the next trial of one group, which loses
-    }
+    assertEquals(13, wholeGroups(size, usual, 60), "the first trial of one group loses");
     while (size.wanted() < 8) {
       var _ = wholeGroups(size, usual, 12);
       size.observe(8);
     }
     var _ = wholeGroups(size, _ -> 10, 12); // this one falls into a quiet moment
     assertEquals(36, wholeGroups(size, usual, 120), 12);
+  }
+
+  @Test
+  void streamStartsWithTwoGroupsAfterItsFirstCommit() {
+    assertEquals(1, wholeGroups(new GroupSize(), _ -> 100, 48));
   }
 
   @Test
@@ -150,6 +151,6 @@ final class GroupCommitTest {
     size.committed(4, 4);
     size.committed(4, 4);
     size.observe(1);
-    assertEquals(8, size.wanted());
+    assertEquals(4, size.wanted());
   }
 }
