@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.ashlar</groupId>
   <artifactId>ashlar-parent</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <packaging>pom</packaging>
   <name>Ashlar</name>
   <description>A distributed store for files and block volumes, erasure coded and self-healing</description>

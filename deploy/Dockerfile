@@ -1,4 +1,4 @@
-# Build from the root of an unpacked ashlar-VERSION.tar.gz:  docker build -f deploy/Dockerfile -t ashlar:0.5.0 .
+# Build from the root of an unpacked ashlar-VERSION.tar.gz:  docker build -f deploy/Dockerfile -t ashlar:0.6.0 .
 FROM eclipse-temurin:25-jre
 # The CSI driver formats volumes and loads the NBD driver. The Helm chart stores its credentials with curl.
 RUN apt-get update && apt-get install -y --no-install-recommends e2fsprogs xfsprogs kmod curl && rm -r /var/lib/apt/lists

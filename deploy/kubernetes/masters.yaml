@@ -49,7 +49,7 @@ spec:
                 matchLabels: {app: ashlar, role: master}
       containers:
         - name: master
-          image: "ashlar:0.5.0"
+          image: "ashlar:0.6.0"
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

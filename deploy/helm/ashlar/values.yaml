@@ -1,7 +1,7 @@
 # See docs/use/KUBERNETES.md. Give either masters or cluster.nodes.
 
 # Built from deploy/Dockerfile, and pushed to a registry that the nodes can reach.
-image: ashlar:0.5.0
+image: ashlar:0.6.0
 imagePullSecrets: []  # the names of Secrets
 
 # The masters of a cluster that runs elsewhere, such as [host1:7420, host2:7420, host3:7420].

@@ -29,7 +29,7 @@ spec:
         - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: plugin
-          image: "ashlar:0.5.0"
+          image: "ashlar:0.6.0"
           args: [csi, "--endpoint=unix:///csi/csi.sock", --controller]
           env:
             - {name: ASHLAR_CLUSTER, valueFrom: {configMapKeyRef: {name: ashlar-csi, key: cluster}}}

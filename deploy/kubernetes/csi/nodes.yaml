@@ -19,7 +19,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
         - name: mounter
-          image: "ashlar:0.5.0"
+          image: "ashlar:0.6.0"
           args: [csi, "--endpoint=unix:///run/ashlar-csi/mounter.sock", --serve-mounter]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
           env:
@@ -59,7 +59,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
         - name: node
-          image: "ashlar:0.5.0"
+          image: "ashlar:0.6.0"
           args: [csi, "--endpoint=unix:///var/lib/kubelet/plugins/csi.ashlar.dev/csi.sock", "--node=$(NODE)",
                  "--mounter=unix:///run/ashlar-csi/mounter.sock", --max-volumes=64]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}

@@ -2,7 +2,7 @@ package dev.ashlar.cli.internal.process;
 
 /** The version and main class of Ashlar, for packages that must not depend on the launcher. */
 public final class ProgramInfo {
-  public static final String VERSION = "0.5.0";
+  public static final String VERSION = "0.6.0";
 
   /** Also named in bin/ashlar and in the manifest. */
   static final String MAIN_CLASS = "dev.ashlar.launcher.Main";
