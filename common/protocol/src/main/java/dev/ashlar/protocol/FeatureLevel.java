@@ -120,8 +120,11 @@ public final class FeatureLevel {
   /** One command ends the attachment of a volume to a node, and fences that node. */
   public static final int CONDITIONAL_DETACH = 5;
 
+  /** A file that came through a mount never takes the id of an old version of its key. */
+  public static final int UNIQUE_VERSION_IDS = 6;
+
   /** The highest level that this program supports. New clusters start here. */
-  public static final int LATEST = 5;
+  public static final int LATEST = 6;
 
   private FeatureLevel() {}
 
