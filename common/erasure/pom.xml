@@ -6,6 +6,7 @@
     <test.jit.flags/> <!-- the vector kernels need C2 -->
   </properties>
   <dependencies>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
   <build><plugins>
     <plugin><artifactId>maven-source-plugin</artifactId></plugin>

@@ -7,6 +7,7 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>mount</artifactId></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
   <build><plugins>
     <plugin><artifactId>maven-jar-plugin</artifactId><configuration><archive><manifest>

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class TextFuzzTest {
   private static final String LETTERS = "0123456789.kmgtpbishd /-+e\u0000\u0661";
 
-  private final Fuzz fuzz = new Fuzz(TextFuzzTest.class, 64 << 10);
+  private final Fuzz fuzz = new Fuzz(64 << 10);
 
   @Test
   void sizesDurationsAndPaths() {

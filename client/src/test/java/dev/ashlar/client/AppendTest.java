@@ -18,6 +18,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -205,7 +206,7 @@ class AppendTest {
   @ValueSource(strings = {"rs-3-2-16k", "xor-2-1-32k", "mirror-2-16k", "rs-6-3-16k"})
   void appendsTruncationsAndReopeningKeepTheBytes(String text) throws Exception {
     Policy policy = Policy.parse(text);
-    long seed = System.nanoTime();
+    long seed = Seed.value();
     System.out.println("seed " + seed + " policy " + text);
     Random random = new Random(seed);
     try (FakeCluster cluster = FakeCluster.withoutExtents(policy.width() + 1, policy);

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
+import dev.ashlar.testing.Seed;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -61,8 +62,7 @@ class PackTest {
     "rs-2-1-16k-64k,false"
   })
   void concurrentlyPutFilesAreReadBack(String policy, boolean extents) throws Exception {
-    long seed = Long.getLong("ashlar.seed", System.nanoTime());
-    System.out.println("PackTest: -Dashlar.seed=" + seed);
+    long seed = Seed.value();
     Policy p = Policy.parse(policy);
     try (FakeCluster cluster =
             extents
@@ -521,8 +521,7 @@ class PackTest {
   /** After a lost reply the client resends the commit, which must not be applied twice. */
   @Test
   void packIsCommittedOnceDespiteALostReply() throws Exception {
-    long seed = Long.getLong("ashlar.seed", System.nanoTime());
-    System.out.println("PackTest: -Dashlar.seed=" + seed);
+    long seed = Seed.value();
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {
       Random random = new Random(seed);

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcServer;
+import dev.ashlar.testing.Seed;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -53,7 +54,7 @@ class ReadFaultsTest {
   @ParameterizedTest
   @EnumSource(Loss.class)
   void readsSurviveEveryPatternOfLossesWithinThePolicy(Loss loss) throws Exception {
-    long seed = System.nanoTime();
+    long seed = Seed.value();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
     int[] sizes = {1, 16 << 10, (16 << 10) + 1, STRIPE - 1, STRIPE + 20_000, 5 * STRIPE + 40_000};
@@ -285,7 +286,7 @@ class ReadFaultsTest {
 
   @Test
   void sequentialReadsOfAnySizeSeeTheSameBytes() throws Exception {
-    long seed = System.nanoTime();
+    long seed = Seed.value();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.testing.Seed;
 import java.io.ByteArrayInputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
@@ -32,7 +33,7 @@ class RoundTripTest {
       })
   void putFilesAreReadBack(String text) throws Exception {
     Policy policy = Policy.parse(text);
-    long seed = System.nanoTime();
+    long seed = Seed.value();
     System.out.println("seed " + seed + " policy " + text);
     Random random = new Random(seed);
     Set<Integer> sizes = new LinkedHashSet<>();
@@ -78,7 +79,7 @@ class RoundTripTest {
   @ValueSource(strings = {"mirror-2-16k", "xor-2-1", "rs-3-2-48k"})
   void filesOfSeveralChunks(String text) throws Exception {
     Policy policy = Policy.parse(text);
-    long seed = System.nanoTime();
+    long seed = Seed.value();
     System.out.println("seed " + seed + " policy " + text);
     try (FakeCluster cluster = new FakeCluster(policy.width() + 2, policy);
         AshlarFileSystem fs = cluster.connect()) {

@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
+import dev.ashlar.testing.Seed;
 import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
@@ -35,7 +36,7 @@ class SessionTest {
 
   @Test
   void commandIsAppliedOnceDespiteALostReply() throws Exception {
-    long seed = System.nanoTime();
+    long seed = Seed.value();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
     try (FakeCluster cluster = new FakeCluster(3, POLICY);

@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -77,8 +78,7 @@ class WriteFaultsTest {
   /** Requests that follow a refused one are also refused, and are resent after it. */
   @Test
   void intermittentlyBusyDisksLoseNoBlock() throws Exception {
-    long seed = Long.getLong("ashlar.seed", System.nanoTime());
-    System.out.println("WriteFaultsTest: -Dashlar.seed=" + seed);
+    long seed = Seed.value();
     try (FakeCluster cluster = new FakeCluster(POLICY.width(), POLICY);
         InstantNetwork network = new InstantNetwork();
         AshlarFileSystem fs = network.connect(cluster.config())) {

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +27,7 @@ class ScrubPaceTest {
 
   @Test
   void readsEveryBlockWithinThePeriodWhereverItComesInTheRound() {
-    long seed = System.nanoTime();
+    long seed = Seed.value();
     Random random = new Random(seed);
     for (int n = 0; n < 1_000; n++) {
       long total = 1L + random.nextInt(1_000);

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ScrubStateTest {
   private static final long NOW = 1_000;
 
-  private final Fuzz fuzz = new Fuzz(ScrubStateTest.class, 128 << 10);
+  private final Fuzz fuzz = new Fuzz(128 << 10);
 
   /** With a corrupt state file, the scrub either resumes or starts a new round. */
   @Test

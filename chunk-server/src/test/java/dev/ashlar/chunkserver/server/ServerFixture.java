@@ -6,6 +6,7 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.net.InetAddress;
@@ -22,7 +23,7 @@ import java.util.function.UnaryOperator;
  * seeded and the seed is printed by {@link #toString}.
  */
 final class ServerFixture implements AutoCloseable {
-  final long seed = Long.getLong("ashlar.seed", System.nanoTime());
+  final long seed = Seed.value();
   final Random random = new Random(seed);
   final FakeMaster master = new FakeMaster();
   final TestClient client = new TestClient();

@@ -3,6 +3,7 @@ package dev.ashlar.erasure;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Random;
@@ -15,7 +16,7 @@ class DeltaTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void deltaEqualsAFullEncode(Kernel kernel) {
-    Random random = new Random(Shards.seed("DeltaTest"));
+    Random random = new Random(Seed.value());
     ErasureCode[] codes = {
       ErasureCode.reedSolomon(6, 3, kernel),
       ErasureCode.reedSolomon(4, 5, kernel),

@@ -2,6 +2,7 @@ package dev.ashlar.erasure;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 
+import dev.ashlar.testing.Seed;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Random;
@@ -16,7 +17,7 @@ class KernelEqualityTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void everyLengthAndOffset(Kernel kernel) {
-    Random random = new Random(Shards.seed("KernelEqualityTest.everyLengthAndOffset"));
+    Random random = new Random(Seed.value());
     for (boolean heap : new boolean[] {false, true}) {
       for (int first = 1; first <= PRODUCTS; first++) {
         Product product = product(1 + random.nextInt(5), 1 + random.nextInt(3), random);
@@ -31,7 +32,7 @@ class KernelEqualityTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void everyShape(Kernel kernel) {
-    Random random = new Random(Shards.seed("KernelEqualityTest.everyShape"));
+    Random random = new Random(Seed.value());
     for (int sources = 1; sources <= 13; sources++) {
       for (int targets = 1; targets <= 9; targets++) {
         check(kernel, sources, targets, 100 + random.nextInt(300), false, random);
@@ -42,7 +43,7 @@ class KernelEqualityTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void severalBlocks(Kernel kernel) {
-    Random random = new Random(Shards.seed("KernelEqualityTest.severalBlocks"));
+    Random random = new Random(Seed.value());
     for (int length : new int[] {4095, 4096, 4097, 8192, 12_289, 20_000}) {
       check(kernel, 4, 2, length, random.nextBoolean(), random);
     }
@@ -51,7 +52,7 @@ class KernelEqualityTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void mixedHeapAndNative(Kernel kernel) {
-    Random random = new Random(Shards.seed("KernelEqualityTest.mixedHeapAndNative"));
+    Random random = new Random(Seed.value());
     try (Arena arena = Arena.ofConfined()) {
       Shards outside = new Shards(arena, false);
       Shards inside = new Shards(arena, true);

@@ -3,6 +3,7 @@ package dev.ashlar.erasure;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.testing.Seed;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
@@ -34,7 +35,7 @@ class LossPatternTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void everyLossIsRebuilt(Kernel kernel) {
-    Random random = new Random(Shards.seed("LossPatternTest"));
+    Random random = new Random(Seed.value());
     for (ErasureCode code : codes(kernel)) {
       try (Arena arena = Arena.ofConfined()) {
         Shards shards = new Shards(arena, random.nextBoolean());

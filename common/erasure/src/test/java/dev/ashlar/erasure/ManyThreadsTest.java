@@ -2,6 +2,7 @@ package dev.ashlar.erasure;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.testing.Seed;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
@@ -20,7 +21,7 @@ class ManyThreadsTest {
 
   @Test
   void oneCodeServesManyThreads() throws Exception {
-    long seed = Shards.seed("ManyThreadsTest");
+    long seed = Seed.value();
     ErasureCode code = ErasureCode.reedSolomon(10, 4);
     try (Arena arena = Arena.ofShared();
         ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {

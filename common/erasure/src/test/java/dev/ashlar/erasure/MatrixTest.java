@@ -3,6 +3,7 @@ package dev.ashlar.erasure;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.ashlar.testing.Seed;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -33,7 +34,7 @@ class MatrixTest {
 
   @Test
   void inverseUndoesTheMatrix() {
-    Random random = new Random(Shards.seed("MatrixTest"));
+    Random random = new Random(Seed.value());
     for (int n = 1; n < 20; n++) {
       Matrix generator = Matrix.reedSolomon(n, 20);
       int[] rows = random.ints(0, n + 20).distinct().limit(n).toArray();

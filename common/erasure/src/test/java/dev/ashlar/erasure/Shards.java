@@ -21,13 +21,6 @@ final class Shards {
     this.heap = heap;
   }
 
-  /** Seed for a random test: new each time, printed, and fixed by {@code -Dashlar.test.seed}. */
-  static long seed(String test) {
-    long seed = Long.getLong("ashlar.test.seed", System.nanoTime());
-    System.out.println(test + " seed: -Dashlar.test.seed=" + seed);
-    return seed;
-  }
-
   /**
    * A shard at {@code offset} bytes from 64-byte alignment (native) or from the start of its array
    * (heap).

@@ -3,6 +3,7 @@ package dev.ashlar.erasure;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
+import dev.ashlar.testing.Seed;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -21,7 +22,7 @@ class VerifyTest {
 
   @Test
   void findsOneWrongBit() {
-    Random random = new Random(Shards.seed("VerifyTest"));
+    Random random = new Random(Seed.value());
     ErasureCode code = ErasureCode.reedSolomon(5, 3);
     try (Arena arena = Arena.ofConfined()) {
       Shards shards = new Shards(arena, false);

@@ -3,6 +3,7 @@ package dev.ashlar.erasure;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.testing.Seed;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Random;
@@ -18,7 +19,7 @@ class ZeroShardTest {
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
   void nullEqualsZeros(Kernel kernel) {
-    Random random = new Random(Shards.seed("ZeroShardTest"));
+    Random random = new Random(Seed.value());
     ErasureCode code = ErasureCode.reedSolomon(4, 2, kernel);
     for (int zero = 0; zero < 1 << code.dataShards(); zero++) {
       try (Arena arena = Arena.ofConfined()) {

@@ -2,6 +2,7 @@ package dev.ashlar.protocol;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.testing.Seed;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -31,7 +32,7 @@ class BlockLayoutTest {
 
   @Test
   void lengthsAreThoseOfTheModel() {
-    long seed = Seed.next();
+    long seed = Seed.value();
     Random random = new Random(seed);
     for (String text : POLICIES) {
       Policy policy = Policy.parse(text);

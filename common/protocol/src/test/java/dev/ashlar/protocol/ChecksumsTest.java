@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
+import dev.ashlar.testing.Seed;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -37,7 +38,7 @@ class ChecksumsTest {
 
   @Test
   void everySliceHasItsOwnChecksum() {
-    long seed = Seed.next();
+    long seed = Seed.value();
     Random random = new Random(seed);
     for (int length : new int[] {0, 1, 16383, 16384, 16385, 50_000, 65536}) {
       byte[] bytes = new byte[length];

@@ -10,7 +10,7 @@ class TextFuzzTest {
   private static final String[] GOOD = {"rs-6-3", "xor-2-1", "mirror-3", "rs-12-4-64k-1024k"};
   private static final String LETTERS = "rsxomi-0123456789k \u0130\u0000";
 
-  private final Fuzz fuzz = new Fuzz(TextFuzzTest.class, 64 << 10);
+  private final Fuzz fuzz = new Fuzz(64 << 10);
 
   @Test
   void policies() {

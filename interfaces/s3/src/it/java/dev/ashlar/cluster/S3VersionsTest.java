@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.replication.Restorer;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,7 +35,7 @@ class S3VersionsTest extends S3Fixture {
 
   @Test
   void randomOperationsMatchAModel() {
-    Random random = Seed.of(S3VersionsTest.class).random();
+    Random random = Seed.random();
     SortedMap<String, List<Version>> model = new TreeMap<>();
     String status = "";
     for (int step = 0; step < 200; step++) {

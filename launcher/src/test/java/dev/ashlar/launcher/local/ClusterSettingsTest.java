@@ -70,7 +70,7 @@ class ClusterSettingsTest {
 
   @Test
   void mutatedSettingsAreReadOrRefused() throws IOException {
-    Fuzz fuzz = new Fuzz(ClusterSettingsTest.class, 256 << 10);
+    Fuzz fuzz = new Fuzz(256 << 10);
     Path file = dir.resolve("cluster.properties");
     settings(3, 12, 2, "rs-8-2-128k").store(file);
     byte[] good = Files.readAllBytes(file);

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class RaftFuzzTest {
   private static final String STORE = "data.mdb";
 
-  private final Fuzz fuzz = new Fuzz(RaftFuzzTest.class, 200 << 10);
+  private final Fuzz fuzz = new Fuzz(200 << 10);
   private final Random random = fuzz.random();
 
   @Test

@@ -35,7 +35,7 @@ final class MasterIdentityTest {
     MasterIdentity identity = saved();
     Path file = dir.resolve(MasterIdentity.FILE);
     byte[] good = Files.readAllBytes(file);
-    new Fuzz(MasterIdentityTest.class, 128 << 10)
+    new Fuzz(128 << 10)
         .damage(
             good,
             bad -> {

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
  * rejected with the expected exception, in bounded time and memory.
  */
 final class StateFuzzTest {
-  private final Fuzz fuzz = new Fuzz(StateFuzzTest.class, 64 << 10);
+  private final Fuzz fuzz = new Fuzz(64 << 10);
   private final RandomRecords records = new RandomRecords(fuzz.seed());
 
   @Test

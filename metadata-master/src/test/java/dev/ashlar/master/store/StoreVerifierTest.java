@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -32,7 +33,7 @@ final class StoreVerifierTest {
   private static final int PAGE = 4096;
 
   @TempDir Path dir;
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime());
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
   private final TreeMap<String, String> rows = new TreeMap<>();
 

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.linux.BootId;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -27,7 +28,7 @@ final class WriteBufferTest {
   private static final long MAP = 4 << 20;
 
   @TempDir Path dir;
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime());
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
 
   private byte[] key() {

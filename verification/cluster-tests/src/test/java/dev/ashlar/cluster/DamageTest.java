@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -31,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DamageTest {
   private static final Duration REPAIR_LIMIT = Duration.ofMinutes(2);
 
-  private final Random random = Seed.of(DamageTest.class).random();
+  private final Random random = Seed.random();
   private LocalCluster cluster;
   private Corpus corpus;
 

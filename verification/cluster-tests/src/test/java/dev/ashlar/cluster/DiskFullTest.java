@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +31,7 @@ class DiskFullTest {
 
   @Test
   void aFullClusterRefusesCleanlyAndRecovers(@TempDir Path dir) throws IOException {
-    Random random = Seed.of(DiskFullTest.class).random();
+    Random random = Seed.random();
     try (LocalCluster cluster = LocalCluster.start(1, 6, "rs-3-2")) {
       Corpus kept = Corpus.make(dir.resolve("kept"), random, 15, 20 << 20);
       cluster.run("put", "-r", kept.root().toString(), "/kept").mustSucceed();

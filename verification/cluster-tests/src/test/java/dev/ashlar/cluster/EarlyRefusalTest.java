@@ -30,6 +30,7 @@ import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
+import dev.ashlar.testing.Seed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FileInputStream;
@@ -302,7 +303,7 @@ class EarlyRefusalTest {
   @Test
   void randomRoundsThatExactlyFitPassTheEarlyCheck() throws IOException {
     try (PosixFileSystem posix = new PosixFileSystem(fs)) {
-      RandomTree tree = new RandomTree(fs, posix, source, Seed.of(EarlyRefusalTest.class).random());
+      RandomTree tree = new RandomTree(fs, posix, source, Seed.random());
       mkdirs("/twin");
       Replica.Point base = null;
       for (int i = 0; i < 4; i++) {

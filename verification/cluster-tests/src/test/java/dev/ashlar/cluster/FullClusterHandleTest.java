@@ -15,6 +15,7 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,7 +31,7 @@ class FullClusterHandleTest {
   @Test
   void punchingLetsAFailedFsyncSucceed() throws IOException {
     byte[] record = new byte[RECORD_BYTES];
-    Seed.of(FullClusterHandleTest.class).random().nextBytes(record);
+    Seed.random().nextBytes(record);
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "64m");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
       FileHandle log = fs.create(Attr.ROOT, "log", 0644, true, "");

@@ -53,7 +53,7 @@ class HostileWireTest {
   private static final Duration LIMIT = Duration.ofSeconds(10);
   private static final int ROUNDS = 10;
 
-  private final Fuzz fuzz = new Fuzz(HostileWireTest.class, 0);
+  private final Fuzz fuzz = new Fuzz(0);
   private final Random random = fuzz.random();
   private LocalCluster cluster;
   private Corpus corpus;

@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.StormWorker;
 import java.io.IOException;
@@ -44,8 +45,7 @@ class KillStormTest {
   }
 
   private static void storm(int rounds) throws Exception {
-    Seed seed = Seed.of(KillStormTest.class);
-    Random random = seed.random();
+    Random random = Seed.random();
     try (LocalCluster cluster =
             LocalCluster.start(MASTERS, SERVERS, "rs-3-2", "--down-after", "6s");
         ExecutorService threads =

@@ -3,6 +3,7 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +31,7 @@ class LossTest {
   private static final int SERVERS = 6;
   private static final int TOLERATED = 2;
 
-  private final Random random = Seed.of(LossTest.class).random();
+  private final Random random = Seed.random();
   private LocalCluster cluster;
   private Corpus corpus;
 

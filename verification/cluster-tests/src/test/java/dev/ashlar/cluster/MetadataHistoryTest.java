@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.NameHistory;
 import java.time.Duration;
@@ -31,8 +32,7 @@ class MetadataHistoryTest {
 
   @Test
   void historiesOfNamesAreLinearizableOverLeaderKills() throws Exception {
-    Seed seed = Seed.of(MetadataHistoryTest.class);
-    Random random = seed.random();
+    Random random = Seed.random();
     try (LocalCluster cluster = LocalCluster.start(3, 3, "rs-2-1");
         ExecutorService threads =
             Executors.newFixedThreadPool(
@@ -62,7 +62,7 @@ class MetadataHistoryTest {
           client.get(120, TimeUnit.SECONDS);
         }
         cluster.up();
-        assertEquals(Optional.empty(), history.violation(), "directory " + d + ", " + seed);
+        assertEquals(Optional.empty(), history.violation(), "directory " + d);
       }
       clients.forEach(AshlarFileSystem::close);
     }

@@ -27,6 +27,7 @@ import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -64,7 +65,7 @@ class MutableFilesTest {
   private static final int MIB = 1 << 20;
   private static LocalCluster cluster;
 
-  private final Random random = Seed.of(MutableFilesTest.class).random();
+  private final Random random = Seed.random();
   private InterceptedClient client;
   private AshlarFileSystem fs;
 

@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,14 +19,13 @@ import org.junit.jupiter.api.io.TempDir;
 class PauseTest {
   @Test
   void readsAndWritesContinueWhileAServerIsPaused(@TempDir Path dir) throws IOException {
-    Seed seed = Seed.of(PauseTest.class);
     try (LocalCluster cluster = LocalCluster.start(1, 6, "rs-3-2")) {
-      Corpus first = Corpus.make(dir.resolve("first"), seed.random(), 20, 20 << 20);
+      Corpus first = Corpus.make(dir.resolve("first"), Seed.random(), 20, 20 << 20);
       cluster.run("put", "-r", first.root().toString(), "/first").mustSucceed();
       cluster.signal("server-2", "STOP");
       cluster.run("get", "-r", "/first", dir.resolve("while-stopped").toString()).mustSucceed();
       first.mustEqual(dir.resolve("while-stopped"));
-      Corpus second = Corpus.make(dir.resolve("second"), seed.random(), 20, 20 << 20);
+      Corpus second = Corpus.make(dir.resolve("second"), Seed.random(), 20, 20 << 20);
       cluster.run("put", "-r", second.root().toString(), "/second").mustSucceed();
       cluster.run("rm", "-r", "/first").mustSucceed();
       cluster.signal("server-2", "CONT");
@@ -43,10 +43,9 @@ class PauseTest {
   @Test
   @Tag("slow")
   void mastersResumeAfterAllWerePaused(@TempDir Path dir) throws Exception {
-    Seed seed = Seed.of(PauseTest.class);
     List<String> masters = List.of("master-1", "master-2", "master-3");
     try (LocalCluster cluster = LocalCluster.start(3, 3, "rs-2-1")) {
-      Corpus corpus = Corpus.make(dir.resolve("first"), seed.random(), 5, 1 << 20);
+      Corpus corpus = Corpus.make(dir.resolve("first"), Seed.random(), 5, 1 << 20);
       cluster.run("put", "-r", corpus.root().toString(), "/first").mustSucceed();
       masters.forEach(m -> cluster.signal(m, "STOP"));
       Thread.sleep(Duration.ofSeconds(75)); // the length of the pause is what is tested

@@ -36,6 +36,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.testing.Seed;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -308,7 +309,7 @@ class PosixFilesTest {
 
   @Test
   void randomEditsFromTwoClientsMatchAnArray() throws Exception {
-    Random random = Seed.of(PosixFilesTest.class).random();
+    Random random = Seed.random();
     PosixFileSystem[] clients = {a, b};
     OpenFile[] files = {create(a, "f"), create(b, "f")};
     byte[] model = {};

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -54,7 +55,7 @@ class RandomWritesTest {
   @Test
   @Timeout(value = 1, unit = TimeUnit.HOURS)
   void metadataAndSpaceStayBounded() throws IOException {
-    Random random = Seed.of(RandomWritesTest.class).random();
+    Random random = Seed.random();
     long[] stamps = random.longs(BLOCKS).toArray();
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {

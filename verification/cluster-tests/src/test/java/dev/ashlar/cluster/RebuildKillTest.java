@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -24,7 +25,7 @@ class RebuildKillTest {
 
   @Test
   void rebuildSurvivesKillsOfItsServers(@TempDir Path dir) throws IOException {
-    Random random = Seed.of(RebuildKillTest.class).random();
+    Random random = Seed.random();
     try (LocalCluster cluster =
         LocalCluster.start(3, SERVERS, "rs-3-2", "--rebuild-rate", "4m", "--down-after", "30s")) {
       Corpus corpus = Corpus.make(dir.resolve("corpus"), random, 15, BYTES);

@@ -21,6 +21,7 @@ import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.ReplicationJob;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -414,7 +415,7 @@ class ReplicationJobTest {
     Data files = Data.create(false);
     Data disk = Data.create(true);
     long root = first.fs.resolve(files.name).attr().inode();
-    Random random = Seed.of(ReplicationJobTest.class).random();
+    Random random = Seed.random();
     try (PosixFileSystem posix = new PosixFileSystem(first.fs)) {
       RandomTree tree = new RandomTree(first.fs, posix, root, random);
       tree.change(40);

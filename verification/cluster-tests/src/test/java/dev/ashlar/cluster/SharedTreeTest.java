@@ -21,6 +21,7 @@ import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.rules.StorageClasses;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -73,8 +74,7 @@ class SharedTreeTest {
   private static final int DELEGATED_INODES = 65_536;
 
   @TempDir private Path dir;
-  private final Seed seed = Seed.of(SharedTreeTest.class);
-  private final Random random = seed.random();
+  private final Random random = Seed.random();
   private final TreeModel model = new TreeModel();
   private final Deque<AutoCloseable> resources = new ArrayDeque<>();
   private final List<Actor> actors = new ArrayList<>();
@@ -195,7 +195,7 @@ class SharedTreeTest {
       }
     } catch (IOException | RuntimeException | AssertionError e) {
       throw new AssertionError(
-          String.join("\n", history) + "\nfailed with -Dashlar.seed=" + seed.value() + ": " + e, e);
+          String.join("\n", history) + "\nfailed with -Dashlar.seed=" + Seed.value() + ": " + e, e);
     }
     System.out.println("SharedTreeTest: " + steps + " steps");
     if (steps >= STEPS_TO_COVER) {

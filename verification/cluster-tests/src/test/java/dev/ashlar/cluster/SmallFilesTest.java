@@ -8,6 +8,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,7 +29,7 @@ class SmallFilesTest {
 
   @Test
   void manySmallFilesShareFewChunks(@TempDir Path dir) throws IOException {
-    Random random = Seed.of(SmallFilesTest.class).random();
+    Random random = Seed.random();
     Path tree = dir.resolve("tree");
     Files.createDirectories(tree.resolve("below"));
     for (int i = 0; i < FILES; i++) {

@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -36,7 +37,7 @@ class SweepTest {
   private static final int SERVERS = 4;
   private static final Duration REPAIR_LIMIT = Duration.ofMinutes(2);
 
-  private final Random random = Seed.of(SweepTest.class).random();
+  private final Random random = Seed.random();
   private LocalCluster cluster;
   private Corpus corpus;
   private int writes;

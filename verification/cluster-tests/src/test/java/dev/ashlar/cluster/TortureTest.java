@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,7 +29,7 @@ class TortureTest {
   }
 
   private static void torture(int minutes, String... more) throws IOException {
-    int seed = Seed.of(TortureTest.class).random().nextInt(SEEDS);
+    int seed = Seed.random().nextInt(SEEDS);
     List<String> arguments = new ArrayList<>(List.of("torture", "--minutes", "" + minutes));
     arguments.addAll(List.of("--seed", "" + seed, "--port", "" + LocalCluster.freePorts()));
     arguments.addAll(List.of(more));

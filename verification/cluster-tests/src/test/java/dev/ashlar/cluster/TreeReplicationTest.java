@@ -28,6 +28,7 @@ import dev.ashlar.replication.SnapshotDiff;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
 import dev.ashlar.replication.TreeReceiver;
+import dev.ashlar.testing.Seed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -56,7 +57,7 @@ class TreeReplicationTest {
   private static PosixFileSystem posix;
   private static int tests;
 
-  private final Random random = Seed.of(TreeReplicationTest.class).random();
+  private final Random random = Seed.random();
   private final String top = "/t" + ++tests;
   private RandomTree tree;
   private Replica source;

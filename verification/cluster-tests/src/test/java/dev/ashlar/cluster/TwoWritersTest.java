@@ -11,6 +11,7 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Stamped;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -32,8 +33,7 @@ class TwoWritersTest {
 
   @Test
   void concurrentWritesAreNeverMixed() throws Exception {
-    Seed seed = Seed.of(TwoWritersTest.class);
-    Random random = seed.random();
+    Random random = Seed.random();
     try (LocalCluster cluster = LocalCluster.start(1, 5, "rs-3-2");
         AshlarFileSystem one = connect(cluster);
         AshlarFileSystem two = connect(cluster);
@@ -48,8 +48,7 @@ class TwoWritersTest {
         second.get(60, TimeUnit.SECONDS);
         Stamped seen = Stamped.read(one, one.lookup(Attr.ROOT, "same").inode());
         assertTrue(
-            Set.of(a, b).contains(seen),
-            () -> "neither " + a + " nor " + b + " but " + seen + ", " + seed);
+            Set.of(a, b).contains(seen), () -> "neither " + a + " nor " + b + " but " + seen);
       }
       onlyOneHoldsTheLease(one, two);
       appendsOfBothAreNeverMixed(one, two, threads);

@@ -15,6 +15,7 @@ import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replicator;
 import dev.ashlar.replication.StreamReader;
 import dev.ashlar.replication.StreamWriter;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeDiff;
@@ -54,7 +55,7 @@ class VolumeReplicationTest {
   private static Volumes volumes;
   private static int tests;
 
-  private final Random random = Seed.of(VolumeReplicationTest.class).random();
+  private final Random random = Seed.random();
   private final VolumeName name = new VolumeName("v" + ++tests, "");
   private final VolumeName copyName = new VolumeName(name + "-copy", "");
   private final Replica source = volumes.replica(name, _ -> {});

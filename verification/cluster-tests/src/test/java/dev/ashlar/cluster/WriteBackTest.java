@@ -24,6 +24,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -147,7 +148,7 @@ class WriteBackTest {
 
   @Test
   void committedTreeEqualsTheClientsView() throws Exception {
-    Random random = Seed.of(WriteBackTest.class).random();
+    Random random = Seed.random();
     for (int round = 0; round < 3; round++) {
       List<Long> directories = new ArrayList<>();
       InProcessCluster.await(

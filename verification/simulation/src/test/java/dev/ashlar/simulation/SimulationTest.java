@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -13,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class SimulationTest {
   private static final List<Long> FIXED = List.of(1L, 4L, 13L, 18L);
   private static final int RANDOM = Integer.getInteger("ashlar.seeds", 2);
-  private static final long FIRST = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000_000);
+  private static final long FIRST = Seed.value();
   private static List<Simulation.Outcome> randomRuns = List.of();
 
   private static List<Simulation.Outcome> run(List<Long> seeds, int rounds) {

@@ -39,11 +39,10 @@ public final class Fuzz {
   /**
    * @param baseBytes the allocation allowed per parse, regardless of the input's size
    */
-  public Fuzz(Class<?> test, long baseBytes) {
+  public Fuzz(long baseBytes) {
     this.baseBytes = baseBytes;
-    seed = Long.getLong("ashlar.seed", System.nanoTime());
+    seed = Seed.value();
     random = new Random(seed);
-    System.out.println(test.getSimpleName() + ": -Dashlar.seed=" + seed);
   }
 
   public long seed() {

@@ -3,6 +3,7 @@ package dev.ashlar.torture;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.faultfs.Fault;
 import dev.ashlar.torture.faultfs.FaultFs;
 import java.io.IOException;
@@ -25,7 +26,7 @@ class ServerProcessTest {
   void powerCutDoesNotRestoreADestroyedDisk() throws IOException {
     Optional<String> unavailable = FaultFs.unavailableReason();
     assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
-    long seed = Long.getLong("ashlar.seed", System.nanoTime());
+    long seed = Seed.value();
     System.out.println("ServerProcessTest: seed " + seed);
     Random random = new Random(seed);
     Disk disk = Disk.create(dir, "m", true);

@@ -17,6 +17,7 @@ import dev.ashlar.chunkserver.store.log.LogRecord;
 import dev.ashlar.chunkserver.store.log.SegmentName;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -117,7 +118,7 @@ class CorruptionTest {
 
   @Test
   void aFlippedBitAnywhereHarmsOneBlockAtMost() throws IOException {
-    long seed = System.nanoTime();
+    long seed = Seed.value();
     Random random = new Random(seed);
     for (String name : clean.list()) {
       byte[] content = clean.content(name);

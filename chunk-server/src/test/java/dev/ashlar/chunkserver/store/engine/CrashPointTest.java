@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.store.engine;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -17,7 +18,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 @ExtendWith(QuietLog.class)
 class CrashPointTest {
-  private static final long SEED = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+  private static final long SEED = Seed.value();
   private static final int ROUNDS = Integer.getInteger("ashlar.rounds", 3);
 
   @ParameterizedTest

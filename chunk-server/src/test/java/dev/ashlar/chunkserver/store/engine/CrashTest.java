@@ -8,6 +8,7 @@ import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.index.OrderedStore;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockRow;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
@@ -62,7 +63,7 @@ class CrashTest {
 
   @Test
   void acknowledgedBlocksSurviveAPowerCutAtEveryPoint() throws IOException {
-    long first = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+    long first = Seed.value();
     for (long seed = first; seed < first + SEEDS; seed++) {
       int changes = changes(seed);
       for (int stop = 1; stop <= changes; stop++) {
@@ -73,7 +74,7 @@ class CrashTest {
 
   @Test
   void acknowledgedBlocksSurviveAKillAtEveryPoint() throws IOException {
-    long first = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+    long first = Seed.value();
     for (long seed = first; seed < first + SEEDS; seed++) {
       int changes = changes(seed);
       for (int stop = 1; stop <= changes; stop++) {

@@ -24,7 +24,7 @@ class DiskIdentityTest {
     }
     Path file = dir.resolve("disk.identity");
     byte[] good = Files.readAllBytes(file);
-    new Fuzz(DiskIdentityTest.class, 256 << 10)
+    new Fuzz(256 << 10)
         .damage(
             good,
             bad -> {

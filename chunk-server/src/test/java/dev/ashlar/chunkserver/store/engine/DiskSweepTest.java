@@ -12,6 +12,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -50,7 +51,7 @@ class DiskSweepTest {
       DiskOptions.DEFAULTS.withSegment(256 << 10).withReserve(0);
   private static final int PLACES = 4;
 
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime());
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
   private final Map<BlockKey, byte[]> blocks = new TreeMap<>();
   private List<GroupDigest> digests = List.of();
@@ -72,7 +73,6 @@ class DiskSweepTest {
 
   @BeforeAll
   void fill(@TempDir Path dir) throws IOException {
-    System.out.println("DiskSweepTest: -Dashlar.seed=" + seed);
     root = dir;
     good = dir.resolve("good");
     try (DiskStore store = DiskStore.open(good, OPTIONS)) {

@@ -44,7 +44,7 @@ class StoreFuzzTest {
               new Extent(LogAddress.of(2, 64), 16_384), new Extent(LogAddress.of(3, 64), 3_616)),
           new int[] {1, 2});
 
-  private final Fuzz fuzz = new Fuzz(StoreFuzzTest.class, 64 << 10);
+  private final Fuzz fuzz = new Fuzz(64 << 10);
 
   @Test
   void changedBytes() throws IOException {

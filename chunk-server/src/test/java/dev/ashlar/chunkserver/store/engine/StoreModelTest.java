@@ -9,6 +9,7 @@ import dev.ashlar.chunkserver.store.index.OrderedStore;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -27,7 +28,7 @@ class StoreModelTest {
 
   @Test
   void agreesWithTheModel() {
-    long first = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+    long first = Seed.value();
     for (long seed = first; seed < first + SEEDS; seed++) {
       try {
         run(seed);

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.chunkserver.store.log.SegmentName;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -54,8 +55,7 @@ class RealSegmentFileTest {
   /** Random appends, syncs, truncations and reopenings, compared with a byte array. */
   @Test
   void syncedContentEqualsAppendedContent() throws IOException {
-    long seed = Long.getLong("ashlar.seed", System.nanoTime());
-    System.out.println("RealSegmentFileTest: seed " + seed + " (-Dashlar.seed=" + seed + ")");
+    long seed = Seed.value();
     Random random = new Random(seed);
     byte[] model = new byte[32 << 20];
     int length = 0;

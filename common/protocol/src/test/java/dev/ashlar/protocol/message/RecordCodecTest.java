@@ -9,8 +9,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.Seed;
 import dev.ashlar.testing.RandomRecords;
+import dev.ashlar.testing.Seed;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 class RecordCodecTest {
   @Test
   void everyMessageSurvivesTheRoundTrip() throws DecodeException {
-    long seed = Seed.next();
+    long seed = Seed.value();
     RandomRecords records = new RandomRecords(seed);
     for (Class<?> type : RandomRecords.members(Message.class)) {
       for (int i = 0; i < 50; i++) {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class RecordFuzzTest {
   private static final List<Class<?>> MESSAGES = RandomRecords.members(Message.class);
 
-  private final Fuzz fuzz = new Fuzz(RecordFuzzTest.class, 64 << 10);
+  private final Fuzz fuzz = new Fuzz(64 << 10);
   private final Random random = fuzz.random();
   private final RandomRecords records = new RandomRecords(fuzz.seed());
 

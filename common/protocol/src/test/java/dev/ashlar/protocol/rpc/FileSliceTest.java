@@ -4,9 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.Seed;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.testing.Seed;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.channel.epoll.Epoll;
 import java.io.IOException;
@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @ExtendWith(LeakCheck.class)
 class FileSliceTest {
   private static final int FILE_BYTES = 5 << 20;
-  private final long seed = Seed.next();
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
 
   @TempDir private Path directory;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
  * received bytes, not for announced lengths.
  */
 class FrameFuzzTest {
-  private final Fuzz fuzz = new Fuzz(FrameFuzzTest.class, 256 << 10);
+  private final Fuzz fuzz = new Fuzz(256 << 10);
   private final Random random = fuzz.random();
 
   private static final class Sink extends FrameReader {

@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.protocol.Seed;
+import dev.ashlar.testing.Seed;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** Frames that are split at any offset, with pauses anywhere, arrive whole and in order. */
 @ExtendWith(LeakCheck.class)
 class FrameReaderTest {
-  private final long seed = Seed.next();
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
 
   private record Expected(byte kind, long id, byte[] header, byte[] payload) {}

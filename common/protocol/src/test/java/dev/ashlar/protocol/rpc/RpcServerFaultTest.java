@@ -7,10 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.Seed;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -49,7 +49,7 @@ class RpcServerFaultTest {
 
   @Test
   void randomBytesDoNoHarm() throws Exception {
-    long seed = Seed.next();
+    long seed = Seed.value();
     Random random = new Random(seed);
     try (EchoServer server = EchoServer.start()) {
       for (int i = 0; i < 100; i++) {

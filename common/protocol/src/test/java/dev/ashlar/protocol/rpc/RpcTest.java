@@ -8,9 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.Seed;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.testing.Seed;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -47,7 +47,7 @@ class RpcTest {
 
   @Test
   void echoesPayloadsOfManySizes() throws Exception {
-    long seed = Seed.next();
+    long seed = Seed.value();
     Random random = new Random(seed);
     List<Integer> sizes =
         new ArrayList<>(

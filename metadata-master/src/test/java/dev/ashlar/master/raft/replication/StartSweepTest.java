@@ -21,6 +21,7 @@ import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -59,7 +60,7 @@ final class StartSweepTest {
 
   private static final int PLACES = 5;
 
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime());
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
   private Path root = Path.of("");
   private Path good = Path.of("");
@@ -82,7 +83,6 @@ final class StartSweepTest {
   /** Creates log files of several terms, a snapshot with increments, and a store. */
   @BeforeAll
   void fill(@TempDir Path dir) throws Exception {
-    System.out.println("StartSweepTest: -Dashlar.seed=" + seed);
     root = dir;
     RaftSettings settings =
         new RaftSettings(

@@ -55,7 +55,7 @@ final class PeerFuzzTest {
 
   @TempDir File transfers;
 
-  private final Fuzz fuzz = new Fuzz(PeerFuzzTest.class, 200 << 10);
+  private final Fuzz fuzz = new Fuzz(200 << 10);
 
   @Test
   void changedMessages() throws IOException {

@@ -9,6 +9,7 @@ import dev.ashlar.cluster.crash.MasterStates.State;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.testing.JavaProcess;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.faultfs.FaultFs;
 import dev.ashlar.torture.faultfs.Recording;
 import java.io.BufferedReader;
@@ -43,7 +44,7 @@ final class DiskCrashTest {
   private record Step(String line, int sent, int acknowledged) {}
 
   @TempDir Path dir;
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
   private final List<Step> steps = new ArrayList<>();
   private long disk;

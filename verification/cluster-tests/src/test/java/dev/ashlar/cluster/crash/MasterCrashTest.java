@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.cluster.crash.MasterStates.State;
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.faultfs.FaultFs;
 import dev.ashlar.torture.faultfs.Recording;
 import java.nio.file.Files;
@@ -43,7 +44,7 @@ final class MasterCrashTest {
   private static final int PARALLELISM = 4;
 
   @TempDir Path dir;
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
   private final NameModel model = new NameModel(random);
 

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.faultfs.FaultFs;
 import dev.ashlar.torture.faultfs.PowerCut;
 import java.nio.file.Files;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 final class MasterPowerCutTest {
   @TempDir Path dir;
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
   private final Map<String, MasterProgram> running = new HashMap<>();
   private List<Peer> peers = List.of();

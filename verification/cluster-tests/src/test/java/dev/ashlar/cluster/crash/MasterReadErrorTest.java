@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.faultfs.Fault;
 import dev.ashlar.torture.faultfs.FaultFs;
@@ -28,7 +29,7 @@ final class MasterReadErrorTest {
   private static final String SNAPSHOT = ".*/snapshot\\.[0-9_]+";
 
   @TempDir Path dir;
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+  private final long seed = Seed.value();
   private List<Peer> peers = List.of();
 
   @Test

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.faultfs.Fault;
 import dev.ashlar.torture.faultfs.FaultFs;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 final class MasterSyncErrorTest {
   @TempDir Path dir;
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+  private final long seed = Seed.value();
   private List<Peer> peers = List.of();
 
   @Test

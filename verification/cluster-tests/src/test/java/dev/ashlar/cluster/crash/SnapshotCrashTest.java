@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.ashlar.cluster.crash.MasterStates.State;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.faultfs.FaultFs;
 import dev.ashlar.torture.faultfs.Op;
@@ -44,7 +45,7 @@ final class SnapshotCrashTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
 
   @TempDir Path dir;
-  private final long seed = Long.getLong("ashlar.seed", System.nanoTime() % 1_000_000);
+  private final long seed = Seed.value();
   private final Random random = new Random(seed);
   private final NameModel model = new NameModel(random);
   private final List<String> fatal = Collections.synchronizedList(new ArrayList<>());

@@ -12,6 +12,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.linux.Libc;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.faultfs.Fault.Action;
 import dev.ashlar.torture.faultfs.Fault.Effect;
 import java.io.IOException;
@@ -52,7 +53,7 @@ class FaultFsTest {
   @BeforeEach
   void mount() throws IOException {
     assumeTrue(UNAVAILABLE.isEmpty(), () -> "skipped: " + UNAVAILABLE.orElse(""));
-    long seed = Long.getLong("ashlar.seed", System.nanoTime());
+    long seed = Seed.value();
     System.out.println("FaultFsTest: seed " + seed);
     random = new Random(seed);
     fs = FaultFs.mount(Files.createDirectory(dir.resolve("lower")), dir.resolve("mount"));

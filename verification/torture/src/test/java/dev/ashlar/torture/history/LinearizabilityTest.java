@@ -3,6 +3,7 @@ package dev.ashlar.torture.history;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.history.DirectoryModel.Input;
 import dev.ashlar.torture.history.DirectoryModel.Output;
 import java.util.ArrayList;
@@ -86,7 +87,7 @@ class LinearizabilityTest {
    */
   @Test
   void agreesWithRandomHistories() {
-    long seed = Long.getLong("ashlar.seed", System.nanoTime());
+    long seed = Seed.value();
     System.out.println("LinearizabilityTest seed " + seed);
     Random random = new Random(seed);
     int refused = 0;
