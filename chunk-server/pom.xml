@@ -11,4 +11,9 @@
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
+  <build><plugins>
+    <plugin><groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><executions><execution>
+      <goals><goal>add-test-source</goal></goals><configuration><sources><source>src/fixtures/java</source></sources></configuration>
+    </execution></executions></plugin>
+  </plugins></build>
 </project>

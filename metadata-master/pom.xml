@@ -13,6 +13,9 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
   <build><plugins>
+    <plugin><groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><executions><execution>
+      <goals><goal>add-test-source</goal></goals><configuration><sources><source>src/fixtures/java</source></sources></configuration>
+    </execution></executions></plugin>
     <!-- Masters in tests wait more than they work. Processes, since the library's hooks for tests are global. -->
     <plugin><artifactId>maven-surefire-plugin</artifactId><configuration>
       <forkCount>2</forkCount>

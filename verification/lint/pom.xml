@@ -46,7 +46,7 @@
       </annotationProcessorPaths>
     </configuration><executions>
       <execution><id>main</id><goals><goal>compile</goal></goals><configuration>
-        <includes><include>**/src/main/java/**/*.java</include></includes>
+        <includes><include>**/src/main/java/**/*.java</include><include>**/src/fixtures/java/**/*.java</include></includes>
         <excludes><exclude>**/target/**</exclude></excludes>
         <compilerArgs combine.children="append"><arg>-Xplugin:ErrorProne ${errorprone.flags} -Xep:NullAway:ERROR</arg></compilerArgs>
       </configuration></execution>

@@ -14,6 +14,12 @@
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId></dependency>
   </dependencies>
   <build><plugins>
+    <!-- The servers' test doubles, which their jars leave out. -->
+    <plugin><groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><executions><execution>
+      <goals><goal>add-source</goal></goals><configuration><sources>
+        <source>../../metadata-master/src/fixtures/java</source><source>../../chunk-server/src/fixtures/java</source>
+      </sources></configuration>
+    </execution></executions></plugin>
     <plugin><artifactId>maven-jar-plugin</artifactId><configuration><archive><manifest>
       <mainClass>dev.ashlar.simulation.Main</mainClass><addClasspath>true</addClasspath>
     </manifest></archive></configuration></plugin>
