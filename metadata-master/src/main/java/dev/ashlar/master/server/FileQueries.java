@@ -5,6 +5,7 @@ import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.PosixLogCommand;
+import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.QueryTargets;
@@ -78,10 +79,11 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
   private CompletableFuture<Message> gated(long client, Message request, JournalGate.Query query)
       throws AshlarException {
     try {
-      if (NodeRequest.Query.accepts(request)
-          || request instanceof TreeRequest
-          || request instanceof ObjectRequest) {
-        recallDelegations(client, request, query);
+      if (request instanceof MasterRequest m
+          && (NodeRequest.Query.accepts(m)
+              || m instanceof TreeRequest
+              || m instanceof ObjectRequest)) {
+        recallDelegations(client, m, query);
       }
       return leader.journalGate().answer(request, query);
     } catch (Refusal refusal) {
@@ -90,10 +92,12 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
   }
 
   /** Fails with RETRY while the answer depends on operations that another client has queued. */
-  private void recallDelegations(long client, Message request, JournalGate.Query query)
+  private void recallDelegations(long client, MasterRequest request, JournalGate.Query query)
       throws AshlarException {
     List<Delegations.Row> delegations =
-        metadata.read(txn -> QueryTargets.delegations(new Tables(txn), client, request));
+        metadata.read(txn ->
+            QueryTargets.delegations(
+                new Tables(txn), client, QueryFootprint.of(request).delegations()));
     if (delegations.isEmpty() || leader.rollback().held()) {
       return;
     }

@@ -106,7 +106,7 @@ public final class Continuations {
         return Relocation.resume(c, m);
       }
       case Continuation.CommitPack m -> {
-        return FileCommits.resume(c, m);
+        return FileCommits.resume(c, m, MetadataState::applyDelegated);
       }
       case Continuation.DropStaged m -> new LeaseTable(c).dropStaged(m);
       case Continuation.DropHoldsAndLocks m -> ClientLeases.dropHoldsAndLocks(c, m.clientLease());

@@ -1,9 +1,9 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.state.posix.ChangeLog.Event;
 import dev.ashlar.master.state.posix.CommandTargets;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.tree.TreeGuard;
-import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -44,11 +44,6 @@ public record Footprint(
 
     /** Wait before the sender retries the command, which needs a tree without journals. */
     record Tree(long directory) implements JournalWait {}
-  }
-
-  /** The event for the change log if the command has changed no directory entry. */
-  public record Event(ChangeKind kind, long inode) {
-    public static final Event NONE = new Event(ChangeKind.MODIFIED, 0);
   }
 
   /** What happens to the command while the metadata store is full. */

@@ -3,9 +3,9 @@ package dev.ashlar.master.state;
 import static dev.ashlar.master.state.Footprint.Store.NEEDS_SPACE;
 import static dev.ashlar.master.state.Footprint.Store.WORKS_WHEN_FULL;
 
-import dev.ashlar.master.state.Footprint.Event;
 import dev.ashlar.master.state.Footprint.JournalWait;
 import dev.ashlar.master.state.Footprint.Store;
+import dev.ashlar.master.state.posix.ChangeLog.Event;
 import dev.ashlar.master.state.posix.CommandTargets;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.tree.TreeGuard;
@@ -224,6 +224,11 @@ public final class Footprints {
       case TreeCommand.Overdraw m -> tree(m, false, NO_WAIT, WORKS_WHEN_FULL);
       case TreeCommand.RestoreSchedule m -> tree(m, true, NO_WAIT, NEEDS_SPACE);
     };
+  }
+
+  /** The {@link Footprint#delegations} of a command, computed only if they are needed. */
+  static Consumer<CommandTargets> delegations(Command command) {
+    return targets -> of(command).delegations().accept(targets);
   }
 
   public static Store store(ExtentCommand.Allocation allocation) {

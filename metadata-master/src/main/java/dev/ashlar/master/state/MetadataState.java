@@ -1,6 +1,7 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.LogCommand.ClientCommand;
+import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.content.BlockCommands;
 import dev.ashlar.master.state.content.ExtentCommands;
@@ -41,7 +42,9 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -138,9 +141,9 @@ public final class MetadataState {
   }
 
   /** Applies a client's command that is known not to be a retry. */
-  public static Message applyClientCommand(Changes c, long client, Command command) {
+  static Message applyClientCommand(Changes c, long client, Command command) {
     Footprint footprint = Footprints.of(command);
-    if (!ProtectionGuard.admits(c, command, footprint)) {
+    if (!ProtectionGuard.admits(c, command, footprint.changed())) {
       return new MasterReply.Done();
     }
     LeaseTable leases = new LeaseTable(c);
@@ -149,6 +152,7 @@ public final class MetadataState {
     Namespace namespace = new Namespace(c, names);
     Staging staging = new Staging(c);
     WriterCommands writers = new WriterCommands(c, leases, contents, names, staging);
+    FileCommits commits = new FileCommits(c, names, client, MetadataState::applyDelegated);
     Level1 old = new Level1(c);
     Message reply =
         switch (command) {
@@ -159,12 +163,12 @@ public final class MetadataState {
           case Command.Mknod m -> writers.mknod(m);
           case Command.Stage m -> writers.stage(client, m);
           case Command.AcquireLease m -> writers.acquire(client, m.inode());
-          case CommitFiles m -> new FileCommits(c, names, client).apply(m);
+          case CommitFiles m -> commits.apply(m);
           case Command.Allocate m -> old.allocate(client, m);
           case Command.Commit m -> old.commit(names, client, m);
           case Command.CommitPack m -> old.commit(names, client, m);
-          case ExtentCommand.CommitExtents m -> old.commit(names, client, m);
-          case PosixCommand.CommitSmallFiles m -> old.commit(names, client, m);
+          case ExtentCommand.CommitExtents m -> old.commit(commits, m);
+          case PosixCommand.CommitSmallFiles m -> old.commit(commits, m);
           case Command.ReleaseLease m -> writers.release(client, m);
           case Command.BreakLease m -> writers.breakLease(m);
           case Command.Truncate m -> writers.truncate(client, m);
@@ -185,6 +189,22 @@ public final class MetadataState {
         };
     ChangeLog.record(c, client, footprint.event(), names.takeChanges());
     return reply;
+  }
+
+  /** Applies a command that the holder of a delegation has queued in a pack. */
+  static void applyDelegated(Changes c, long client, CommitFiles.Delegated operation, long timeNs) {
+    Command command = Objects.requireNonNull(operation.command());
+    CommandGuard guard = CommandGuard.ifRestricted(c, client);
+    Function<Command, Message> execute = permitted -> applyClientCommand(c, client, permitted);
+    new Delegations(c)
+        .apply(
+            client,
+            operation,
+            timeNs,
+            Footprints.delegations(command),
+            () -> {
+              var _ = guard == null ? execute.apply(command) : guard.apply(command, execute);
+            });
   }
 
   private static Message applyLeaderCommand(Changes c, LogCommand command) {

@@ -93,15 +93,19 @@ final class Sessions {
     CommandGuard guard = CommandGuard.ifRestricted(changes, c.client());
     Function<Command, Message> apply =
         command -> {
-          new TreeGuard(changes).check(footprint);
+          new TreeGuard(changes).check(footprint.quotas());
           // A snapshot need not revoke a lapsed delegation, which would lose its queued operations.
           boolean snapshot = footprint.journals() instanceof Footprint.JournalWait.Tree;
-          ErrorReply revoked = new Delegations(changes).clearWay(c.client(), command, !snapshot);
+          ErrorReply revoked =
+              new Delegations(changes)
+                  .clearWay(c.client(), Footprints.delegations(command), !snapshot);
           if (revoked != null && snapshot) {
             SnapshotFence.raise(changes, ((TreeCommand) command).directory());
           }
           ErrorReply retry =
-              revoked != null ? revoked : new LeaseGrace(changes).clearWay(footprint);
+              revoked != null
+                  ? revoked
+                  : new LeaseGrace(changes).clearWay(footprint.lapsedLeases());
           return retry != null
               ? retry
               : MetadataState.applyClientCommand(changes, c.client(), command);
@@ -110,7 +114,8 @@ final class Sessions {
       return apply.apply(c.command());
     }
     // The permissions may depend on operations that are still queued.
-    ErrorReply recalled = new Delegations(changes).clearWay(c.client(), c.command(), false);
+    ErrorReply recalled =
+        new Delegations(changes).clearWay(c.client(), footprint.delegations(), false);
     return recalled != null ? recalled : guard.apply(c.command(), apply);
   }
 

@@ -127,13 +127,19 @@ final class DelegationsTest {
             new Command.Rename(Attr.ROOT, "parent", Attr.ROOT, "moved", false, false));
     commands.forEach(command -> assertEquals(Delegations.RECALLED, send(OTHER, command)));
     assertEquals(1, w.rows(Keys.Table.RECALLS.key()));
-    for (Message query :
+    for (MasterRequest query :
         List.of(
             new MasterRequest.Resolve("/parent/root/new", true),
             new MasterRequest.ReadDir(parent, "", 9),
             new MasterRequest.Lookup(root, "new"))) {
-      assertEquals(1, w.tables(t -> QueryTargets.delegations(t, OTHER, query)).size());
-      assertEquals(List.of(), w.tables(t -> QueryTargets.delegations(t, HOLDER, query)));
+      assertEquals(
+          1,
+          w.tables(t -> QueryTargets.delegations(t, OTHER, QueryFootprint.of(query).delegations()))
+              .size());
+      assertEquals(
+          List.of(),
+          w.tables(
+              t -> QueryTargets.delegations(t, HOLDER, QueryFootprint.of(query).delegations())));
     }
     StateFixture.done(send(HOLDER, new PosixCommand.ReturnDelegation(hold)));
     assertEquals(0, w.rows(Keys.Table.RECALLS.key()));

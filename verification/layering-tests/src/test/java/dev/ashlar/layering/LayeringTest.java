@@ -10,6 +10,10 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.CompositeArchRule;
 import com.tngtech.archunit.lang.syntax.ArchRuleDefinition;
+import dev.ashlar.master.state.Footprint;
+import dev.ashlar.master.state.Footprints;
+import dev.ashlar.master.state.MetadataState;
+import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.protocol.FileNames;
 import java.util.stream.Stream;
 
@@ -269,6 +273,17 @@ class LayeringTest {
   @ArchTest
   static final ArchRule STATE_DOES_NOT_USE_ITS_READERS =
       never("dev.ashlar.master.state..", "dev.ashlar.master.[placement|healing|query]..");
+
+  /** The dispatchers and the footprints name the rules of every command, so no rule names them. */
+  @ArchTest
+  static final ArchRule STATE_RULES_DO_NOT_USE_THEIR_DISPATCHERS =
+      ArchRuleDefinition.noClasses()
+          .that()
+          .resideInAPackage("dev.ashlar.master.state.*..")
+          .should()
+          .dependOnClassesThat()
+          .belongToAnyOf(
+              Footprint.class, Footprints.class, QueryFootprint.class, MetadataState.class);
 
   @ArchTest
   static final ArchRule LEVEL_1_STATE_HAS_ONE_ENTRY_POINT =

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.extent.ChunkHolder;
 import dev.ashlar.master.state.extent.ExtentEditor;
@@ -28,7 +27,6 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ChunkPlace;
-import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Created;
 import dev.ashlar.protocol.message.CommitFiles.File;
@@ -38,13 +36,11 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Applies {@link CommitFiles}, which publishes a new version of one file or a pack of them. */
@@ -52,7 +48,14 @@ public final class FileCommits {
   /** A delegated file has one extent, unless a relocation has split it. */
   private static final int MAX_DELEGATED_EXTENTS = 4;
 
+  /** Applies the operations of a delegation, which are commands of their own. */
+  @FunctionalInterface
+  public interface DelegatedCommands {
+    void apply(Changes c, long client, CommitFiles.Delegated operation, long timeNs);
+  }
+
   private final Changes c;
+  private final DelegatedCommands delegated;
   private final long client;
   private final LeaseTable leases;
   private final FileNamer namer;
@@ -61,8 +64,9 @@ public final class FileCommits {
   /** Null unless the caller's credentials are restricted. */
   private final @Nullable CommandGuard guard;
 
-  public FileCommits(Changes c, DirectoryEntries names, long client) {
+  public FileCommits(Changes c, DirectoryEntries names, long client, DelegatedCommands delegated) {
     this.c = c;
+    this.delegated = delegated;
     this.client = client;
     this.names = names;
     leases = new LeaseTable(c);
@@ -189,10 +193,11 @@ public final class FileCommits {
   }
 
   /** Commits the next files of a pack, and returns the reply after the last. */
-  public static @Nullable MasterReply resume(Changes c, Continuation.CommitPack pack) {
+  public static @Nullable MasterReply resume(
+      Changes c, Continuation.CommitPack pack, DelegatedCommands delegated) {
     long client = c.owner().client();
     DirectoryEntries names = new DirectoryEntries(c, new FileContents(c, new LeaseTable(c)));
-    FileCommits commits = new FileCommits(c, names, client);
+    FileCommits commits = new FileCommits(c, names, client, delegated);
     Map<Integer, ChunkRow> chunks =
         pack.chunk() == null ? Map.of() : Map.of(pack.slot(), pack.chunk());
     return new PackSteps(c, names, client)
@@ -279,22 +284,18 @@ public final class FileCommits {
   /** Returns the attributes of a file that got content, and null for other operations. */
   private @Nullable Attr applyDelegated(
       CommitFiles.Delegated target, File file, Map<Integer, ChunkRow> chunks) {
-    Command command = target.command();
-    Function<Command, Message> execute =
-        permitted -> MetadataState.applyClientCommand(c, client, permitted);
+    if (target.command() != null) {
+      delegated.apply(c, client, target, file.modifiedNs());
+      return null;
+    }
     new Delegations(c)
         .apply(
             client,
             target,
             file.modifiedNs(),
-            () -> {
-              if (command == null) {
-                replaceDelegatedContent(target.inode(), file, chunks);
-              } else {
-                var _ = guard == null ? execute.apply(command) : guard.apply(command, execute);
-              }
-            });
-    return command == null ? Inodes.existing(c, target.inode()).attr() : null;
+            targets -> targets.inode(target.inode()),
+            () -> replaceDelegatedContent(target.inode(), file, chunks));
+    return Inodes.existing(c, target.inode()).attr();
   }
 
   /** If the pack has another policy than the file, compaction moves the bytes later. */

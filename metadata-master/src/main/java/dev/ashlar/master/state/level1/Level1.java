@@ -58,12 +58,12 @@ public final class Level1 implements OldRows {
     return new PackCommit(c, names).commit(client, m);
   }
 
-  public MasterReply commit(DirectoryEntries names, long client, ExtentCommand.CommitExtents m) {
-    return new ExtentCommits(c, new FileCommits(c, names, client)).commit(m);
+  public MasterReply commit(FileCommits commits, ExtentCommand.CommitExtents m) {
+    return new ExtentCommits(c, commits).commit(m);
   }
 
-  public MasterReply commit(DirectoryEntries names, long client, PosixCommand.CommitSmallFiles m) {
-    return new ExtentCommits(c, new FileCommits(c, names, client)).commit(m);
+  public MasterReply commit(FileCommits commits, PosixCommand.CommitSmallFiles m) {
+    return new ExtentCommits(c, commits).commit(m);
   }
 
   /** Drops more chunks of a large file that was deleted at level 1. */

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -27,6 +26,11 @@ import java.util.stream.Stream;
  * gap, and it is written only while a client lease exists. Positions count encoded bytes.
  */
 public final class ChangeLog {
+  /** The event to log for a command that has changed no directory entry. */
+  public record Event(ChangeKind kind, long inode) {
+    public static final Event NONE = new Event(ChangeKind.MODIFIED, 0);
+  }
+
   /** Older changes are deleted. */
   public static final int CAPACITY_BYTES = 8 << 20;
 
@@ -89,8 +93,7 @@ public final class ChangeLog {
   }
 
   /** Logs a successful command, which changed the directory entries in {@code names}. */
-  public static void record(
-      Changes c, long client, Footprint.Event event, List<EntryChange> names) {
+  public static void record(Changes c, long client, Event event, List<EntryChange> names) {
     append(
         c,
         client,
@@ -102,7 +105,7 @@ public final class ChangeLog {
 
   /** Logs a change of content, which also changed the entries in {@code names}, for a client. */
   public static void recordContent(Changes c, long client, long inode, List<EntryChange> names) {
-    record(c, client, new Footprint.Event(ChangeKind.MODIFIED, inode), names);
+    record(c, client, new Event(ChangeKind.MODIFIED, inode), names);
   }
 
   /** Logs files of a pack: those that got new content, and the entries of those that got a name. */

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectWrite;
@@ -9,11 +8,11 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FileType;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
@@ -27,13 +26,10 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 public record CommandTargets(
     Tables t, List<Long> directories, List<Long> inodes, List<Long> subtrees) {
-  CommandTargets(Tables t) {
-    this(t, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
-  }
-
-  static CommandTargets of(Tables t, Command command) {
-    CommandTargets targets = new CommandTargets(t);
-    Footprints.of(command).delegations().accept(targets);
+  static CommandTargets of(Tables t, Consumer<CommandTargets> declared) {
+    CommandTargets targets =
+        new CommandTargets(t, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+    declared.accept(targets);
     return targets;
   }
 

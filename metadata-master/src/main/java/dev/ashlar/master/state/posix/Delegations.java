@@ -24,6 +24,7 @@ import dev.ashlar.protocol.message.PosixReply;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
@@ -92,9 +93,8 @@ public final class Delegations {
 
   /** Whether a delegation includes one of the directories of a name. */
   public static boolean coversAny(Tables t, CommitFiles.Name name) {
-    CommandTargets targets = new CommandTargets(t);
-    targets.name(name);
-    return targets.directories().stream().anyMatch(inode -> covering(t, inode).isPresent());
+    return CommandTargets.of(t, targets -> targets.name(name)).directories().stream()
+        .anyMatch(inode -> covering(t, inode).isPresent());
   }
 
   /** Whether a delegation may yet create an inode with this number. */
@@ -201,11 +201,12 @@ public final class Delegations {
    *
    * @param permitted if not, lapsed delegations are left alone, because revoking them loses data
    */
-  public @Nullable ErrorReply clearWay(long client, Command command, boolean permitted) {
+  public @Nullable ErrorReply clearWay(
+      long client, Consumer<CommandTargets> declared, boolean permitted) {
     if (!c.has(FeatureLevel.DELEGATIONS) || !any(c)) {
       return null;
     }
-    CommandTargets targets = CommandTargets.of(c, command);
+    CommandTargets targets = CommandTargets.of(c, declared);
     // Even the holder's ordinary commands need a recall, or its cache of names would go stale.
     Stream<Row> byName =
         targets.directories().stream().flatMap(inode -> covering(c, inode).stream());
@@ -250,7 +251,12 @@ public final class Delegations {
   }
 
   /** Checks and applies one operation. A refusal changes nothing. */
-  public void apply(long client, CommitFiles.Delegated operation, long timeNs, Runnable effect) {
+  public void apply(
+      long client,
+      CommitFiles.Delegated operation,
+      long timeNs,
+      Consumer<CommandTargets> declared,
+      Runnable effect) {
     Row row = of(operation.hold());
     if (row == null || row.client != client) {
       throw new Refusal(ErrorCode.LEASE_LOST, "The delegation has ended");
@@ -275,9 +281,7 @@ public final class Delegations {
               throw new Refusal(
                   ErrorCode.INVALID, command.getClass().getSimpleName() + " cannot be delegated");
         };
-    List<Long> targets =
-        command == null ? List.of(operation.inode()) : CommandTargets.of(c, command).all();
-    if (!targets.stream().allMatch(row::covers)
+    if (!CommandTargets.of(c, declared).all().stream().allMatch(row::covers)
         || (creates && (operation.inode() != row.next || row.next == row.end))) {
       throw new Refusal(ErrorCode.INVALID, "The operation is outside its delegation");
     }

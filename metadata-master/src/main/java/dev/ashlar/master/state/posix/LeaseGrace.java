@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.content.LeaseTable;
@@ -19,6 +18,7 @@ import dev.ashlar.protocol.message.PosixReply;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -110,10 +110,8 @@ public final class LeaseGrace {
    * Revokes the lapsed write leases and locks that block a permitted command. Returns a RETRY
    * reply, or null if nothing was revoked.
    */
-  public @Nullable ErrorReply clearWay(Footprint footprint) {
-    return c.has(FeatureLevel.GRACE_PERIODS) && footprint.lapsedLeases().test(this)
-        ? REVOKED
-        : null;
+  public @Nullable ErrorReply clearWay(Predicate<LeaseGrace> revoke) {
+    return c.has(FeatureLevel.GRACE_PERIODS) && revoke.test(this) ? REVOKED : null;
   }
 
   public boolean revokeFor(PosixCommand.HoldFile m) {

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.posix;
 
-import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.namespace.PathWalk;
 import dev.ashlar.master.state.object.KeyPath;
@@ -15,12 +14,12 @@ import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterRequest;
-import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
 
 /** Finds the delegations whose uncommitted operations could change the answer to a query. */
@@ -36,10 +35,11 @@ public final class QueryTargets {
   }
 
   /** The delegations of other clients than {@code client}, which is 0 if the sender is unknown. */
-  public static List<Delegations.Row> delegations(Tables t, long client, Message query) {
+  public static List<Delegations.Row> delegations(
+      Tables t, long client, Consumer<QueryTargets> declared) {
     QueryTargets targets = new QueryTargets(t, client);
-    if (query instanceof MasterRequest request && Delegations.any(t)) {
-      QueryFootprint.of(request).delegations().accept(targets);
+    if (Delegations.any(t)) {
+      declared.accept(targets);
     }
     return List.copyOf(targets.found.values());
   }

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.tree;
 
-import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.object.VersionChain;
@@ -84,7 +83,7 @@ public final class ProtectionGuard {
    * one that is to be ignored instead: gateways list their clients on every snapshot that they
    * serve, and fail if they cannot.
    */
-  public static boolean admits(Tables t, Command command, Footprint footprint) {
+  public static boolean admits(Tables t, Command command, List<Long> changed) {
     switch (command) {
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
       case ExtentCommand.Transition m when ObjectLocks.isLocked(t, m.change().inode()) -> {}
@@ -102,7 +101,7 @@ public final class ProtectionGuard {
         ObjectLocks.requireUnlocked(t, m.inode());
         return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
       }
-      default -> footprint.changed().forEach(inode -> requireUnlocked(t, inode));
+      default -> changed.forEach(inode -> requireUnlocked(t, inode));
     }
     return true;
   }

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.tree;
 
-import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
@@ -17,6 +16,7 @@ import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -59,11 +59,10 @@ public final class TreeGuard {
     }
   }
 
-  public void check(Footprint footprint) {
-    // Quotas and the depths of trees are read from the usage ledger.
-    boolean ledgerStarted = c.has(FeatureLevel.QUOTAS) && UsageLedger.cursor(c) != 0;
-    if (ledgerStarted) {
-      footprint.quotas().accept(this);
+  /** Runs the checks of a command, once the usage ledger knows the quotas and the depths. */
+  public void check(Consumer<TreeGuard> checks) {
+    if (c.has(FeatureLevel.QUOTAS) && UsageLedger.cursor(c) != 0) {
+      checks.accept(this);
     }
   }
 
