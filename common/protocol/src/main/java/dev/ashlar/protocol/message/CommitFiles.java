@@ -117,6 +117,16 @@ public record CommitFiles(
           parent, List.of(), 0, name, replace ? Condition.ANY : Condition.ABSENT, List.of());
     }
 
+    /** Whether the sender is an S3 gateway, so that missing directories are implicit ones. */
+    public boolean isObject() {
+      return (directoryMode & IMPLICIT) != 0;
+    }
+
+    /** The permission bits of the missing directories. */
+    public int directoryPermissions() {
+      return directoryMode & ~IMPLICIT;
+    }
+
     /** The cost of this name: 4 per directory, and 1 per started 256 bytes of each attribute. */
     public int weight() {
       return DIRECTORY_WEIGHT * directories.size()

@@ -5,7 +5,6 @@ import dev.ashlar.master.state.extent.ChunkHolder;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
@@ -33,14 +32,15 @@ import dev.ashlar.protocol.message.CommitFiles.File;
 import dev.ashlar.protocol.message.CommitFiles.Leased;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
-import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Applies {@link CommitFiles}, which publishes a new version of one file or a pack of them. */
@@ -109,7 +109,7 @@ public final class FileCommits {
   /**
    * Commits the file that the chunks are staged under. A large change is left to continuations.
    *
-   * @param kind decides the reply of the last continuation
+   * @param kind the command that {@code m} was translated from
    */
   public MasterReply commitFile(CommitFiles m, Kind kind) {
     leases.require(m.inode(), m.epoch(), client);
@@ -126,12 +126,20 @@ public final class FileCommits {
     PendingEdits all = ExtentEdits.takeParts(c, m.inode(), m.parts(), change.last());
     Map<Integer, ChunkRow> chunks = new Commits(c).commit(m.inode(), m.epoch(), all.chunks());
     ExtentEdits.requireEdits(all.edits(), chunks);
-    List<ChunkPlace> spares =
+    List<ChunkPlace> staged =
         target.release() ? List.of() : new Staging(c).stage(m.inode(), m.epoch(), m.next());
     c.accept();
     ExtentEdits.apply(c, file, all.edits(), chunks, next.size(), next.modifiedNs());
-    Attr attr = namer.finish(m.inode(), next.name(), target.release());
-    return FilesCommitted.of(attr, new ExtentView(c).usage(attr), spares);
+    return reply(c, kind, namer.finish(m.inode(), next.name(), target.release()), staged);
+  }
+
+  /** The reply to the commit of one file, in the form that the sender's command expects. */
+  static MasterReply reply(Changes c, Kind kind, Attr attr, List<ChunkPlace> next) {
+    return switch (kind) {
+      case COMMIT_FILES -> FilesCommitted.of(attr, new ExtentView(c).usage(attr), next);
+      case COMMIT_EXTENTS -> new ExtentReply.Committed(attr, new ExtentView(c).usage(attr), next);
+      default -> new MasterReply.AttrReply(attr);
+    };
   }
 
   private List<ExtentCommand.Edit> allEdits(CommitFiles m, File next) {
@@ -176,14 +184,14 @@ public final class FileCommits {
         .forEach(edit ->
             ExtentEdits.requireInside(
                 ExtentEdits.lengths(chunks), edit.slot(), edit.chunkOffset(), edit.length()));
-    List<ChunkPlace> spares = new Staging(c).stage(m.inode(), m.epoch(), m.next());
+    List<ChunkPlace> staged = new Staging(c).stage(m.inode(), m.epoch(), m.next());
     c.accept();
     for (ChunkRow chunk : chunks.values()) {
       long pack = c.counters().nextInode();
       c.chunkChanges().putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
     }
     int slot = m.chunks().isEmpty() ? 0 : m.chunks().getFirst().index();
-    FilesCommitted nothing = new FilesCommitted(List.of(), null, spares);
+    FilesCommitted nothing = new FilesCommitted(List.of(), null, staged);
     MasterReply reply =
         new PackSteps(c, names, client)
             .run(
@@ -257,28 +265,16 @@ public final class FileCommits {
     Policy policy = Inodes.policyFor(c, parent, target.policy());
     Optional<ExtentRow> extent = extent(file, chunks);
     if (extent.isPresent()) {
-      requirePolicy(name, policy, Policies.of(c.policyOf(extent.get().group())));
+      requirePolicy(c, name::name, policy, Policies.of(c.policyOf(extent.get().group())));
     }
 
     namer.checkQuota(name, file::size);
-    long inode = c.counters().nextInode();
-    int gid = Namespace.group(directory, target.gid());
-    Attr empty =
-        Attrs.fresh(
-            inode,
-            FileType.FILE,
-            target.mode(),
-            target.uid(),
-            gid,
-            0,
-            0,
-            policy.toString(),
-            c.nowNs());
-    Attr attr = Attrs.content(empty, file.size(), file.modifiedNs(), c.nowNs());
-    c.putInode(new InodeRow(attr, 0, "", ""));
-    extent.ifPresent(range -> ExtentEditor.initPacked(c, attr, range));
-    namer.link(inode, name);
-    return Inodes.existing(c, inode).attr();
+    return namer.create(
+        directory,
+        target,
+        policy,
+        file,
+        attr -> extent.ifPresent(range -> ExtentEditor.initPacked(c, attr, range)));
   }
 
   /** Returns the attributes of a file that got content, and null for other operations. */
@@ -313,10 +309,14 @@ public final class FileCommits {
   }
 
   /** Requires the pack to have the file's policy, or a narrow code with at least as much parity. */
-  private static void requirePolicy(Name name, Policy wanted, Policy pack) {
-    if (!pack.equals(wanted) && !(NarrowPolicy.isNarrow(pack) && pack.m() >= wanted.m())) {
+  public static void requirePolicy(Changes c, Supplier<String> file, Policy wanted, Policy pack) {
+    boolean standsIn =
+        c.level() >= FeatureLevel.NARROW_RELOCATION
+            && NarrowPolicy.isNarrow(pack)
+            && pack.m() >= wanted.m();
+    if (!pack.equals(wanted) && !standsIn) {
       throw new Refusal(
-          ErrorCode.CONFLICT, name.name() + ": has policy " + wanted + ", its pack " + pack);
+          ErrorCode.CONFLICT, file.get() + ": has policy " + wanted + ", its pack " + pack);
     }
   }
 

@@ -17,15 +17,20 @@ import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommitFiles.Condition;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
+import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -209,8 +214,40 @@ public final class FileNamer {
     return Inodes.existing(c, inode).attr();
   }
 
+  /**
+   * Creates a file of a pack under its checked name.
+   *
+   * @param directory the result of {@link #check(Name)}
+   * @param content gives the new inode its bytes
+   */
+  public Attr create(
+      InodeRow directory,
+      CommitFiles.Created target,
+      Policy policy,
+      CommitFiles.File file,
+      Consumer<Attr> content) {
+    long inode = c.counters().nextInode();
+    int gid = Namespace.group(directory, target.gid());
+    Attr empty =
+        Attrs.fresh(
+            inode,
+            FileType.FILE,
+            target.mode(),
+            target.uid(),
+            gid,
+            0,
+            0,
+            policy.toString(),
+            c.nowNs());
+    Attr attr = Attrs.content(empty, file.size(), file.modifiedNs(), c.nowNs());
+    c.putInode(new InodeRow(attr, 0, "", ""));
+    content.accept(attr);
+    link(inode, Objects.requireNonNull(file.name()));
+    return Inodes.existing(c, inode).attr();
+  }
+
   /** Links a file under a checked name, replacing any file of that name. */
-  void link(long inode, Name name) {
+  private void link(long inode, Name name) {
     ObjectWrite object = ObjectWrite.check(c, name);
     if (object == null) {
       replace(inode, name);
@@ -237,18 +274,20 @@ public final class FileNamer {
     Parents parents = resolve(name);
     long directory = parents.existing.attr().inode();
     for (String missing : parents.missing) {
-      directory = mkdir(directory, missing, name.directoryMode(), uid, gid);
+      directory =
+          mkdir(
+              new Command.Mkdir(directory, missing, name.directoryPermissions(), uid, gid),
+              name.isObject());
     }
     return directory;
   }
 
   /**
-   * @param mode as {@link Name#directoryMode}
+   * @param implicit whether the directory exists only for the objects below it
    */
-  public long mkdir(long parent, String name, int mode, int uid, int gid) {
-    Command.Mkdir mkdir = new Command.Mkdir(parent, name, mode & ~Name.IMPLICIT, uid, gid);
+  public long mkdir(Command.Mkdir mkdir, boolean implicit) {
     long directory = new Namespace(c, names).mkdir(mkdir).attr().inode();
-    if ((mode & Name.IMPLICIT) != 0) {
+    if (implicit) {
       new Attributes(c).store(directory, ObjectCommand.IMPLICIT, new byte[0]);
     }
     return directory;

@@ -291,11 +291,8 @@ public final class StepwiseEdit {
     return switch (change.kind()) {
       case TRUNCATE -> new MasterReply.AttrReply(attr);
       case CLONE -> new ExtentReply.Cloned(attr, change.last().edits().getFirst().length());
-      case COMMIT, SMALL_FILE -> new MasterReply.AttrReply(finishCommit());
-      case COMMIT_EXTENTS ->
-          new ExtentReply.Committed(finishCommit(), new ExtentView(c).usage(attr), List.of());
-      case COMMIT_FILES ->
-          ExtentReply.FilesCommitted.of(finishCommit(), new ExtentView(c).usage(attr), List.of());
+      case COMMIT, SMALL_FILE, COMMIT_EXTENTS, COMMIT_FILES ->
+          FileCommits.reply(c, change.kind(), finishCommit(), List.of());
       case FOLD -> {
         Journals.end(c, Objects.requireNonNull(Journals.openOf(c, inode)));
         yield new MasterReply.Done();

@@ -1,18 +1,24 @@
 package dev.ashlar.master.state.level1;
 
 import dev.ashlar.master.state.content.Commits;
+import dev.ashlar.master.state.content.ExtentCommands;
 import dev.ashlar.master.state.content.FileCommits;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
+import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation.Kind;
 import dev.ashlar.master.state.table.OldRows;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.CommitFiles.File;
+import dev.ashlar.protocol.message.CommitFiles.Leased;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -58,12 +64,33 @@ public final class Level1 implements OldRows {
     return new PackCommit(c, names).commit(client, m);
   }
 
+  /** Translates a commit of levels 2 and 3 into the {@link CommitFiles} that replaced it. */
   public MasterReply commit(FileCommits commits, ExtentCommand.CommitExtents m) {
-    return new ExtentCommits(c, commits).commit(m);
+    ExtentCommands.requireExtents(c);
+    Leased target = new Leased(m.inode(), m.epoch(), m.baseVersion(), m.release());
+    File file = new File(target, m.edits(), m.size(), m.modifiedNs(), FileNamer.nameOf(m.link()));
+    return commits.commitFile(
+        new CommitFiles(m.inode(), m.epoch(), m.parts(), m.chunks(), List.of(file), m.next()),
+        Kind.COMMIT_EXTENTS);
   }
 
+  /** Translates a pack of levels 2 and 3 into the {@link CommitFiles} that replaced it. */
   public MasterReply commit(FileCommits commits, PosixCommand.CommitSmallFiles m) {
-    return new ExtentCommits(c, commits).commit(m);
+    PosixCommands.requireExtents(c);
+    List<File> files = m.files().stream().map(file -> file(file, m.chunk().index())).toList();
+    return commits.commitPack(
+        new CommitFiles(m.inode(), m.epoch(), 0, List.of(m.chunk()), files, m.next()),
+        Kind.SMALL_FILE);
+  }
+
+  /** An empty file also gets an edit, because these levels refuse it. */
+  private static File file(PosixCommand.SmallContent m, int slot) {
+    return new File(
+        new Leased(m.inode(), m.epoch(), ExtentCommand.LATEST, m.release()),
+        List.of(new ExtentCommand.Edit(0, m.length(), slot, m.offset())),
+        m.length(),
+        m.modifiedNs(),
+        null);
   }
 
   /** Drops more chunks of a large file that was deleted at level 1. */

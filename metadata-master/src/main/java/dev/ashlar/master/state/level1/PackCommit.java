@@ -2,13 +2,13 @@ package dev.ashlar.master.state.level1;
 
 import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.Commits.Accepted;
+import dev.ashlar.master.state.content.FileCommits;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.FileNamer;
 import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.content.WriterCommands;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
@@ -17,19 +17,19 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.Command.PackedFile;
+import dev.ashlar.protocol.message.CommitFiles.Created;
+import dev.ashlar.protocol.message.CommitFiles.File;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ErrorReply;
-import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.PackedOutcome;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -121,64 +121,41 @@ final class PackCommit {
 
   private PackedOutcome outcome(PackedFile file, Target target) {
     try {
-      return new PackedOutcome(make(file, target), null);
+      return new PackedOutcome(create(file, target), null);
     } catch (Refusal refusal) {
       return new PackedOutcome(null, refusal.reply().withoutReason());
     }
   }
 
-  private boolean standsIn(Policy pack, Policy wanted) {
-    return c.level() >= FeatureLevel.NARROW_RELOCATION
-        && NarrowPolicy.isNarrow(pack)
-        && pack.m() >= wanted.m();
-  }
-
-  private Attr make(PackedFile f, Target target) {
-    Command.Link link = f.link();
-    InodeRow parent =
-        new FileNamer(c, names).check(Name.of(link.parent(), link.name(), link.replace()));
-    Policy policy = Inodes.policyFor(c, link.parent(), f.policy());
+  /** Creates a file as {@link FileCommits} does, with the errors and the order of level 1. */
+  private Attr create(PackedFile f, Target target) {
+    Name name = Name.of(f.link().parent(), f.link().name(), f.link().replace());
+    Supplier<String> path = () -> Inodes.path(c, name.parent(), name.name());
+    FileNamer namer = new FileNamer(c, names);
+    InodeRow directory = namer.check(name);
+    Policy policy = Inodes.policyFor(c, name.parent(), f.policy());
     if (f.offset() < 0 || f.length() < 0 || f.offset() > target.bytes - f.length()) {
-      throw new Refusal(
-          ErrorCode.INVALID,
-          Inodes.path(c, link.parent(), link.name()) + ": does not lie in its pack");
+      throw new Refusal(ErrorCode.INVALID, path.get() + ": does not lie in its pack");
     }
-    if (target.policy != null
-        && !policy.equals(target.policy)
-        && !standsIn(target.policy, policy)) {
-      throw new Refusal(
-          ErrorCode.CONFLICT,
-          Inodes.path(c, link.parent(), link.name())
-              + ": has policy "
-              + policy
-              + ", its pack "
-              + target.policy);
+    if (target.policy != null) {
+      FileCommits.requirePolicy(c, path, policy, target.policy);
     }
-
-    new FileNamer(c, names)
-        .checkQuota(Name.of(link.parent(), link.name(), link.replace()), f::length);
-    EntryRow existing = c.entry(link.parent(), link.name());
+    namer.checkQuota(name, f::length);
+    EntryRow existing = c.entry(name.parent(), name.name());
     if (existing != null) {
-      names.remove(link.parent(), link.name(), existing);
+      names.remove(name.parent(), name.name(), existing);
     }
-    long inode = c.counters().nextInode();
-    Attr fresh =
-        Attrs.fresh(
-            inode,
-            FileType.FILE,
-            f.mode(),
-            f.uid(),
-            Namespace.group(parent, f.gid()),
-            0,
-            0,
-            policy.toString(),
-            c.nowNs());
-    Attr attr = Attrs.content(fresh, f.length(), f.modifiedNs(), c.nowNs());
-    c.putInode(new InodeRow(attr, 0, "", ""));
-    if (target.pack != null && f.length() > 0) {
-      target.pack.add(attr, f.offset(), f.length());
-    }
-    names.add(link.parent(), link.name(), inode);
-    return Inodes.existing(c, inode).attr();
+    Created created = new Created(f.mode(), f.uid(), f.gid(), f.policy());
+    File file = File.packed(created, 0, f.offset(), f.length(), f.modifiedNs(), name);
+    return namer.create(
+        directory,
+        created,
+        policy,
+        file,
+        attr -> {
+          if (target.pack != null && f.length() > 0) {
+            target.pack.add(attr, f.offset(), f.length());
+          }
+        });
   }
 }

@@ -77,13 +77,12 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       if (path.isBlocked()) {
         throw new Refusal(ErrorCode.NOT_DIRECTORY, key + ": not a directory");
       }
+      long parent = namer.createParents(name, owner.uid(), owner.gid());
       inode =
           namer.mkdir(
-              namer.createParents(name, owner.uid(), owner.gid()),
-              name.name(),
-              name.directoryMode(),
-              owner.uid(),
-              owner.gid());
+              new Command.Mkdir(
+                  parent, name.name(), name.directoryPermissions(), owner.uid(), owner.gid()),
+              name.isObject());
     } else {
       inode = existing.inode();
       unmark(inode);

@@ -82,7 +82,7 @@ public final class ObjectWrite {
   }
 
   public static boolean isMarked(Tables t, Name name) {
-    return t.level() >= FeatureLevel.OBJECT_VERSIONS && (name.directoryMode() & Name.IMPLICIT) != 0;
+    return t.level() >= FeatureLevel.OBJECT_VERSIONS && name.isObject();
   }
 
   static void requireUnreserved(BucketSettings settings, KeyPath path) {

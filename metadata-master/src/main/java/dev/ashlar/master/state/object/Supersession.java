@@ -17,7 +17,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.BucketSettings;
-import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
@@ -185,11 +185,13 @@ final class Supersession {
     long directory = bucket.inode();
     for (String name : chain.archive().names()) {
       EntryRow entry = c.entry(directory, name);
-      int mode = CommitFiles.Name.IMPLICIT | (directory == bucket.inode() ? 0700 : 0755);
+      int mode = directory == bucket.inode() ? 0700 : 0755;
       directory =
           entry != null
               ? entry.inode()
-              : new FileNamer(c, entries).mkdir(directory, name, mode, bucket.uid(), bucket.gid());
+              : new FileNamer(c, entries)
+                  .mkdir(
+                      new Command.Mkdir(directory, name, mode, bucket.uid(), bucket.gid()), true);
     }
     return directory;
   }
