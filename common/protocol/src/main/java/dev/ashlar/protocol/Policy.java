@@ -38,11 +38,30 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
 
   private static final String SSD_SUFFIX = "@ssd";
 
-  /** Set in the field {@code blockBytes} and hidden by its accessor: the components are API. */
-  private static final int SSD_BIT = 1;
+  /**
+   * Stores the device class. A record has no fields beside its components, and a further component
+   * would break the record patterns in programs written against an earlier release. So the class
+   * takes the lowest bit of the field {@code blockBytes}, which is zero in every valid size. The
+   * generated {@code equals} and {@code hashCode} compare that field, and its accessor hides the
+   * bit.
+   */
+  private static final class SsdBit {
+    private static final int MASK = 1;
 
-  /** Passes the class from {@link #withSsd} to the constructor, which has no parameter for it. */
-  private static final ScopedValue<Boolean> ON_SSDS = ScopedValue.newInstance();
+    /**
+     * Bound while {@link #construct} calls the constructor, which refuses the bit in an argument.
+     */
+    private static final ScopedValue<Boolean> REQUESTED = ScopedValue.newInstance();
+
+    static Policy construct(Policy p, boolean ssd) {
+      return ScopedValue.where(REQUESTED, ssd)
+          .call(() -> new Policy(p.kind, p.k, p.m, p.cellBytes, p.blockBytes()));
+    }
+
+    static int addIfRequested(int blockBytes) {
+      return REQUESTED.orElse(false) ? blockBytes | MASK : blockBytes;
+    }
+  }
 
   private static final Pattern TEXT =
       Pattern.compile(
@@ -50,6 +69,17 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
           Pattern.CASE_INSENSITIVE);
 
   public Policy {
+    requireValidCode(kind, k, m);
+    requireValidLayout(cellBytes, blockBytes);
+    blockBytes = SsdBit.addIfRequested(blockBytes);
+  }
+
+  /** With the largest blocks. */
+  public Policy(Kind kind, int k, int m, int cellBytes) {
+    this(kind, k, m, cellBytes, largestBlock(cellBytes));
+  }
+
+  private static void requireValidCode(Kind kind, int k, int m) {
     if (k < 1 || m < 0 || k + m > MAX_WIDTH) {
       throw new IllegalArgumentException(
           "A policy needs 1 to "
@@ -66,6 +96,9 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
     if (kind == Kind.MIRROR && k != 1) {
       throw new IllegalArgumentException("A mirror has one data block, but k=" + k);
     }
+  }
+
+  private static void requireValidLayout(int cellBytes, int blockBytes) {
     if (cellBytes < BlockLayout.SLICE_BYTES
         || cellBytes > MAX_CELL_BYTES
         || cellBytes % BlockLayout.SLICE_BYTES != 0) {
@@ -88,12 +121,6 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
               + blockBytes
               + " bytes");
     }
-    blockBytes |= ON_SSDS.orElse(false) ? SSD_BIT : 0;
-  }
-
-  /** With the largest blocks. */
-  public Policy(Kind kind, int k, int m, int cellBytes) {
-    this(kind, k, m, cellBytes, largestBlock(cellBytes));
   }
 
   private static int largestBlock(int cellBytes) {
@@ -156,20 +183,17 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
 
   @Override
   public int blockBytes() {
-    return blockBytes & ~SSD_BIT;
+    return blockBytes & ~SsdBit.MASK;
   }
 
   /** Whether the data is stored on the disks that are labelled as SSDs, and not on the others. */
   public boolean ssd() {
-    return (blockBytes & SSD_BIT) != 0;
+    return (blockBytes & SsdBit.MASK) != 0;
   }
 
   /** The same code and layout in the given device class. */
   public Policy withSsd(boolean ssd) {
-    return ssd == ssd()
-        ? this
-        : ScopedValue.where(ON_SSDS, ssd)
-            .call(() -> new Policy(kind, k, m, cellBytes, blockBytes()));
+    return ssd == ssd() ? this : SsdBit.construct(this, ssd);
   }
 
   @Override

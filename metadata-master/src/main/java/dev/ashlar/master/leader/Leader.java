@@ -19,6 +19,7 @@ import dev.ashlar.master.leader.content.ContentMaintenance;
 import dev.ashlar.master.leader.content.ContentService;
 import dev.ashlar.master.leader.content.RestrictedContent;
 import dev.ashlar.master.leader.content.TokenIssuer;
+import dev.ashlar.master.leader.content.WritableGroups;
 import dev.ashlar.master.leader.lease.LeaseMonitor;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.liveness.StoppedServers;
@@ -182,23 +183,19 @@ public final class Leader {
     content = new ContentService(metadata, leases);
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
     health.register(scrubs::healthReasons);
-    allocator =
-        new Allocator(
-            metadata,
-            liveness,
-            stopped,
-            backups,
-            new GroupSelector(config.placement().strategy()),
-            this::journals);
+    WritableGroups groups =
+        new WritableGroups(
+            metadata, liveness, stopped, new GroupSelector(config.placement().strategy()));
     journals =
         new JournalService(
             metadata,
             new DiskCalls(world, toServers, liveness, this::tokens),
-            allocator::groups,
-            policy -> allocator.narrower(policy, false),
+            groups::groups,
+            policy -> groups.narrower(policy, false),
             rollback::held,
             liveness::compareSoon,
             timing.suspectAfter());
+    allocator = new Allocator(metadata, liveness, groups, backups, journals);
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
     health.register(journals::hungSsds);

@@ -7,9 +7,6 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -19,23 +16,21 @@ import dev.ashlar.protocol.access.AuditLog;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.access.RoleTable;
-import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.RecoveryRequest;
-import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.PeerIdentity;
 import org.jspecify.annotations.Nullable;
 
-/** Authorizes and audits requests to a master. Without TLS credentials, all requests pass. */
+/**
+ * Authorizes and audits requests to a master by their sender. Without TLS credentials, all requests
+ * pass. A command also passes {@link CommandPreparer}, and then the guards of the state machine.
+ */
 final class Authorizer {
   private final AuditLog audit = new AuditLog(RealWorld.INSTANCE::nanoTime);
 
@@ -87,81 +82,6 @@ final class Authorizer {
     return r.identity() == null
         ? epochs
         : metadata.read(txn -> SessionOwners.heldBy(new Tables(txn), client, epochs));
-  }
-
-  /** Applies the rules that precede placement or depend on the leader's pins. */
-  static Command prepare(RpcRequest r, MasterRequest.Submit s, Metadata metadata, Leader leader) {
-    Caller caller = restricted(r);
-    if (s.command() instanceof TreeCommand.ConfigureSchedule m && m.lockMs() != 0) {
-      leader
-          .locks()
-          .requireAllowed(m.lockMs(), caller != null); // a schedule runs with a master's rights
-    }
-    if (caller == null && s.command() instanceof ObjectCommand m) {
-      return leader.locks().prepare(m);
-    }
-    if (s.command() instanceof CommitFiles m) {
-      leader.locks().requireAllowed(m);
-    }
-    if (s.command() instanceof TreeCommand.LockSnapshot m) {
-      return new TreeCommand.LockSnapshot(
-          m.directory(), m.name(), m.termMs(), leader.locks().start(m.termMs(), caller != null));
-    }
-    if (s.command() instanceof TreeCommand.CreateLockedSnapshot m) {
-      if (caller != null) {
-        requireUnreserved(m.snapshot(), s, metadata);
-      }
-      return new TreeCommand.CreateLockedSnapshot(
-          m.snapshot(), m.termMs(), leader.locks().start(m.termMs(), caller != null));
-    }
-    // Always allocate a new chunk: a token to extend one could read and replace shared bytes.
-    if (s.command() instanceof Command.Allocate m
-        && (caller != null || (r.identity() != null && metadata.level() >= FeatureLevel.GUARDS))) {
-      return new Command.Allocate(
-          m.inode(), m.epoch(), m.first(), m.count(), true, m.avoidGroups(), m.groups());
-    }
-    if (caller == null) {
-      BackupGuard backups = BackupGuard.of(r, metadata);
-      return backups == null ? s.command() : backups.permit(s);
-    }
-    return switch (s.command()) {
-
-      // Placement runs before the state machine, and its errors would name a hidden file.
-      case Command.Stage m when m.policyParent() != 0 ->
-          metadata.read(txn -> {
-            InodeRow parent = new Tables(txn).inode(m.policyParent());
-            if (parent != null && !parent.attr().isDirectory()) {
-              throw new Refusal(
-                  ErrorCode.NOT_DIRECTORY, "inode " + m.policyParent() + ": not a directory");
-            }
-            return m;
-          });
-      case TreeCommand.CreateSnapshot m -> {
-        requireUnreserved(m, s, metadata);
-        yield m;
-      }
-      case ExtentCommand.CloneRange m
-          when m.sourceVersion() != ExtentCommand.LATEST && !isDecided(s, metadata) ->
-          metadata.read(txn -> {
-            leader
-                .contentFor(caller)
-                .requireVersion(new Tables(txn), m.source(), m.sourceVersion());
-            return m;
-          });
-      default -> s.command();
-    };
-  }
-
-  private static void requireUnreserved(
-      TreeCommand.CreateSnapshot m, MasterRequest.Submit s, Metadata metadata) {
-    if (m.replaces() == 0
-        && metadata.read(txn -> SnapshotRow.head(new Tables(txn)).count())
-            >= TreeCommand.CreateSnapshot.UNRESERVED
-        && !isDecided(s, metadata)) {
-      throw new Refusal(
-          ErrorCode.TOO_LARGE,
-          "The cluster is near its limit of snapshots, and keeps the rest for schedules and for credentials without limits");
-    }
   }
 
   /** Whether a command is a retry, which must get its stored reply. */

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.Allocator;
 import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.LifecycleService;
@@ -15,13 +16,11 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.Failure;
-import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -30,7 +29,6 @@ import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectRequest;
-import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.StaleRequest;
@@ -312,34 +310,20 @@ final class MasterRequestHandler implements RpcHandler {
       r.fail(ErrorCode.PERMISSION, readOnly);
       return;
     }
-    Command command = Authorizer.prepare(r, s, node.metadata(), leader);
-    switch (command) {
-      case CommitFiles c when c.next().count() == 0 -> propose(r, s, c, node, leader);
-      case Command.CommitPack p when !p.next() -> propose(r, s, p, node, leader);
-      case ExtentCommand.CommitExtents c when c.next().count() == 0 ->
-          propose(r, s, c, node, leader);
-      case CommitFiles _,
-          Command.Stage _,
-          Command.Allocate _,
-          Command.CommitPack _,
-          ExtentCommand.AllocateChunks _,
-          JournalCommand.OpenJournal _,
-          PosixCommand.CommitSmallFiles _,
-          ExtentCommand.SetFilePolicy _,
-          ExtentCommand.Transition _,
-          ExtentCommand.Relocate _,
-          ExtentCommand.CommitExtents _ ->
-          run(
-              r,
-              () -> {
-                try {
-                  propose(r, s, leader.allocator().fill(command, s.acceptsNarrow()), node, leader);
-                } catch (AshlarException e) {
-                  fail(r, e, node);
-                }
-              });
-      default -> propose(r, s, command, node, leader);
+    Command command = new CommandPreparer(r, s, node.metadata(), leader).prepare();
+    if (!Allocator.needsPlacement(command)) {
+      propose(r, s, command, node, leader);
+      return;
     }
+    run(
+        r,
+        () -> {
+          try {
+            propose(r, s, leader.allocator().fill(command, s.acceptsNarrow()), node, leader);
+          } catch (AshlarException e) {
+            fail(r, e, node);
+          }
+        });
   }
 
   private void propose(

@@ -1,0 +1,120 @@
+package dev.ashlar.master.server;
+
+import dev.ashlar.master.leader.Leader;
+import dev.ashlar.master.leader.LockService;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.rpc.RpcRequest;
+import java.util.Optional;
+
+/**
+ * Applies the rules for a client's command that only the leader can apply, because they depend on
+ * its settings, clock or pins. The state machine checks all other permissions. Errors are {@link
+ * Refusal}s.
+ */
+record CommandPreparer(
+    RpcRequest request, MasterRequest.Submit submit, Metadata metadata, Leader leader) {
+  /** Returns the form of the command that the leader places and proposes. */
+  Command prepare() {
+    Caller restricted = Authorizer.restricted(request);
+    Command command = submit.command();
+    if (restricted != null) {
+      checkRestricted(restricted);
+    } else {
+      BackupGuard backups = BackupGuard.of(request, metadata);
+      command = backups == null ? command : backups.permit(submit);
+    }
+    return withFreshChunks(withLockRules(command, restricted != null), restricted != null);
+  }
+
+  /** Checks the command of a sender that has a uid, path or volume. */
+  private void checkRestricted(Caller caller) {
+    switch (submit.command()) {
+      case Command.Stage m when m.policyParent() != 0 -> requireDirectory(m.policyParent());
+      case TreeCommand.CreateSnapshot m -> requireUnreserved(m);
+      case TreeCommand.CreateLockedSnapshot m -> requireUnreserved(m.snapshot());
+      case ExtentCommand.CloneRange m
+          when m.sourceVersion() != ExtentCommand.LATEST
+              && !Authorizer.isDecided(submit, metadata) -> {
+        var _ =
+            metadata.read(txn -> {
+              leader
+                  .contentFor(caller)
+                  .requireVersion(new Tables(txn), m.source(), m.sourceVersion());
+              return m;
+            });
+      }
+      default -> {}
+    }
+  }
+
+  /** Placement would fail too, but with the path of a file that the sender may not see. */
+  private void requireDirectory(long inode) {
+    Optional<InodeRow> row =
+        metadata.read(txn -> Optional.ofNullable(new Tables(txn).inode(inode)));
+    if (row.isPresent() && !row.get().attr().isDirectory()) {
+      throw new Refusal(ErrorCode.NOT_DIRECTORY, "inode " + inode + ": not a directory");
+    }
+  }
+
+  private void requireUnreserved(TreeCommand.CreateSnapshot m) {
+    if (m.replaces() == 0
+        && metadata.read(txn -> SnapshotRow.head(new Tables(txn)).count())
+            >= TreeCommand.CreateSnapshot.UNRESERVED
+        && !Authorizer.isDecided(submit, metadata)) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The cluster is near its limit of snapshots, and keeps the rest for schedules and for credentials without limits");
+    }
+  }
+
+  /** Checks the terms of new locks, and adds the leader's time to the commands that need it. */
+  private Command withLockRules(Command command, boolean restricted) {
+    LockService locks = leader.locks();
+    return switch (command) {
+      case TreeCommand.LockSnapshot m ->
+          new TreeCommand.LockSnapshot(
+              m.directory(), m.name(), m.termMs(), locks.start(m.termMs(), restricted));
+      case TreeCommand.CreateLockedSnapshot m ->
+          new TreeCommand.CreateLockedSnapshot(
+              m.snapshot(), m.termMs(), locks.start(m.termMs(), restricted));
+      // The schedule will take its snapshots with a master's rights, so the limit applies now.
+      case TreeCommand.ConfigureSchedule m when m.lockMs() != 0 -> {
+        locks.requireAllowed(m.lockMs(), restricted);
+        yield m;
+      }
+      case CommitFiles m -> {
+        locks.requireAllowed(m);
+        yield m;
+      }
+      // The state machine refuses these commands from a restricted sender.
+      case ObjectCommand m when !restricted -> locks.prepare(m);
+      default -> command;
+    };
+  }
+
+  /**
+   * Makes a level-1 client with credentials write new chunks. A token to extend a chunk would let
+   * it read and replace bytes that other files share.
+   */
+  private Command withFreshChunks(Command command, boolean restricted) {
+    return command instanceof Command.Allocate m
+            && (restricted
+                || (request.identity() != null && metadata.level() >= FeatureLevel.GUARDS))
+        ? new Command.Allocate(
+            m.inode(), m.epoch(), m.first(), m.count(), true, m.avoidGroups(), m.groups())
+        : command;
+  }
+}
