@@ -52,11 +52,6 @@ final class BlockOutput implements AutoCloseable {
     crcs = new int[BlockLayout.slices(plan.length())];
   }
 
-  /** The number of bytes added so far. */
-  long length() {
-    return length;
-  }
-
   /**
    * Writes the next range, and seals the block after the last one.
    *

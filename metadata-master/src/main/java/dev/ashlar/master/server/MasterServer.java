@@ -15,7 +15,6 @@ import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcServer;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -195,11 +194,6 @@ public final class MasterServer implements AutoCloseable {
       throw new AshlarException(
           ErrorCode.UNAVAILABLE, "Interrupted while master " + config.name() + " started", e);
     }
-  }
-
-  /** Returns the bound client address, with the actual port if port 0 was requested. */
-  public InetSocketAddress clientAddress() {
-    return rpc.address();
   }
 
   /** Reports each later request. */

@@ -342,15 +342,6 @@ public final class LmdbStore implements KeyValueStore {
     });
   }
 
-  /** Replaces the store with an empty one. Waits for open transactions to end. */
-  public void wipe() {
-    exclusively(() -> {
-      closeEnv();
-      LocalFiles.delete(dir);
-      open();
-    });
-  }
-
   /**
    * Writes a checkpoint and closes; closing twice does nothing. Waits for open transactions to end.
    */

@@ -157,9 +157,7 @@ final class LmdbStoreTest {
       assertNull(get(store, "l"));
       assertEquals(new Applied(3, 1), store.applied());
       put(store, "k", "again", 2);
-      store.wipe();
-      assertNull(get(store, "k"));
-      assertEquals(Applied.NOTHING, store.applied());
+      assertEquals("again", get(store, "k"));
     }
   }
 

@@ -74,11 +74,6 @@ public final class SegmentScanner {
     return unreadable;
   }
 
-  /** Where the next record would start. */
-  long position() {
-    return position;
-  }
-
   private void noteDamage(long from, long to) {
     if (from >= 0 && from < to) {
       damage.add(new Extent(LogAddress.of(segment, from), (int) (to - from)));

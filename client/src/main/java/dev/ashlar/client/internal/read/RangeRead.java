@@ -66,14 +66,6 @@ final class RangeRead {
     return place;
   }
 
-  long from() {
-    return from;
-  }
-
-  long to() {
-    return to;
-  }
-
   BlockKey key(BlockRequest request) {
     return new BlockKey(place.chunk(), place.version(), request.block());
   }
