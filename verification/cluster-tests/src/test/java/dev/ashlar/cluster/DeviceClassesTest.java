@@ -48,40 +48,37 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three servers with a hard disk and an SSD each. */
-@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("extended")
 class DeviceClassesTest {
-  @TempDir static Path dir;
-  private static InProcessCluster cluster;
-  private static AshlarFileSystem fs;
+  private InProcessCluster cluster;
+  private AshlarFileSystem fs;
 
-  @BeforeAll
-  static void start() throws IOException {
+  @BeforeEach
+  void start(@TempDir Path dir) throws IOException {
     cluster = new InProcessCluster(dir, 1, 3).empty();
     cluster.addSsds();
     cluster.start();
     fs = cluster.connect();
   }
 
-  @AfterAll
-  static void stop() {
+  @AfterEach
+  void stop() {
     fs.close();
     cluster.close();
   }
 
-  private static boolean isSsd(BlockPlace block) throws AshlarException {
+  private boolean isSsd(BlockPlace block) throws AshlarException {
     return fs.admin().ssds().contains(block.disk());
   }
 
-  private static void assertStoredOnSsds(boolean expected, long inode) throws AshlarException {
+  private void assertStoredOnSsds(boolean expected, long inode) throws AshlarException {
     var chunks =
         fs.extents(new ExtentRequest.GetExtents(inode, ExtentCommand.LATEST, 0, 1 << 20, 100, 0))
             .chunks();
@@ -137,7 +134,7 @@ class DeviceClassesTest {
     }
   }
 
-  private static byte[] read(long inode) throws AshlarException {
+  private byte[] read(long inode) throws AshlarException {
     try (FileReader reader = fs.reader(inode)) {
       ByteBuffer read = ByteBuffer.allocate((int) reader.size());
       reader.read(0, read);
@@ -203,7 +200,6 @@ class DeviceClassesTest {
   }
 
   @Test
-  @Order(Integer.MAX_VALUE) // it takes SSDs away
   void journalsReturnToTheHardDisks() throws IOException {
     List<String> leaving =
         Arrays.stream(fs.admin().ssds().disks()).skip(1).mapToObj(DiskName::id).toList();

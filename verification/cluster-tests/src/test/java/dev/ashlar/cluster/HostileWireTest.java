@@ -25,6 +25,7 @@ import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.testing.Fuzz;
 import dev.ashlar.testing.RandomRecords;
+import dev.ashlar.testing.Seed;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -37,17 +38,13 @@ import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Sends malformed and unauthorized requests to every port, and checks that data stays intact. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("extended")
 class HostileWireTest {
   private static final Duration LIMIT = Duration.ofSeconds(10);
@@ -59,9 +56,13 @@ class HostileWireTest {
   private Corpus corpus;
 
   @BeforeAll
-  void start(@TempDir Path dir) throws IOException {
-    cluster = LocalCluster.start(1, 3, "rs-2-1");
-    corpus = Corpus.make(dir.resolve("corpus"), random, 8, 1 << 20);
+  void prepare(@TempDir Path dir) throws IOException {
+    corpus = Corpus.make(dir.resolve("corpus"), Seed.random(), 8, 1 << 20);
+    start();
+  }
+
+  private void start() throws IOException {
+    cluster = LocalCluster.startOneProcess(3, "rs-2-1");
     cluster.run("put", "-r", corpus.root().toString(), "/corpus").mustSucceed();
   }
 
@@ -264,11 +265,10 @@ class HostileWireTest {
   }
 
   /**
-   * Requests with valid ids and tokens may destroy data, so this test runs last. None may cause an
-   * internal error.
+   * Requests with valid ids and tokens may destroy data, so this test leaves a new cluster to the
+   * others. None may cause an internal error.
    */
   @Test
-  @Order(Integer.MAX_VALUE)
   void hostileRequestsWithValidNamesCauseNoInternalError() throws IOException {
     List<String> servers = servers();
     try (Stranger master = new Stranger(cluster.address(), Role.MASTER)) {
@@ -291,5 +291,7 @@ class HostileWireTest {
     }
     cluster.run("status").mustSucceed();
     cluster.mustHaveMetNoBug();
+    stop();
+    start();
   }
 }

@@ -1,5 +1,16 @@
 package dev.ashlar.cluster;
 
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.host.server.BusyWorkload;
+import dev.ashlar.launcher.local.ClusterDirectory;
+import dev.ashlar.launcher.local.ClusterSettings;
+import dev.ashlar.launcher.local.EmbeddedCluster;
+import dev.ashlar.launcher.local.LocalServers;
+import dev.ashlar.launcher.local.Readiness;
+import dev.ashlar.launcher.local.ServerSettings;
+import dev.ashlar.launcher.local.UpCommand;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.ErrorLogScanner;
 import java.io.IOException;
@@ -12,8 +23,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -21,8 +35,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * A cluster of separate processes in a temporary directory, run with {@code ashlar up} and {@code
- * down}. Tests can kill, pause and inspect its processes.
+ * A cluster in a temporary directory, as {@code ashlar up} makes it. Tests that kill, pause or
+ * inspect servers {@linkplain #start start} a process for each; the others {@linkplain #embedded
+ * embed} them in this JVM, which costs far less.
  */
 final class LocalCluster implements AutoCloseable {
   private static final Duration START_LIMIT = Duration.ofSeconds(90);
@@ -40,6 +55,7 @@ final class LocalCluster implements AutoCloseable {
   private final Path dir;
   private final int port;
   private final List<String> settings;
+  private EmbeddedCluster embedded;
 
   private LocalCluster(Path dir, int port, List<String> settings) {
     this.dir = dir;
@@ -54,13 +70,18 @@ final class LocalCluster implements AutoCloseable {
    */
   static LocalCluster start(int masters, int servers, String policy, String... more)
       throws IOException {
-    return start(List.of("--busy"), masters, servers, policy, more);
+    return start(List.of("--busy", "--processes"), masters, servers, policy, more);
+  }
+
+  /** Starts a busy cluster with one master in a single process, for tests that read its log. */
+  static LocalCluster startOneProcess(int servers, String policy) throws IOException {
+    return start(List.of("--busy"), 1, servers, policy);
   }
 
   /** Starts a cluster without the busy workload, for tests that need it empty. */
   static LocalCluster startEmpty(int masters, int servers, String policy, String... more)
       throws IOException {
-    return start(List.of(), masters, servers, policy, more);
+    return start(List.of("--processes"), masters, servers, policy, more);
   }
 
   private static LocalCluster start(
@@ -82,6 +103,64 @@ final class LocalCluster implements AutoCloseable {
     return cluster;
   }
 
+  /** Starts a busy cluster with one master and its maintenance jobs in this JVM. */
+  static LocalCluster embedded(int servers, String policy) throws IOException {
+    return embedded(servers, policy, Map.of());
+  }
+
+  /**
+   * @param flags further flags of {@code up}, such as {@code capacity}
+   */
+  static LocalCluster embedded(int servers, String policy, Map<String, String> flags)
+      throws IOException {
+    LocalCluster cluster =
+        new LocalCluster(
+            Files.createTempDirectory("ashlar-cluster"), freePorts(), List.of("--masters", "1"));
+    SortedMap<String, String> each = new TreeMap<>(flags);
+    each.put(BusyWorkload.NAME, "true");
+    ClusterSettings settings =
+        new ClusterSettings(
+            ClusterSettings.firstNames(1),
+            servers,
+            /* disks= */ 1,
+            policy,
+            cluster.port,
+            /* processes= */ false,
+            UpCommand.DOWN_AFTER,
+            new ServerSettings(each),
+            /* formed= */ false,
+            /* secure= */ false,
+            /* http= */ "off");
+    try {
+      cluster.embed(settings);
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      cluster.close();
+      throw new IOException("The cluster did not start", e);
+    }
+    return cluster;
+  }
+
+  private void embed(ClusterSettings settings) throws IOException, InterruptedException {
+    ClusterDirectory directory = new ClusterDirectory(dir);
+    directory.create();
+    embedded =
+        EmbeddedCluster.start(
+            directory,
+            new LocalServers(directory, settings).all(),
+            settings.formed(),
+            settings.http(),
+            Terminal.ofProcess(System.err, false, false));
+    var _ = Readiness.await(settings, null, () -> "");
+    makeBusy();
+  }
+
+  /** Adds the parts of the busy workload that a test has removed. */
+  void makeBusy() throws IOException {
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(address()))) {
+      BusyWorkload.prepare(fs);
+    }
+  }
+
   /** Starts all processes that are not running. */
   void up() {
     up(List.of());
@@ -99,8 +178,7 @@ final class LocalCluster implements AutoCloseable {
   /** Like {@link #up}, but returns the result instead of failing if a process does not start. */
   Shell.Result tryUp(List<String> more) {
     List<String> command =
-        new ArrayList<>(
-            List.of("up", "--dir", dir.toString(), "--port", "" + port, "--processes", "--detach"));
+        new ArrayList<>(List.of("up", "--dir", dir.toString(), "--port", "" + port, "--detach"));
     command.addAll(settings);
     command.addAll(more);
     return Shell.ashlar(START_LIMIT, command.toArray(String[]::new));
@@ -222,6 +300,11 @@ final class LocalCluster implements AutoCloseable {
         && ProcessHandle.of(pid(name)).map(ProcessHandle::isAlive).orElse(false);
   }
 
+  /** Whether all processes that were started are alive. */
+  boolean isComplete() throws IOException {
+    return started().stream().allMatch(this::runs);
+  }
+
   void signal(String name, String signal) {
     Shell.run(Duration.ofSeconds(10), List.of("kill", "-" + signal, "" + pid(name))).mustSucceed();
   }
@@ -273,8 +356,13 @@ final class LocalCluster implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
+    if (embedded != null) {
+      embedded.close();
+    }
     for (String name : started()) {
-      ProcessHandle.of(pid(name)).ifPresent(ProcessHandle::destroyForcibly);
+      ProcessHandle.of(pid(name))
+          .filter(process -> !process.equals(ProcessHandle.current()))
+          .ifPresent(ProcessHandle::destroyForcibly);
     }
     deleteTree(dir);
   }

@@ -39,18 +39,15 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/** Metrics, probes and the console of real processes. The last tests kill parts of the cluster. */
+/** Metrics, probes and the console of real processes. */
 @Tag("extended")
-@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class MonitoringTest {
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final Path DEPLOY = SourceTree.ROOT.resolve("deploy");
@@ -96,8 +93,16 @@ class MonitoringTest {
       }
       fs.snapshots().lock(project, "s101", Duration.ofDays(1));
       fs.snapshots().hold(project, "s101", "job", "");
-      follower = fs.admin().status().leader().equals("master-1") ? 1 : 0;
     }
+  }
+
+  @BeforeEach
+  void restartKilledProcesses() throws IOException {
+    if (!cluster.isComplete()) {
+      cluster.up();
+      cluster.awaitHealthy();
+    }
+    follower = cluster.leader().equals("master-1") ? 1 : 0;
   }
 
   @AfterAll
@@ -149,7 +154,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(1)
   void alertRulesPassTheirTests() {
     String promtool = Browser.program("promtool");
     run(promtool, "check", "config", DEPLOY + "/prometheus/prometheus.yaml");
@@ -157,7 +161,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(2)
   void dashboardQueriesAreValid() throws IOException {
     List<Map<String, String>> rules = new ArrayList<>();
     try (JsonParser json =
@@ -182,7 +185,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(3)
   void namesStayTextAndBlocksAreLocated() throws Exception {
     open("files");
     browser.awaitText(".entry.file", MARKUP);
@@ -199,7 +201,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(4)
   void largeDirectoriesArePaged() throws Exception {
     open("files?path=/many");
     browser.awaitText(".entry", "f100");
@@ -214,7 +215,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(5)
   void volumesAndLossesAreShown() throws Exception {
     open("volumes");
     browser.awaitText("tbody", "64 MiB");
@@ -228,7 +228,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(6)
   void snapshotsQuotasAndBackupAgeAreShown() throws Exception {
     open("quotas");
     browser.awaitText("tbody", MARKUP);
@@ -260,7 +259,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(7)
   void contentPolicyAndHostCheckApply() throws Exception {
     open("overview");
     assertEquals(
@@ -280,7 +278,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(8)
   void metricsAreValidAndCoverRulesDashboardAndManual() throws Exception {
     assumeTrue(
         Files.isWritable(Path.of("/dev/fuse")) || "true".equals(System.getenv("CI")),
@@ -384,7 +381,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(9)
   void openPageShowsKilledServer() throws Exception {
     open("overview");
     browser.awaitText(".notice", "The cluster is healthy");
@@ -399,7 +395,6 @@ class MonitoringTest {
   }
 
   @Test
-  @Order(10)
   void lastMasterExplainsTheLostQuorum() throws Exception {
     open("overview");
     IntStream.range(0, MASTERS)

@@ -56,7 +56,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 @NullMarked
 class SharedTreeTest {
-  private static final Duration DURATION = Duration.ofMinutes(Long.getLong("ashlar.minutes", 1));
   private static final String WRITE_BACK = "mount --writeback";
 
   /**
@@ -65,11 +64,6 @@ class SharedTreeTest {
    */
   private static final Pattern FAILURE =
       Pattern.compile("Input/output error|Stale file handle|No master|may or may not|met a bug");
-
-  /** A run of this many steps must have covered every case. */
-  private static final int STEPS_TO_COVER = 500;
-
-  private static final int MIN_STEPS = 20;
 
   private static final int DELEGATED_INODES = 65_536;
 
@@ -176,33 +170,36 @@ class SharedTreeTest {
 
   @Test
   void everyInterfaceShowsTheModel() throws IOException {
+    run(25);
+  }
+
+  @Test
+  @Tag("slow")
+  void longRunCoversEveryCase() throws IOException {
+    assertEquals(Set.of(), run(500).missing(), "cases that never occurred");
+    assertTrue(admin.mkdirs("/last", 0755).inode() > DELEGATED_INODES, "no delegation was granted");
+  }
+
+  private TreeWorkload run(int steps) {
     TreeWorkload workload = new TreeWorkload(random, model, actors);
-    long start = System.nanoTime();
-    int steps = 0;
     try {
-      while (System.nanoTime() - start < DURATION.toNanos() || steps < MIN_STEPS) {
-        history.add("step " + steps);
-        if (steps % 20 == 0) {
+      for (int step = 0; step < steps; step++) {
+        history.add("step " + step);
+        if (step % 20 == 0) {
           BusyWorkload.prepare(admin);
-        } else if (steps % 20 == 5) {
+        } else if (step % 20 == 5) {
           admin.quotas().set(Attr.ROOT, 0, 0); // nothing is delegated below a quota
         }
         for (List<Actor> candidates : workload.step()) {
           call(workload.next(candidates));
         }
         verify();
-        steps++;
       }
     } catch (IOException | RuntimeException | AssertionError e) {
       throw new AssertionError(
           String.join("\n", history) + "\nfailed with -Dashlar.seed=" + Seed.value() + ": " + e, e);
     }
-    System.out.println("SharedTreeTest: " + steps + " steps");
-    if (steps >= STEPS_TO_COVER) {
-      assertEquals(Set.of(), workload.missing(), "cases that never occurred");
-      assertTrue(
-          admin.mkdirs("/last", 0755).inode() > DELEGATED_INODES, "no delegation was granted");
-    }
+    return workload;
   }
 
   @Test
