@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -14,6 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs {@code system_calls.py} on two mounts. Each test has its own mount {@code a}. */
+@Tag("extended")
 class MountSystemCallsTest {
   private static LocalCluster cluster;
   private static VolumeRig rig;
@@ -24,7 +24,7 @@ class MountSystemCallsTest {
     VolumeRig.require(
         "root, FUSE and Python 3.11",
         "[ $UID = 0 -a -w /dev/fuse ] && /usr/bin/python3 -c 'from contextlib import chdir'");
-    cluster = LocalCluster.start(1, 4, "rs-2-2");
+    cluster = LocalCluster.embedded(4, "rs-2-2");
     dir = Files.createTempDirectory("ashlar-system-calls");
     rig = new VolumeRig(cluster, dir);
     try (InputStream script =
@@ -71,18 +71,16 @@ class MountSystemCallsTest {
   }
 
   @Test
-  @Tag("extended")
-  void writeBack() {
+  void writeBack() throws IOException {
     cluster.run("quota", "rm", "/").mustSucceed(); // nothing is delegated below a quota
     try {
       runCases("--writeback", "");
     } finally {
-      cluster.up(List.of("--busy"));
+      cluster.makeBusy();
     }
   }
 
   @Test
-  @Tag("extended")
   void cachedNames() {
     runCases("--cache-names", "Rights MovedDirectories TwoMounts.test_close_to_open");
   }

@@ -42,34 +42,22 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("extended")
 class FileCommandsTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  @TempDir static Path clusterDir;
+  private static LocalCluster cluster;
   private static String address;
   private static AshlarFileSystem fs;
   @TempDir Path dir;
 
   @BeforeAll
   static void start() throws IOException {
-    int port = LocalCluster.freePorts();
-    address = "127.0.0.1:" + port;
-    Shell.ashlar(
-            LIMIT,
-            "up",
-            "--dir=" + clusterDir,
-            "--port=" + port,
-            "--servers=3",
-            "--policy=rs-2-1",
-            "--busy",
-            "--detach")
-        .mustSucceed();
+    cluster = LocalCluster.embedded(3, "rs-2-1");
+    address = cluster.address();
     fs = AshlarFileSystem.connect(ClientConfig.of(address));
   }
 
   @AfterAll
-  static void stop() {
-    if (fs != null) {
-      fs.close();
-    }
-    Shell.ashlar(LIMIT, "down", "--dir=" + clusterDir).mustSucceed();
+  static void stop() throws IOException {
+    fs.close();
+    cluster.close();
   }
 
   /** Runs a command in this process and returns its output and errors. */

@@ -20,6 +20,7 @@ import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -32,7 +33,7 @@ class FullClusterHandleTest {
   void punchingLetsAFailedFsyncSucceed() throws IOException {
     byte[] record = new byte[RECORD_BYTES];
     Seed.random().nextBytes(record);
-    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "64m");
+    try (LocalCluster cluster = LocalCluster.embedded(3, "rs-2-1", Map.of("capacity", "64m"));
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
       FileHandle log = fs.create(Attr.ROOT, "log", 0644, true, "");
       do {
@@ -95,7 +96,7 @@ class FullClusterHandleTest {
 
   @Test
   void aRefusedFsyncIsNotReportedAgainToALaterWriter() throws IOException {
-    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
+    try (LocalCluster cluster = LocalCluster.embedded(3, "rs-2-1");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
         PosixFileSystem posix = new PosixFileSystem(fs)) {
       fs.quotas().set(Attr.ROOT, 1, 0);

@@ -47,7 +47,7 @@ class IdleDefragmentationTest {
 
   @BeforeAll
   static void startCluster() throws IOException {
-    cluster = LocalCluster.start(1, 3, "rs-2-1");
+    cluster = LocalCluster.embedded(3, "rs-2-1");
     fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
   }
 

@@ -71,7 +71,7 @@ class MutableFilesTest {
 
   @BeforeAll
   static void startCluster() throws IOException {
-    cluster = LocalCluster.start(1, 3, "rs-2-1");
+    cluster = LocalCluster.embedded(3, "rs-2-1");
   }
 
   @AfterAll

@@ -57,7 +57,7 @@ class RandomWritesTest {
   void metadataAndSpaceStayBounded() throws IOException {
     Random random = Seed.random();
     long[] stamps = random.longs(BLOCKS).toArray();
-    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
+    try (LocalCluster cluster = LocalCluster.embedded(3, "rs-2-1");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
       FileHandle handle = fs.create(Attr.ROOT, "f", 0644, true, "");
       for (long stamp : stamps) {

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -37,8 +36,10 @@ class SmallFilesTest {
       random.nextBytes(content);
       Files.write((i % 2 == 0 ? tree : tree.resolve("below")).resolve("f" + i), content);
     }
-    try (LocalCluster cluster = LocalCluster.start(3, 7, "rs-3-2");
-        AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 5);
+        AshlarFileSystem files = cluster.connect()) {
+      cluster.layout(1, "rs-3-2");
+      cluster.start();
       cluster.run("put", "-r", tree.toString(), "/tree").mustSucceed();
       long chunks = files.admin().status().redundancy().chunks();
       assertTrue(chunks < FILES / 5, "chunks of " + FILES + " files: " + chunks);
@@ -67,8 +68,8 @@ class SmallFilesTest {
                   && files.admin().status().rebuild().pendingDeletions() == 0);
       assertReadsBack(cluster, tree, dir.resolve("second"));
 
-      cluster.kill("server-2");
-      cluster.kill("server-5");
+      cluster.stopServer(2);
+      cluster.stopServer(5);
       assertReadsBack(cluster, tree, dir.resolve("third"));
     }
   }
@@ -87,7 +88,8 @@ class SmallFilesTest {
     return byChunk.values().stream().mapToLong(Long::longValue).sum();
   }
 
-  private static void assertReadsBack(LocalCluster cluster, Path tree, Path to) throws IOException {
+  private static void assertReadsBack(InProcessCluster cluster, Path tree, Path to)
+      throws IOException {
     cluster.run("get", "-r", "/tree", to.toString()).mustSucceed();
     try (var all = Files.walk(tree)) {
       for (Path file : all.filter(Files::isRegularFile).toList()) {

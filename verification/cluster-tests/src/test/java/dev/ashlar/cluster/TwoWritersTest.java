@@ -25,16 +25,18 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two clients write the same file, and their data is never mixed (P2 and P5 in CONSISTENCY.md). */
+@Tag("extended")
 class TwoWritersTest {
   private static final int ROUNDS = 15;
 
   @Test
   void concurrentWritesAreNeverMixed() throws Exception {
     Random random = Seed.random();
-    try (LocalCluster cluster = LocalCluster.start(1, 5, "rs-3-2");
+    try (LocalCluster cluster = LocalCluster.embedded(5, "rs-3-2");
         AshlarFileSystem one = connect(cluster);
         AshlarFileSystem two = connect(cluster);
         ExecutorService threads =

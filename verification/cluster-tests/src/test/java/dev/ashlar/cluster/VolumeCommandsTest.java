@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -25,7 +26,7 @@ class VolumeCommandsTest {
 
   @BeforeAll
   static void startCluster() throws IOException {
-    cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "96m");
+    cluster = LocalCluster.embedded(3, "rs-2-1", Map.of("capacity", "96m"));
   }
 
   @AfterAll

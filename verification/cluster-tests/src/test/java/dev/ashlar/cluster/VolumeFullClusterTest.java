@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Map;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -23,7 +24,7 @@ class VolumeFullClusterTest {
 
   /** Starts a cluster with about 340 MiB of usable capacity. */
   private static LocalCluster smallCluster() throws IOException {
-    return LocalCluster.start(1, 3, "rs-2-1", "--capacity", "192m");
+    return LocalCluster.embedded(3, "rs-2-1", Map.of("capacity", "192m"));
   }
 
   @Test

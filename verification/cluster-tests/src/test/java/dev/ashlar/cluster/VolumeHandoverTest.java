@@ -58,7 +58,7 @@ class VolumeHandoverTest {
   @BeforeAll
   static void startCluster() throws IOException {
     VolumeRig.requireClients();
-    cluster = LocalCluster.start(1, 3, "rs-2-1");
+    cluster = LocalCluster.embedded(3, "rs-2-1");
   }
 
   @AfterAll

@@ -25,7 +25,7 @@ class VolumeImportTest {
   static void startCluster() throws IOException {
     VolumeRig.require(
         "qemu-utils, xz-utils, zstd, bzip2 and lz4", "type qemu-img xz zstd bzip2 lz4");
-    cluster = LocalCluster.start(1, 3, "rs-2-1");
+    cluster = LocalCluster.embedded(3, "rs-2-1");
   }
 
   @AfterAll

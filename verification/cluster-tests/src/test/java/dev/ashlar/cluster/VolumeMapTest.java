@@ -25,7 +25,7 @@ class VolumeMapTest {
     VolumeRig.require(
         "root, FUSE, loop devices, e2fsprogs and jq",
         "[ $(id -u) = 0 -a -w /dev/fuse ] && losetup -f && type mkfs.ext4 jq");
-    cluster = LocalCluster.start(1, 3, "rs-2-1");
+    cluster = LocalCluster.embedded(3, "rs-2-1");
   }
 
   @AfterAll

@@ -25,7 +25,7 @@ class VolumeNamesTest {
   @BeforeAll
   static void startCluster() throws IOException {
     VolumeRig.requireClients();
-    cluster = LocalCluster.start(1, 3, "rs-2-1");
+    cluster = LocalCluster.embedded(3, "rs-2-1");
   }
 
   @AfterAll
