@@ -202,24 +202,31 @@
     <build><plugins><plugin>
       <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.11.0</version>
       <configuration><java><includes><include>src/*/java/**/*.java</include></includes><googleJavaFormat><version>2.0.0</version></googleJavaFormat></java></configuration>
-      <executions><execution><phase>process-sources</phase><goals><goal>check</goal></goals></execution></executions>
+      <executions><execution><goals><goal>check</goal></goals></execution></executions>
     </plugin></plugins></build>
   </profile><profile>
     <id>lint</id><modules><module>verification/lint</module></modules>
   </profile><profile>
-    <!-- Only the tests that the default build leaves out for their run time. CI runs both. -->
+    <!-- The tests that need a cluster, root or an outside program, or that take long. CI runs them after the others. -->
     <id>extended</id>
     <properties>
       <groups>extended</groups><excluded.groups>slow</excluded.groups>
       <surefire.reportNameSuffix>extended</surefire.reportNameSuffix>
     </properties>
   </profile><profile>
+    <!-- The tests that only .ci/long runs. -->
+    <id>slow</id>
+    <properties>
+      <groups>slow</groups><excluded.groups/>
+      <surefire.reportNameSuffix>slow</surefire.reportNameSuffix>
+    </properties>
+  </profile><profile>
     <!-- Compares the API with the jars of the last release, which .ci/build-release makes. That release has the API of all earlier ones. -->
-    <id>released-api</id><activation><property><name>env.ASHLAR_RELEASED_0_4_LIB</name></property></activation>
+    <id>released-api</id><activation><property><name>env.ASHLAR_RELEASES</name></property></activation>
     <build><plugins><plugin>
       <groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp-maven-plugin</artifactId>
       <executions><execution><phase>verify</phase><goals><goal>cmp</goal></goals><configuration>
-        <oldVersion><file><path>${env.ASHLAR_RELEASED_0_4_LIB}/${project.artifactId}-0.4.0.jar</path></file></oldVersion>
+        <oldVersion><file><path>${env.ASHLAR_RELEASES}/0.5.0/${project.artifactId}-0.5.0.jar</path></file></oldVersion>
         <parameter><includeModules><includeModule>client|erasure|protocol|volume</includeModule></includeModules></parameter>
       </configuration></execution></executions>
     </plugin></plugins></build>

@@ -2,9 +2,8 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
@@ -55,13 +54,34 @@ final class ReleasedClientTest {
     checkApi(System.getProperty("java.class.path"));
   }
 
+  @Test
+  void lastReleaseWorks() throws Exception {
+    checkRelease("0.5.0");
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"0.1.0", "0.3.0", "0.4.0"})
-  void releasedApiHoldsWithTheReleasedLibrary(String release) throws Exception {
-    checkApi(jars(release));
+  @ValueSource(strings = {"0.3.0", "0.4.0"})
+  @Tag("slow")
+  void olderReleaseWorks(String release) throws Exception {
+    checkRelease(release);
   }
 
   @Test
+  @Tag("slow")
+  void releasedApiHoldsWithTheFirstLibrary() throws Exception {
+    checkApi(jars("0.1.0"));
+  }
+
+  private static void checkRelease(String release) throws Exception {
+    checkApi(jars(release));
+    shareAFileWithThePresentClient(release);
+    if (!release.equals("0.3.0")) { // it has no snapshots of directories, and no quotas
+      compareExitCodesAndJsonFields(release);
+    }
+  }
+
+  @Test
+  @Tag("slow")
   void releasedClientReadsSupportedFilesAndRefusesOthers() throws Exception {
     Path testClasses =
         Path.of(FixtureFiles.class.getProtectionDomain().getCodeSource().getLocation().toURI());
@@ -85,6 +105,7 @@ final class ReleasedClientTest {
   }
 
   @Test
+  @Tag("slow")
   void releasedClientSeesJournaledWrites() throws Exception {
     try (AshlarFileSystem fs = cluster.connect()) {
       FileHandle file = FixtureJournal.create(fs);
@@ -97,9 +118,7 @@ final class ReleasedClientTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"0.3.0", "0.4.0"})
-  void releasedClientSharesAFileWithThePresentClient(String release) throws Exception {
+  private static void shareAFileWithThePresentClient(String release) throws Exception {
     byte[] content = FixtureFiles.bytes(10, 4_500_000);
     Path local = Files.write(dir.resolve(release), content);
     java(
@@ -133,9 +152,8 @@ final class ReleasedClientTest {
   }
 
   /** Runs each command with the old and the current client. NAME differs between the two. */
-  @Test
-  void scriptsFor040KeepTheirExitCodesAndJsonFields() throws IOException {
-    String released = jars("0.4.0");
+  private static void compareExitCodesAndJsonFields(String release) throws IOException {
+    String released = jars(release);
     Path local = Files.writeString(dir.resolve("text"), "text");
     List<String> lines =
         List.of(
@@ -155,9 +173,11 @@ final class ReleasedClientTest {
             "0 status --json");
     for (String line : lines) {
       String command = line.substring(2) + " --cluster " + cluster.address();
-      Shell.Result old = java(released, MAIN, command.replace("NAME", "old").split(" ", -1));
+      Shell.Result old =
+          java(released, MAIN, command.replace("NAME", "old" + release).split(" ", -1));
       CommandRun present =
-          CommandRun.of(Map.of(), new byte[0], command.replace("NAME", "new").split(" ", -1));
+          CommandRun.of(
+              Map.of(), new byte[0], command.replace("NAME", "new" + release).split(" ", -1));
       int exit = Integer.parseInt(line.substring(0, 1));
       assertEquals(exit, old.exit(), line + ": " + old);
       assertEquals(exit, present.exit(), line + ": " + present.text());
@@ -178,16 +198,10 @@ final class ReleasedClientTest {
   }
 
   private static String jars(String version) {
-    String variable =
-        switch (version) {
-          case "0.1.0" -> "ASHLAR_RELEASED_LIB";
-          case "0.3.0" -> "ASHLAR_RELEASED_0_3_LIB";
-          default -> "ASHLAR_RELEASED_0_4_LIB";
-        };
-    String jars = System.getenv().getOrDefault(variable, "");
-    String reason = "Set " + variable + " to the output of .ci/build-release " + version;
-    assertFalse(jars.isEmpty() && "true".equals(System.getenv("CI")), reason);
-    assumeFalse(jars.isEmpty(), reason);
+    Path jars = Path.of(System.getenv().getOrDefault("ASHLAR_RELEASES", ""), version);
+    String reason = "Set ASHLAR_RELEASES to the output of .ci/build-release " + version;
+    assertTrue(Files.isDirectory(jars) || !"true".equals(System.getenv("CI")), reason);
+    assumeTrue(Files.isDirectory(jars), reason);
     return jars + "/*";
   }
 
