@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs each benchmark case on a tiny workload. The figures are not checked. */
 final class BenchTest {
   @Test
+  @Tag("extended")
   void someCasesRun(@TempDir Path dir) throws Exception {
     measure(dir, "put", "meta");
   }
@@ -38,6 +39,7 @@ final class BenchTest {
 
   @Test
   @Tag("extended")
+  @Tag("slow")
   void anInterruptedRunLeavesNoCluster(@TempDir Path dir) throws Exception {
     List<String> command =
         JavaProcess.command("dev.ashlar.bench.Main", "-Dashlar.program=" + program(dir));

@@ -70,6 +70,7 @@ final class HardDiskTest {
   @Test
   @Tag("extended")
   @Timeout(300)
+  @Tag("slow")
   void idleHardDisksAreRecognizedAndWriteSpares(@TempDir Path dir) throws Exception {
     try (HardDiskCase disks = new HardDiskCase(settings(dir), /* ssd= */ false)) {
       while (disks.counters().writtenBytes() < 300L * MIB) {
@@ -82,6 +83,7 @@ final class HardDiskTest {
   /** Disks of 4 GiB have no spare segments, which is the worse case. */
   @Test
   @Tag("extended")
+  @Tag("slow")
   void volumeJobsStayWithinTheirSeeksAndBytes(@TempDir Path dir) throws Exception {
     Settings settings = settings(dir);
     List<Executable> checks = new ArrayList<>();

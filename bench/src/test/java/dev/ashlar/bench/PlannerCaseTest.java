@@ -7,9 +7,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the planner benchmark on a small cluster that grows. */
+@Tag("extended")
 class PlannerCaseTest {
   @Test
   void growthEvensOutUsageWithLittleMovement() throws AshlarException {

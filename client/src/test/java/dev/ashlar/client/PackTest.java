@@ -38,6 +38,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -194,6 +195,7 @@ class PackTest {
 
   /** A lost pack blocks neither its batch nor later packs. */
   @Test
+  @Tag("extended")
   void lostPackDoesNotBlockRepackingOfOthers() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {

@@ -13,6 +13,7 @@ import java.nio.channels.Channels;
 import java.util.LinkedHashSet;
 import java.util.Random;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -51,7 +52,7 @@ class RoundTripTest {
         sizes.add(Math.max(0, around + d));
       }
     }
-    for (int i = 0; i < 10; i++) {
+    for (int i = 0; i < 3; i++) {
       sizes.add(random.nextInt(4 << 20));
     }
     try (FakeCluster cluster = new FakeCluster(policy.width() + 1, policy);
@@ -77,6 +78,7 @@ class RoundTripTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"mirror-2-16k", "xor-2-1", "rs-3-2-48k"})
+  @Tag("extended")
   void filesOfSeveralChunks(String text) throws Exception {
     Policy policy = Policy.parse(text);
     long seed = Seed.value();

@@ -28,10 +28,12 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** health, risk and status against real servers in this process. */
+@Tag("extended")
 final class HealthCommandsTest {
   @TempDir Path dir;
   private final Deque<AutoCloseable> servers = new ArrayDeque<>();

@@ -15,12 +15,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the exit codes and messages of a server process that stops or fails during startup. */
 @Timeout(120)
+@Tag("extended")
 class ServerStartTest {
   @TempDir Path dir;
 

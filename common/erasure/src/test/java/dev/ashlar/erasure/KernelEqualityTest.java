@@ -6,6 +6,7 @@ import dev.ashlar.testing.Seed;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -16,6 +17,7 @@ class KernelEqualityTest {
 
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
+  @Tag("extended")
   void everyLengthAndOffset(Kernel kernel) {
     Random random = new Random(Seed.value());
     for (boolean heap : new boolean[] {false, true}) {

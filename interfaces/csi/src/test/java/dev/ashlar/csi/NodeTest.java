@@ -201,8 +201,14 @@ class NodeTest {
     }
   }
 
+  @Test
+  void ext4ServesThroughARestartGrowsAndIsRestored() throws IOException {
+    aVolumeServesThroughARestartGrowsAndIsRestored("ext4");
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"raw", "ext4", "xfs", "shared"})
+  @ValueSource(strings = {"raw", "xfs", "shared"})
+  @Tag("slow")
   void aVolumeServesThroughARestartGrowsAndIsRestored(String kind) throws IOException {
     repeatsCalls = true;
     VolumeCapability capability = Driver.capability(kind);
@@ -253,6 +259,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void ext4GrowsBeyondItsReservedGroupDescriptors() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("tiny", ext4, 8 * MIB, ""), ext4).start();
@@ -265,6 +272,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void expansionTooSmallForABlockGroupIsComplete() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("remainder", ext4, 10_368 * MIB, ""), ext4).start();
@@ -274,6 +282,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void claimThatAGrowthHasDamagedNamesItsSnapshot() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("torn", ext4, 8 * MIB, ""), ext4).start();
@@ -299,6 +308,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void expansionDoesNotMapAVolumeThatAFenceHasJustRemoved() throws Exception {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("fenced", ext4, BYTES, ""), ext4).start();
@@ -355,6 +365,7 @@ class NodeTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"ext4", "xfs"})
+  @Tag("slow")
   void failedFileSystemIsReportedAndMountedAgainBesideItsOldPod(String type) throws Exception {
     VolumeCapability capability = Driver.capability(type);
     Pod pod = new Pod(b, a.create("failed-" + type, capability, BYTES, ""), capability).start();
@@ -375,6 +386,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void volumeMovesWithItsCacheWhileAnotherNamespaceHasAFileOpen() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("watched", ext4, BYTES, ""), ext4).start();
@@ -403,6 +415,7 @@ class NodeTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"ext4", "shared"})
+  @Tag("slow")
   void optionsHoldForReadersAndOneTargetMeansOne(String kind) throws IOException {
     VolumeCapability capability =
         with(
@@ -425,6 +438,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void restartedPluginReleasesVolumesDuringAnOutageAndLosesNoCachedWrite() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod block = new Pod(b, a.create("outage", ext4, BYTES, ""), ext4).start();
@@ -449,6 +463,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void deletedFilesFreeTheirSpace() throws IOException {
     VolumeCapability ext4 = with(Driver.capability("ext4"), SINGLE_NODE_WRITER);
     Pod pod = new Pod(a, a.create("freed", ext4, BYTES, ""), ext4).start();
@@ -463,6 +478,7 @@ class NodeTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"ext4", "xfs"})
+  @Tag("slow")
   void twoNodesReadTheSnapshotOfAMountedVolume(String type) throws IOException {
     VolumeCapability writable = Driver.capability(type);
     Pod source = new Pod(a, a.create("live-" + type, writable, BYTES, ""), writable).start();

@@ -19,8 +19,10 @@ import org.apache.hadoop.fs.contract.AbstractContractSetTimesTest;
 import org.apache.hadoop.fs.contract.AbstractContractUnbufferTest;
 import org.apache.hadoop.fs.contract.AbstractFSContract;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 
 /** Hadoop's contract suites. docs/develop/TEST-RESULTS.md explains which are left out. */
+@Tag("extended")
 class ContractTest {
   @Nested
   class Append extends AbstractContractAppendTest {

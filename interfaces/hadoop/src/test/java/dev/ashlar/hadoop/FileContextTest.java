@@ -5,8 +5,10 @@ import org.apache.hadoop.fs.FileContext;
 import org.apache.hadoop.fs.FileContextMainOperationsBaseTest;
 import org.apache.hadoop.fs.FileContextTestHelper;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 
 /** Runs Hadoop's FileContext test suite. */
+@Tag("extended")
 class FileContextTest extends FileContextMainOperationsBaseTest {
   @Override
   @BeforeEach

@@ -43,11 +43,13 @@ import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.security.AccessControlException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Cases that Hadoop's contract suites do not cover. */
+@Tag("extended")
 class HadoopFileSystemTest {
   private FileSystem fs;
   private AshlarFileSystem cluster;

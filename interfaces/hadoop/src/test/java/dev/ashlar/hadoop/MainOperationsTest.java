@@ -4,8 +4,10 @@ import java.io.IOException;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FSMainOperationsBaseTest;
 import org.apache.hadoop.fs.FileSystem;
+import org.junit.jupiter.api.Tag;
 
 /** Runs Hadoop's suite for the main FileSystem operations. */
+@Tag("extended")
 class MainOperationsTest extends FSMainOperationsBaseTest {
   MainOperationsTest() {
     super("/main");

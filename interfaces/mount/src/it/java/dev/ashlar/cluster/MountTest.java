@@ -323,6 +323,7 @@ class MountTest {
   }
 
   @Test
+  @Tag("slow")
   void postgresKeepsEveryCommitWhenTheMountAndAChunkServerAreKilled() throws IOException {
     ProcessHandle mount = mount("c", "--allow-other");
     // The template databases are left out: they are two thirds of the files.

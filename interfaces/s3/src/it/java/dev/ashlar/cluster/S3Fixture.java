@@ -22,6 +22,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +32,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /** A cluster with a gateway for each test class, and a bucket for each test. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("extended")
 abstract class S3Fixture {
   InProcessCluster cluster;
   private S3Gateway gateway;

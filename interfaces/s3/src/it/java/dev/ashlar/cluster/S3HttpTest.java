@@ -44,6 +44,7 @@ import javax.net.ssl.KeyManagerFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
@@ -76,6 +77,7 @@ import software.amazon.awssdk.utils.AttributeMap;
  * Tests the gateway's HTTP handling: presigned URLs, browser forms, slow clients and corrupted
  * payloads.
  */
+@Tag("extended")
 class S3HttpTest {
   private static final String DOMAIN = "s3.test";
   private static final Duration HOUR = Duration.ofHours(1);

@@ -92,6 +92,7 @@ class S3ToolsTest {
   }
 
   @Test
+  @Tag("slow")
   void transfersSurviveTheDeathOfOneOfTwoGateways() throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--s3");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));

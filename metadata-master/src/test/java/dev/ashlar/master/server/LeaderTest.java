@@ -33,10 +33,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The leader's duties on one real master, with fake chunk servers. */
+@Tag("extended")
 final class LeaderTest {
   private static final int[] ROOTS = {11, 11};
 

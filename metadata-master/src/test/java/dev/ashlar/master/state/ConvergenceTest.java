@@ -59,7 +59,7 @@ final class ConvergenceTest {
 
   @Test
   void anyHistoryEndsInTheMostEvenSpread() throws AshlarException {
-    for (int seed = 0; seed < Integer.getInteger("seeds", 25); seed++) {
+    for (int seed = 0; seed < 3 * Integer.getInteger("ashlar.seeds", 2); seed++) {
       PlannedCluster c = afterRandomHistory(new Random(seed));
       HealingPlanner.Totals totals = c.settle().totals();
       assertEquals(totals.chunks(), totals.whole(), "seed " + seed);

@@ -44,11 +44,13 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Random histories that start at level 1 and migrate, compared with an array per file version. */
+@Tag("extended")
 final class ExtentHistoryTest {
   private static final int STEPS = 300;
   private static final int UPGRADE_STEP = 50;

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -34,6 +35,7 @@ final class GroupDigestsTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 4, 5, 6})
+  @Tag("extended")
   void digestsFollowEveryChangeAfterAnUpgrade(int seed) {
     Random random = new Random(seed);
     w.servers(12, 1);

@@ -15,6 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * a second replica on another kind of store, and {@link DiskRecord}. To repeat a failure, add its
  * seed to the list of the first test.
  */
+@Tag("extended")
 final class RandomHistoryTest {
   @TempDir Path dir;
 

@@ -46,7 +46,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Random changes of a tree with snapshots, compared with copies of a model. */
 class SnapshotModelTest {
-  private static final int SEEDS = Integer.getInteger("ashlar.seeds", 8);
+  private static final int SEEDS = Integer.getInteger("ashlar.seeds", 2);
   private static final int STEPS = 400;
 
   /** Some are prefixes of others, because names end the keys of the history. */

@@ -46,10 +46,12 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The maintenance jobs, with items that a tenant has made hostile. */
+@Tag("extended")
 class BackgroundJobsTest {
   private static final String OLD = "auto-20200101-000000";
   private static final long HOUR_MS = 3_600_000;

@@ -42,6 +42,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
@@ -50,6 +51,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Non-admin clients, even unrestricted ones, can neither read nor disturb the metadata backups on
  * the disks.
  */
+@Tag("extended")
 class BackupAccessTest {
   private static final Duration LIMIT = Duration.ofSeconds(20);
 

@@ -16,12 +16,14 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Restoring a snapshot of the root does not touch the system directories of CSI, volumes and S3.
  */
+@Tag("extended")
 class ClusterDirectoriesTest {
   private static final List<String> SYSTEM_DIRECTORIES =
       List.of("/.csi/directories", "/.volumes", "/buckets/.s3-uploads");

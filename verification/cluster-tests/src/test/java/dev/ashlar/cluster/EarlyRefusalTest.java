@@ -50,6 +50,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,6 +59,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A command whose failure is predictable, such as by a quota, fails before it changes anything or
  * takes a snapshot.
  */
+@Tag("extended")
 class EarlyRefusalTest {
   private static final String QUOTA = "would have";
 

@@ -15,10 +15,12 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the programs of {@code examples/}, each in its own JVM. */
+@Tag("extended")
 final class ExamplesTest {
   @TempDir Path dir;
   private final List<Process> started = new ArrayList<>();

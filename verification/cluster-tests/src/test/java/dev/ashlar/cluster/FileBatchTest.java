@@ -15,9 +15,11 @@ import dev.ashlar.protocol.message.MasterReply;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("extended")
 final class FileBatchTest {
   @Test
   void eachFileOfABatchSucceedsOrFailsIndependently(@TempDir Path dir) throws Exception {

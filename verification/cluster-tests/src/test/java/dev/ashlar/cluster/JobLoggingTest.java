@@ -18,9 +18,11 @@ import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A bug in a background job is logged once, and an unreachable leader only at debug level. */
+@Tag("extended")
 class JobLoggingTest {
   private final List<Logger> loggers =
       List.of(

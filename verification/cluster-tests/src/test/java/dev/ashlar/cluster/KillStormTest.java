@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * Kills random processes while clients change files. Every acknowledged operation must survive (P1,
  * P2 and P4 in CONSISTENCY.md).
  */
-@Tag("extended")
+@Tag("slow")
 class KillStormTest {
   private static final int MASTERS = 3;
   private static final int SERVERS = 6;
@@ -39,7 +39,6 @@ class KillStormTest {
 
   /** Set the number of rounds with {@code -Dashlar.rounds=N}. */
   @Test
-  @Tag("slow")
   void aLongStormLosesNothing() throws Exception {
     storm(Integer.getInteger("ashlar.rounds", 100));
   }

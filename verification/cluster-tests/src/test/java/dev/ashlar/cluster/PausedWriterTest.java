@@ -10,11 +10,13 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Calls {@link FileWriter#pause} at random offsets of an upload. */
+@Tag("extended")
 class PausedWriterTest {
   @ParameterizedTest
   @ValueSource(strings = {"rs-2-1", "rs-2-1-1024k"})

@@ -19,10 +19,12 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Operations that are optimized to skip a request must still see the changes of other clients. */
+@Tag("extended")
 class PosixShortcutsTest {
   private static final Owner USER = new Owner(1000, 100);
   private static final AttrChange TO_USER = AttrChange.NONE.uid(1000).gid(100);

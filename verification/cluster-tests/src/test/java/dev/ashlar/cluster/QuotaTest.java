@@ -39,6 +39,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
@@ -47,6 +48,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Writes, restores and removals in directories with quotas, schedules and policies, in a secure
  * cluster.
  */
+@Tag("extended")
 class QuotaTest {
   private static final int MIB = 1 << 20;
   private static final String SMALL_CHUNKS = "rs-2-1-16k-256k";

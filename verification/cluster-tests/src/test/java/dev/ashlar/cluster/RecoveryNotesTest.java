@@ -18,6 +18,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Revocations, removed keys and changes since the last backup are noted on the disks, and survive
  * the loss of all masters.
  */
+@Tag("extended")
 class RecoveryNotesTest {
   @TempDir Path dir;
 

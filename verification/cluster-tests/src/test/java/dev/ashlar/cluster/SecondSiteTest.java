@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Replication of live databases and file systems between two clusters, while processes are killed.
  */
-@Tag("extended")
+@Tag("slow")
 class SecondSiteTest {
   private static LocalCluster first;
   private static LocalCluster second;

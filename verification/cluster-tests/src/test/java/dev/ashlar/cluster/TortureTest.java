@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
  * Runs {@code bin/ashlar torture}: a real cluster under real faults. Without the privileges for
  * failing disks or network namespaces, it reports that and skips those faults.
  */
-@Tag("extended")
+@Tag("slow")
 class TortureTest {
   private static final int SEEDS = 1 << 30;
 
@@ -23,7 +23,6 @@ class TortureTest {
 
   /** Runs for {@code -Dashlar.rounds=N} minutes. */
   @Test
-  @Tag("slow")
   void longRunLosesNothingAndReportsFaultsBeyondTheTolerance() throws IOException {
     torture(Integer.getInteger("ashlar.rounds", 30));
   }

@@ -17,10 +17,12 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The recursive delete of Hadoop, CSI, restores and replication, with a concurrent rename. */
+@Tag("extended")
 class TreeDeleteTest {
   @TempDir static Path dir;
   private static InProcessCluster cluster;

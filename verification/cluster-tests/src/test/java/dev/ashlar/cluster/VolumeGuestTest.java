@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs a Linux guest on a volume, and kills the gateway and the servers that serve it. */
-@Tag("extended")
+@Tag("slow")
 class VolumeGuestTest {
   private static final Path MANUAL = SourceTree.ROOT.resolve("docs/use/VIRTUAL-MACHINES.md");
   private static final Pattern SYNCED = Pattern.compile("synced ([0-9a-f]{32}) (\\S+) end");
@@ -139,7 +139,6 @@ class VolumeGuestTest {
    * own loopback ports to those of the cluster. Each emulated JVM needs a minute to start.
    */
   @Test
-  @Tag("slow")
   void mapUsesTheKernelsNbdDriverAndOutlivesItsGateway() throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1");
         VolumeRig rig = VolumeShell.rig(cluster, dir)) {

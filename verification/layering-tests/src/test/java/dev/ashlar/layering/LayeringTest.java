@@ -6,6 +6,7 @@ import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.CompositeArchRule;
@@ -22,6 +23,7 @@ import java.util.stream.Stream;
  * twice before loosening a rule.
  */
 @AnalyzeClasses(packages = "dev.ashlar", importOptions = ImportOption.DoNotIncludeTests.class)
+@ArchTag("extended")
 class LayeringTest {
   private static final String ERASURE = "dev.ashlar.erasure..";
   private static final String LINUX = "dev.ashlar.linux..";

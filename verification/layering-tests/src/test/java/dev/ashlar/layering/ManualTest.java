@@ -43,6 +43,7 @@ class ManualTest {
   void everyLinkHasItsPageAndHeading() throws IOException {
     List<Path> pages = new ArrayList<>(pages());
     pages.add(SourceTree.ROOT.resolve("README.md"));
+    pages.add(SourceTree.ROOT.resolve("CONTRIBUTING.md"));
     pages.add(SourceTree.ROOT.resolve("examples/README.md"));
     List<String> broken = new ArrayList<>();
     int links = 0;

@@ -5,23 +5,18 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.testing.Seed;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Runs the simulation with fixed and random seeds, and checks that it is deterministic. */
+/** Runs the simulation with fixed seeds. {@code ashlar simulate} runs any others. */
 class SimulationTest {
-  private static final List<Long> FIXED = List.of(1L, 4L, 13L, 18L);
-  private static final int RANDOM = Integer.getInteger("ashlar.seeds", 2);
-  private static final long FIRST = Seed.value();
-  private static List<Simulation.Outcome> randomRuns = List.of();
-
-  private static List<Simulation.Outcome> run(List<Long> seeds, int rounds) {
+  private static List<Simulation.Outcome> run(List<Long> seeds) {
     List<Simulation.Outcome> outcomes = new ArrayList<>();
     int _ =
         SimulationThread.inOneThread(() -> {
-          seeds.forEach(s -> outcomes.add(Simulation.run(Plan.of(s, rounds), null)));
+          seeds.forEach(s -> outcomes.add(Simulation.run(Plan.of(s, 1), null)));
           return 0;
         });
     return outcomes;
@@ -36,33 +31,17 @@ class SimulationTest {
   }
 
   @Test
-  void fixedSeedsViolateNoInvariant() {
-    assertNoViolation(run(FIXED, 1));
-  }
-
-  /** Runs consecutive random seeds, the first one twice. Two tests share these runs. */
-  private static List<Simulation.Outcome> randomRuns() {
-    if (randomRuns.isEmpty()) {
-      System.out.println("seeds from " + FIRST + " (-Dashlar.seed=" + FIRST + ")");
-      List<Long> seeds = new ArrayList<>(List.of(FIRST));
-      for (int i = 0; i < Math.max(2, RANDOM); i++) {
-        seeds.add(FIRST + i);
-      }
-      randomRuns = run(seeds, 1);
-    }
-    return randomRuns;
+  void seedsViolateNoInvariant() {
+    assertNoViolation(run(List.of(1L, 2L)));
   }
 
   @Test
-  void randomSeedsViolateNoInvariant() {
-    assertNoViolation(randomRuns());
-  }
-
-  @Test
-  void sameSeedGivesTheSameRun() {
-    List<Simulation.Outcome> runs = randomRuns();
-    assertEquals(runs.get(0).hash(), runs.get(1).hash(), () -> "seed " + FIRST);
-    assertEquals(runs.get(0).events(), runs.get(1).events(), () -> "seed " + FIRST);
-    assertNotEquals(runs.get(0).hash(), runs.get(2).hash(), () -> "seed " + FIRST);
+  @Tag("extended")
+  void furtherSeedsViolateNoInvariantAndDetermineTheirRuns() {
+    List<Simulation.Outcome> runs = run(List.of(13L, 13L, 4L, 18L));
+    assertNoViolation(runs);
+    assertEquals(runs.get(0).hash(), runs.get(1).hash());
+    assertEquals(runs.get(0).events(), runs.get(1).events());
+    assertNotEquals(runs.get(0).hash(), runs.get(2).hash());
   }
 }

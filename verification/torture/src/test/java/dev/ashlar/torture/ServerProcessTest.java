@@ -13,12 +13,14 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the faults that torture injects into a server process and its disks. */
 @Timeout(60)
+@Tag("extended")
 class ServerProcessTest {
   @TempDir Path dir;
 

@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -184,6 +185,7 @@ class CheckpointTest {
   }
 
   @Test
+  @Tag("extended")
   void postponedCheckpointsDoNotLetTheBufferGrowWithoutLimit() throws IOException {
     SimDisk disk = new SimDisk(new Random(1));
     MemoryStore durable = new MemoryStore();

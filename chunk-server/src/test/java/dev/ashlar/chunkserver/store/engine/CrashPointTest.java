@@ -23,6 +23,7 @@ class CrashPointTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("extended")
   void recoversFromACrashAtEveryPoint(CrashScenario scenario) {
     boolean direct = scenario == CrashScenario.LARGE || (scenario.name().length() + SEED) % 2 == 0;
     run(scenario, direct, SEED % 3 > 0, SEED, new CrashPoints.Effort(1, 1, 1, 20));

@@ -14,11 +14,13 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** A crash, a kill or an I/O error at every change that a random run makes to its disk. */
 @ExtendWith(QuietLog.class)
+@Tag("extended")
 class CrashTest {
   private static final DiskOptions OPTIONS =
       DiskOptions.DEFAULTS.withSegment(128 << 10).withReserve(0).withPunch(4096);

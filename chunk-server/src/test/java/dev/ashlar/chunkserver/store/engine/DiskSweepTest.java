@@ -46,6 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @ExtendWith(QuietLog.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("extended")
 class DiskSweepTest {
   private static final DiskOptions OPTIONS =
       DiskOptions.DEFAULTS.withSegment(256 << 10).withReserve(0);

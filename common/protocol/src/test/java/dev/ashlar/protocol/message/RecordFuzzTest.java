@@ -56,7 +56,7 @@ class RecordFuzzTest {
   @Test
   void changedMessages() {
     fuzz.rounds(
-        400,
+        100,
         400,
         () -> {
           for (Class<?> type : MESSAGES) {

@@ -14,9 +14,11 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("extended")
 class FusermountTest {
   private static final MountOptions OPTIONS =
       new MountOptions("a:1,b:2:/", "test", false, Set.of(MountOptions.Flag.RO));

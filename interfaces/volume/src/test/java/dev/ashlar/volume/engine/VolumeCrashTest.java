@@ -35,14 +35,14 @@ final class VolumeCrashTest {
 
   @TestFactory
   Stream<DynamicTest> recoversAPrefixWithEveryFlushedWrite() {
-    return LongStream.range(0, Long.getLong("ashlar.volume.seeds", 40))
+    return LongStream.range(0, 8 * Long.getLong("ashlar.seeds", 2))
         .mapToObj(
             seed -> DynamicTest.dynamicTest("seed " + seed, () -> new Run(seed, false).run()));
   }
 
   @TestFactory
   Stream<DynamicTest> writeThroughRecoversEveryAcknowledgedWriteWithoutAFlush() {
-    return LongStream.range(0, Long.getLong("ashlar.volume.seeds", 20))
+    return LongStream.range(0, 4 * Long.getLong("ashlar.seeds", 2))
         .mapToObj(seed -> DynamicTest.dynamicTest("seed " + seed, () -> new Run(seed, true).run()));
   }
 

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.NullMarked;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -82,6 +83,7 @@ final class VolumeSpaceTest {
   }
 
   @Test
+  @Tag("extended")
   void overwritesSucceedAtNinetyPercent() throws Exception {
     int blocks = CAPACITY * 9 / 10;
     assertTrue(write(0, blocks));

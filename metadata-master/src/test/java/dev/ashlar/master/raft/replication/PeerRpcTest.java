@@ -59,12 +59,14 @@ import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.apache.ratis.util.Timestamp;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The RPCs between masters, including those with real Raft groups. */
 @Timeout(120)
+@Tag("extended")
 public final class PeerRpcTest {
   /** Long enough for a reply that does not wait for the disk. */
   private static final Duration SOON = Duration.ofMillis(500);

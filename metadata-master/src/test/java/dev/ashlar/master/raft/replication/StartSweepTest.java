@@ -55,6 +55,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * identical store or the means to rebuild it.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("extended")
 final class StartSweepTest {
   private static final int WRONG_BYTES = 1800;
 

@@ -11,9 +11,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.Future;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("extended")
 final class ElectionTimeoutsTest {
   private static final AppendEntriesReplyProto REPLY = AppendEntriesReplyProto.getDefaultInstance();
 

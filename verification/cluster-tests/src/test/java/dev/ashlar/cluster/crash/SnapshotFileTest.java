@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.Random;
 import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.util.MD5FileUtil;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Ratis writes a received snapshot and then its checksum, before it installs both. The snapshot
  * must be durable by then.
  */
+@Tag("extended")
 final class SnapshotFileTest {
   @TempDir Path dir;
 

@@ -14,10 +14,12 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Random;
 import org.apache.ratis.util.AtomicFileOutputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The file with a master's term and vote must be durable before the vote is sent. */
+@Tag("extended")
 final class VoteFileTest {
   @TempDir Path dir;
 

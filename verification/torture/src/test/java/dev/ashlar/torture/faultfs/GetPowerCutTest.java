@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
  * cluster.
  */
 @Timeout(60)
+@Tag("extended")
 class GetPowerCutTest {
   private static final Attr DIRECTORY = attr(2, FileType.DIRECTORY, 0755);
   private static final Attr FILE = attr(3, FileType.FILE, 0644);
