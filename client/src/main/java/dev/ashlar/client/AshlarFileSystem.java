@@ -8,9 +8,7 @@ import dev.ashlar.client.internal.compact.Reencoder;
 import dev.ashlar.client.internal.file.FileCloner;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.file.PutOptions;
-import dev.ashlar.client.internal.file.PutWriter;
 import dev.ashlar.client.internal.file.SetIdBits;
-import dev.ashlar.client.internal.file.SmallFileWriter;
 import dev.ashlar.client.internal.level1.Compatibility;
 import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.Ranges;
@@ -368,11 +366,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   }
 
   private FileWriter stage(PutOptions put, StageOptions options) throws AshlarException {
-    PutWriter writer =
-        config.packBytes() == 0 || options.expectedSize() > config.packBytes()
-            ? compatibility.stream(put)
-            : new SmallFileWriter(config, smallFiles, compatibility::stream, put);
-    return new NewFileWriter(writer, put.name(), () -> options.commitTimeNs(services.world()));
+    return new NewFileWriter(this, put, () -> options.commitTimeNs(services.world()));
   }
 
   /** Opens the current version of a file for reading. */

@@ -3,7 +3,6 @@ package dev.ashlar.client;
 import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.client.internal.batch.SmallFile;
 import dev.ashlar.client.internal.file.PutOptions;
-import dev.ashlar.client.internal.file.SmallFileWriter;
 import dev.ashlar.client.internal.session.ClientSettings;
 import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.protocol.AshlarException;
@@ -119,7 +118,6 @@ public final class FileBatch {
       throw failure;
     }
     PutOptions options = new PutOptions(file.name, mode, "", file.content.length);
-    return SmallFileWriter.writeAlone(
-        fs.compatibility()::stream, options, packed.content(), file.modifiedNs);
+    return NewFileWriter.writeAlone(fs, options, packed.content(), file.modifiedNs);
   }
 }

@@ -1,43 +1,71 @@
 package dev.ashlar.client;
 
-import dev.ashlar.client.internal.file.PutWriter;
+import dev.ashlar.client.internal.batch.SmallFile;
+import dev.ashlar.client.internal.batch.SmallFileCommitter;
+import dev.ashlar.client.internal.file.PutOptions;
+import dev.ashlar.client.internal.file.StreamingWriter;
 import dev.ashlar.client.internal.read.Ranges;
+import dev.ashlar.client.internal.session.ClientSettings;
 import dev.ashlar.client.internal.session.Names;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
+import java.util.Optional;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Presents an internal writer as a {@link FileWriter}, and ends it at its first failure. */
+/**
+ * The {@link FileWriter}. It buffers a file that may be small until the commit, so that the file
+ * can share a pack with others, and streams any other file. It closes at its first failure.
+ */
 final class NewFileWriter implements FileWriter {
-  private final PutWriter writer;
-  private final CommitFiles.Name name;
+  /** The initial buffer size if the file's size is unknown. */
+  private static final int INITIAL_BYTES = 8 << 10;
+
+  private static final int MAX_ATTEMPTS = 3;
+
+  private final AshlarFileSystem fs;
+  private final PutOptions options;
   private final LongSupplier modifiedNs;
+  private final int maxBufferedBytes;
+  private ByteBuffer buffered = ByteBuffer.allocate(0);
+  private @Nullable StreamingWriter stream;
   private boolean open = true;
   private boolean committed;
   private @Nullable Throwable failure;
 
-  NewFileWriter(PutWriter writer, CommitFiles.Name name, LongSupplier modifiedNs) {
-    this.writer = writer;
-    this.name = name;
+  NewFileWriter(AshlarFileSystem fs, PutOptions options, LongSupplier modifiedNs)
+      throws AshlarException {
+    this.fs = fs;
+    this.options = options;
     this.modifiedNs = modifiedNs;
+    maxBufferedBytes = fs.services().config().packBytes();
+    if (maxBufferedBytes == 0 || options.expectedSize() > maxBufferedBytes) {
+      stream = fs.compatibility().stream(options);
+    } else {
+      // One extra byte lets a read detect the end of the source, or that the file is too large.
+      ensureCapacity(
+          (options.expectedSize() < 0 ? INITIAL_BYTES : (int) options.expectedSize()) + 1);
+    }
   }
 
   @Override
   public int write(ByteBuffer source) throws AshlarException {
-    checkOpen();
     int count = source.remaining();
-    try {
-      writer.write(source);
-    } catch (Throwable e) {
-      fail(e);
-      throw e;
-    }
+    run(() -> {
+      if (stream != null || count > maxBufferedBytes - buffered.position()) {
+        streaming().write(source);
+      } else {
+        ensureCapacity(buffered.position() + count);
+        buffered.put(source);
+      }
+    });
     return count;
   }
 
@@ -45,7 +73,18 @@ final class NewFileWriter implements FileWriter {
   public long transferFrom(ReadableByteChannel source, long limit) throws IOException {
     checkOpen();
     try {
-      return writer.transferFrom(source, limit);
+      long total = 0;
+      while (stream == null && buffered.position() <= maxBufferedBytes) {
+        ensureCapacity(buffered.position() + 1);
+        int room = (int) Math.min(buffered.remaining(), limit - total);
+        int count = room > 0 ? source.read(buffered.slice(buffered.position(), room)) : -1;
+        if (count < 0) {
+          return total;
+        }
+        buffered.position(buffered.position() + count);
+        total += count;
+      }
+      return total + streaming().transferFrom(source, limit - total);
     } catch (AshlarException | RuntimeException | Error e) {
       fail(e); // any other IOException is the source's, and leaves this writer usable
       throw e;
@@ -56,41 +95,51 @@ final class NewFileWriter implements FileWriter {
   public void skip(long bytes) throws AshlarException {
     checkOpen();
     long length = Ranges.end(size(), bytes, Long.MAX_VALUE) - size();
-    try {
-      if (length > 0 && !writer.trySkip(length)) {
+    run(() -> {
+      if (length > 0 && !streaming().trySkip(length)) {
         FileWriter.super.skip(length);
       }
-    } catch (Throwable e) {
-      fail(e);
-      throw e;
-    }
+    });
   }
 
   @Override
   public void reserve(long bytes) throws AshlarException {
-    checkOpen();
-    try {
-      writer.reserve(bytes);
-    } catch (Throwable e) {
-      fail(e);
-      throw e;
-    }
+    run(() -> {
+      if (stream != null || bytes > maxBufferedBytes) {
+        streaming().reserve(bytes);
+      }
+    });
   }
 
   @Override
   public void pause() throws AshlarException {
-    checkOpen();
-    try {
-      writer.pause();
-    } catch (Throwable e) {
-      fail(e);
-      throw e;
+    run(() -> {
+      if (stream != null) {
+        stream.pause();
+      }
+    });
+  }
+
+  private void ensureCapacity(int bytes) {
+    if (bytes > buffered.capacity()) {
+      int capacity = Math.min(maxBufferedBytes + 1, Math.max(bytes, 2 * buffered.capacity()));
+      buffered = ByteBuffer.allocate(capacity).put(buffered.flip());
     }
+  }
+
+  /** Switches to streaming, if that has not happened yet. */
+  private StreamingWriter streaming() throws AshlarException {
+    if (stream == null) {
+      stream = fs.compatibility().stream(options);
+      stream.write(buffered.flip());
+      buffered = ByteBuffer.allocate(0);
+    }
+    return stream;
   }
 
   @Override
   public long size() {
-    return writer.size();
+    return stream == null ? buffered.position() : stream.size();
   }
 
   @Override
@@ -99,14 +148,50 @@ final class NewFileWriter implements FileWriter {
   }
 
   @Override
-  public Attr commit(CommitOptions options) throws AshlarException {
+  public Attr commit(CommitOptions details) throws AshlarException {
     checkOpen();
     try {
-      Attr attr = writer.commit(options.applyTo(name), modifiedNs.getAsLong());
+      CommitFiles.Name name = details.applyTo(options.name());
+      long timeNs = modifiedNs.getAsLong();
+      Attr attr = stream != null ? stream.commit(name, timeNs) : commitBuffered(name, timeNs);
       committed = true;
       return attr;
     } finally {
       close(); // a failed commit may have an unknown outcome, so it cannot be repeated
+    }
+  }
+
+  private Attr commitBuffered(CommitFiles.Name name, long timeNs) throws AshlarException {
+    ClientSettings config = fs.services().config();
+    CommitFiles.Created target =
+        new CommitFiles.Created(options.mode(), config.uid(), config.gid(), options.policy());
+    SmallFile file = SmallFile.created(target, name, buffered.duplicate().flip(), timeNs);
+    Optional<Attr> packed = fs.smallFiles().commit(file);
+    PutOptions alone = new PutOptions(name, options.mode(), options.policy(), file.bytes());
+    return packed.isPresent() ? packed.get() : writeAlone(fs, alone, file.content(), timeNs);
+  }
+
+  /** Writes a file that is in memory into its own chunk, again if the staged data is lost. */
+  static Attr writeAlone(AshlarFileSystem fs, PutOptions options, ByteBuffer content, long timeNs)
+      throws AshlarException {
+    return Retry.times(
+        MAX_ATTEMPTS,
+        SmallFileCommitter::isStagedDataLost,
+        () -> {
+          try (StreamingWriter writer = fs.compatibility().stream(options)) {
+            writer.write(content.duplicate());
+            return writer.commit(options.name(), timeNs);
+          }
+        });
+  }
+
+  private void run(Calls.Action<AshlarException> step) throws AshlarException {
+    checkOpen();
+    try {
+      step.run();
+    } catch (Throwable e) {
+      fail(e);
+      throw e;
     }
   }
 
@@ -120,12 +205,12 @@ final class NewFileWriter implements FileWriter {
 
   private void checkOpen() throws AshlarException {
     if (failure != null) {
-      throw PutWriter.failedBefore(Names.describe(name), failure);
+      throw StreamingWriter.failedBefore(Names.describe(options.name()), failure);
     }
     if (!open) {
       throw new AshlarException(
           ErrorCode.INVALID,
-          Names.describe(name)
+          Names.describe(options.name())
               + " is already "
               + (committed ? "committed" : "abandoned")
               + ": nothing can be added to it");
@@ -139,9 +224,10 @@ final class NewFileWriter implements FileWriter {
 
   @Override
   public void close() {
-    if (open) {
-      open = false;
-      writer.close();
+    boolean wasOpen = open;
+    open = false;
+    if (wasOpen && stream != null) {
+      stream.close();
     }
   }
 }

@@ -1,6 +1,5 @@
 package dev.ashlar.client.internal.delegation;
 
-import dev.ashlar.client.internal.batch.ExtentPackWriter;
 import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.client.internal.batch.SmallFile;
 import dev.ashlar.client.internal.session.ClientServices;
@@ -253,7 +252,7 @@ final class OperationQueue {
   }
 
   private void run() {
-    try (ExtentPackWriter writer = new ExtentPackWriter(services)) {
+    try (PackWriter writer = new PackWriter(services, null)) {
       while (true) {
         long waitNs = untilDueNs();
         if (waitNs <= 0) {
@@ -280,7 +279,7 @@ final class OperationQueue {
   }
 
   /** Throws only errors that repeating cannot overcome. */
-  private void commit(ExtentPackWriter writer) throws AshlarException {
+  private void commit(PackWriter writer) throws AshlarException {
     List<SmallFile> batch = nextBatch();
     try {
       writer.write(batch, true);

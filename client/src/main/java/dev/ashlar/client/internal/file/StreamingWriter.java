@@ -5,6 +5,7 @@ import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Names;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.ContentWriter;
+import dev.ashlar.client.internal.stripe.FixedChunks;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -27,8 +28,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Puts a file by streaming it into whole chunks of an unnamed file, which the final commit names. A
  * small file costs two round trips to the leader and one to its chunk servers.
+ *
+ * <p>The public {@code FileWriter} documents the operations. After a commit or a failure, other
+ * than an IOException of a source, only {@link #close} may be called. Not thread-safe.
  */
-public final class StreamingWriter implements PutWriter {
+public final class StreamingWriter implements AutoCloseable {
   /**
    * Sealed chunks are committed in groups of this size, to bound a commit. They stay invisible
    * until the file is named.
@@ -48,6 +52,9 @@ public final class StreamingWriter implements PutWriter {
   private final ChunkUpload upload;
   private final ContentWriter stream;
 
+  /** Set at feature level 1, which has no holes, reservations or narrower policies. */
+  private final @Nullable FixedChunks fixed;
+
   /** The most bytes that are written between two checks for sealed chunks. */
   private final long stepBytes;
 
@@ -65,15 +72,22 @@ public final class StreamingWriter implements PutWriter {
   /** The last bytes, from a {@link #pause} until the next use. */
   private @Nullable ByteBuffer parked;
 
-  public StreamingWriter(ClientServices services, PutOptions options) throws AshlarException {
+  public StreamingWriter(ClientServices services, PutOptions options, @Nullable FixedChunks fixed)
+      throws AshlarException {
     this.services = services;
+    this.fixed = fixed;
     target = options.name();
     title = Names.describe(target);
-    staging = options.stage(services, options.expectedSize() != 0);
+    staging = options.stage(services, fixed == null && options.expectedSize() != 0);
     try {
       upload = new ChunkUpload(staging.allocator(), staging.policy(), options.expectedSize());
       stepBytes = CHUNKS_PER_COMMIT * staging.policy().chunkBytes();
-      stream = new ContentWriter(title, services, staging.policy(), upload);
+      stream =
+          new ContentWriter(
+              title,
+              services,
+              staging.policy(),
+              fixed == null ? upload : fixed.places(staging.lease()));
     } catch (Throwable e) { // even for OutOfMemoryError, or the lease would be renewed forever
       staging.close();
       throw e;
@@ -90,10 +104,10 @@ public final class StreamingWriter implements PutWriter {
         Math.max(writtenBytes, promisedBytes - committedBytes.get()), replacedBytes);
   }
 
-  @Override
   public void reserve(long bytes) throws AshlarException {
     promisedBytes = bytes;
     if (bytes >= MIN_RESERVED_BYTES
+        && fixed == null
         && services.level().recentlyAtLeast(FeatureLevel.PENDING_USAGE)
         && hasQuota()) {
       staging.allocator().reserve();
@@ -110,7 +124,6 @@ public final class StreamingWriter implements PutWriter {
         .isEmpty();
   }
 
-  @Override
   public void write(ByteBuffer source) throws AshlarException {
     resume();
     while (source.hasRemaining()) {
@@ -130,7 +143,6 @@ public final class StreamingWriter implements PutWriter {
     }
   }
 
-  @Override
   public long transferFrom(ReadableByteChannel source, long limit) throws IOException {
     resume();
     long start = size();
@@ -147,19 +159,27 @@ public final class StreamingWriter implements PutWriter {
         return size() - start;
       }
     }
-    var _ = PutWriter.super.transferFrom(source, limit - (size() - start));
+    ByteBuffer buffer = ByteBuffer.allocate(Math.clamp(limit - (size() - start), 0, 256 << 10));
+    while (size() - start < limit
+        && source.read(
+                buffer.clear().limit((int) Math.min(buffer.capacity(), limit - (size() - start))))
+            >= 0) {
+      write(buffer.flip());
+    }
     return size() - start;
   }
 
-  @Override
+  /** Leaves a hole. Returns false, and does nothing, if the caller must write zeros instead. */
   public boolean trySkip(long bytes) throws AshlarException {
+    if (fixed != null) {
+      return false;
+    }
     seal();
     MutableFile file = rest != null ? rest : continueAfter(stream.takeSealed());
     file.resize(size() + bytes);
     return true;
   }
 
-  @Override
   public void pause() throws AshlarException {
     if (rest != null || parked != null) {
       return;
@@ -197,7 +217,7 @@ public final class StreamingWriter implements PutWriter {
 
   /** Continues after the servers of a chunk failed, or when the policy lacks disks. */
   private void recover(AshlarException failure) throws AshlarException {
-    if (failure.code() != ErrorCode.CONFLICT) {
+    if (failure.code() != ErrorCode.CONFLICT || fixed != null) {
       throw failure;
     }
     stream.handOver(services, failure, sealed -> continueAfter(sealed)::write);
@@ -226,12 +246,11 @@ public final class StreamingWriter implements PutWriter {
     }
   }
 
-  @Override
   public long size() {
     return (rest != null ? rest.size() : stream.size()) + (parked == null ? 0 : parked.remaining());
   }
 
-  @Override
+  /** Publishes the file under the name of its options, to which {@code name} may add details. */
   public Attr commit(Name name, long modifiedNs) throws AshlarException {
     seal();
     if (rest != null) {
@@ -253,11 +272,17 @@ public final class StreamingWriter implements PutWriter {
               + title
               + ": write it again");
     }
-    ChunkUpload.Result chunks = upload.result(sealed);
     committedBytes.addAndGet(sealed.stream().mapToLong(CommittedChunk::length).sum());
+    CommitFiles.Leased leased = lease.target(ExtentCommand.LATEST, name != null);
+    if (fixed != null) {
+      CommitFiles.File prefix =
+          new CommitFiles.File(leased, List.of(), committedBytes.get(), modifiedNs, name);
+      return fixed.commit(lease.commit(0, sealed, prefix, ExtentCommand.Allocation.NONE)).attr();
+    }
+    ChunkUpload.Result chunks = upload.result(sealed);
     CommitFiles.File file =
         new CommitFiles.File(
-            lease.target(ExtentCommand.LATEST, name != null),
+            leased,
             chunks.extents().toList().stream().map(Publisher::edit).toList(),
             stream.size(),
             modifiedNs,
@@ -277,6 +302,14 @@ public final class StreamingWriter implements PutWriter {
               e)
           : e;
     }
+  }
+
+  /** The error for any use of a writer that has failed. */
+  public static AshlarException failedBefore(String name, Throwable failure) {
+    return new AshlarException(
+        failure instanceof AshlarException known ? known.code() : ErrorCode.INTERNAL,
+        "Writing " + name + " failed before: " + failure.getMessage(),
+        failure);
   }
 
   @Override

@@ -1,6 +1,6 @@
 package dev.ashlar.client.internal.level1;
 
-import dev.ashlar.client.internal.file.PutWriter;
+import dev.ashlar.client.internal.file.StreamingWriter;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.Lease;
@@ -12,7 +12,6 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.CommittedChunk;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -24,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * version of the last chunk, which shares its whole stripes and has the partial one sent again.
  * After a failure bytes may be missing, so every later call fails too. Not thread-safe.
  */
-final class Appender implements PutWriter {
+final class Appender implements AutoCloseable {
   /** Sealed chunks are committed in groups of this size, so that a commit stays small. */
   private static final int CHUNKS_PER_COMMIT = 256;
 
@@ -70,13 +69,11 @@ final class Appender implements PutWriter {
     return attr;
   }
 
-  @Override
-  public long size() {
+  long size() {
     return size;
   }
 
-  @Override
-  public void write(ByteBuffer source) throws AshlarException {
+  void write(ByteBuffer source) throws AshlarException {
     run(() -> {
       if (source.hasRemaining()) {
         dirty = true;
@@ -131,28 +128,16 @@ final class Appender implements PutWriter {
         open.sealedChunks() < CHUNKS_PER_COMMIT ? List.of() : open.takeSealed();
     if (!sealed.isEmpty()) {
       long end = (sealed.getLast().index() + 1) * policy.chunkBytes();
-      commit(sealed, end, services.world().wallNs(), Command.Link.NONE, false);
+      commit(sealed, end, false);
     }
-  }
-
-  @Override
-  public boolean trySkip(long bytes) {
-    return false;
   }
 
   /** Commits the bytes since the last commit, if there are any. */
   void publish(boolean release) throws AshlarException {
     if (dirty) {
-      run(() -> commit(seal(), size, services.world().wallNs(), Command.Link.NONE, release));
+      run(() -> commit(seal(), size, release));
       dirty = false;
     }
-  }
-
-  @Override
-  public Attr commit(Name newName, long modifiedNs) throws AshlarException {
-    Command.Link link = OldCommits.linkOf(services.level(), newName);
-    run(() -> commit(seal(), size, modifiedNs, link, true));
-    return attr;
   }
 
   private List<CommittedChunk> seal() throws AshlarException {
@@ -167,11 +152,17 @@ final class Appender implements PutWriter {
     }
   }
 
-  private void commit(
-      List<CommittedChunk> chunks, long end, long modifiedNs, Command.Link link, boolean release)
+  private void commit(List<CommittedChunk> chunks, long end, boolean release)
       throws AshlarException {
     submit(
-        new Command.Commit(lease.inode(), lease.epoch(), chunks, end, modifiedNs, link, release));
+        new Command.Commit(
+            lease.inode(),
+            lease.epoch(),
+            chunks,
+            end,
+            services.world().wallNs(),
+            Command.Link.NONE,
+            release));
     if (release) {
       lease.releasedByCommit();
     }
@@ -194,7 +185,7 @@ final class Appender implements PutWriter {
 
   private void run(Calls.Action<AshlarException> step) throws AshlarException {
     if (failure != null) {
-      throw PutWriter.failedBefore(name, failure);
+      throw StreamingWriter.failedBefore(name, failure);
     }
     try {
       step.run();

@@ -1,12 +1,10 @@
 package dev.ashlar.client.internal.level1;
 
-import dev.ashlar.client.internal.batch.ExtentPackWriter;
 import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.client.internal.compact.Compaction;
 import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.file.PutOptions;
-import dev.ashlar.client.internal.file.PutWriter;
 import dev.ashlar.client.internal.file.StreamingWriter;
 import dev.ashlar.client.internal.file.WritableFile;
 import dev.ashlar.client.internal.session.ClientServices;
@@ -14,8 +12,6 @@ import dev.ashlar.client.internal.session.ClusterLevel;
 import dev.ashlar.client.internal.session.CommitSender;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.MasterClient;
-import dev.ashlar.client.internal.session.Names;
-import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
@@ -54,22 +50,14 @@ public record Compatibility(ClientServices services) {
   }
 
   /** Starts to put a file without buffering it. */
-  public PutWriter stream(PutOptions options) throws AshlarException {
+  public StreamingWriter stream(PutOptions options) throws AshlarException {
     OldCommits.requireSupported(services.level(), options.name()); // before any data is sent
-    if (services.level().hasExtents()) {
-      return new StreamingWriter(services, options);
-    }
-    StagingFile file = options.stage(services, false);
-    try {
-      return new Appender(services, Names.describe(options.name()), file.lease(), file.attr());
-    } catch (Throwable e) {
-      file.close();
-      throw e;
-    }
+    return new StreamingWriter(
+        services, options, services.level().hasExtents() ? null : new FixedChunkWrites(services));
   }
 
   public PackWriter packWriter() {
-    return new OldPackWriter(services, new ExtentPackWriter(services));
+    return new PackWriter(services, new FixedChunkWrites(services));
   }
 
   /**

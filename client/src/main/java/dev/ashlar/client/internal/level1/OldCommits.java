@@ -65,7 +65,7 @@ record OldCommits(MasterClient masters, ClusterLevel level) implements CommitSen
         commit.next());
   }
 
-  /** The files are leased and not empty. {@link OldPackWriter} writes packs of new files. */
+  /** The files are leased and not empty. {@link FixedChunkWrites} writes packs of new files. */
   private static Command smallFiles(CommitFiles commit) {
     List<PosixCommand.SmallContent> files = new ArrayList<>();
     for (CommitFiles.File file : commit.files()) {
@@ -84,14 +84,9 @@ record OldCommits(MasterClient masters, ClusterLevel level) implements CommitSen
         commit.inode(), commit.epoch(), commit.chunks().getFirst(), files, commit.next());
   }
 
-  /** Whether the old commands can express a name. */
-  static boolean isPlain(CommitFiles.Name name) {
-    return name.weight() == 0 && !name.condition().expectsFile();
-  }
-
   /** Fails if a name needs a higher level than the cluster has. */
   static void requireSupported(ClusterLevel level, CommitFiles.Name name) throws AshlarException {
-    if (!isPlain(name)) {
+    if (!Names.isPlain(name)) {
       FeatureLevel.require(
           level.current(),
           FeatureLevel.FILE_COMMITS,
@@ -101,7 +96,7 @@ record OldCommits(MasterClient masters, ClusterLevel level) implements CommitSen
 
   static Command.Link linkOf(ClusterLevel level, CommitFiles.Name name) throws AshlarException {
     requireSupported(level, name);
-    if (!isPlain(name)) {
+    if (!Names.isPlain(name)) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
           "The cluster was upgraded while "

@@ -6,6 +6,8 @@ import dev.ashlar.client.internal.read.ExtentCache;
 import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Lease;
+import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -14,6 +16,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidate;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Pack;
 import dev.ashlar.protocol.message.MasterReply.PackFile;
 import dev.ashlar.protocol.message.MasterReply.PackFiles;
@@ -69,8 +72,20 @@ record PackCompaction(ClientServices services, Duration minAge) implements Compa
         }
       }
       if (!moves.isEmpty()) {
-        List<CommittedChunk> chunks = OldPackWriter.upload(services, target, contents);
-        var _ = OldPackWriter.submit(services, target.lease(), chunks, List.of(), moves);
+        ChunkUpload.Source content =
+            writer -> {
+              for (ByteBuffer file : contents) {
+                writer.write(file);
+              }
+            };
+        List<CommittedChunk> chunks =
+            new FixedChunkWrites(services).upload(target, end(moves), content);
+        Lease lease = target.lease();
+        Command commit =
+            new Command.CommitPack(
+                lease.inode(), lease.epoch(), chunks, List.of(), moves, false, new long[0]);
+        var _ = services.masters().submit(commit, MasterReply.Packed.class);
+        lease.releasedByCommit();
       }
     }
     if (unreadable != null) {

@@ -3,8 +3,10 @@ package dev.ashlar.protocol.internal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Repeats a call while its failure is {@code retryable}, and defines the classes of failures. */
 public record Retry(World world, Duration timeout, Predicate<AshlarException> retryable) {
@@ -39,6 +41,20 @@ public record Retry(World world, Duration timeout, Predicate<AshlarException> re
         return attempt.run();
       } catch (AshlarException e) {
         if (!retryable.test(e) || !deadline.pause()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Runs a call up to {@code attempts} times without a pause, and throws its last failure. */
+  public static <T extends @Nullable Object, E extends IOException> T times(
+      int attempts, Predicate<AshlarException> retryable, Calls.Call<T, E> call) throws E {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        return call.run();
+      } catch (IOException e) {
+        if (attempt >= attempts || !(e instanceof AshlarException known && retryable.test(known))) {
           throw e;
         }
       }
