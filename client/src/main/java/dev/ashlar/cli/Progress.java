@@ -1,22 +1,20 @@
 package dev.ashlar.cli;
 
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Counts the files and bytes of a long-running command. If standard error is a terminal, a
  * background thread shows them in a progress line, which {@link #close} erases. Thread-safe.
  */
 public final class Progress implements AutoCloseable {
-  private static final long REPAINT_MS = 200;
-  private static final long FIRST_PAINT_MS = 500;
+  private static final Duration REPAINT = Duration.ofMillis(200);
+  private static final long FIRST_PAINT_NS = 500_000_000;
   private static final int BAR = 24;
   private static final int MIN_BAR = 8;
 
@@ -29,9 +27,7 @@ public final class Progress implements AutoCloseable {
   private final AtomicLong doneFiles = new AtomicLong();
   private final AtomicLong totalFiles = new AtomicLong();
   private final ReentrantLock lock = new ReentrantLock();
-  private final Condition closing = lock.newCondition();
-  private final @Nullable Thread painter;
-  private boolean closed;
+  private final WorkerThread painter = new WorkerThread("progress");
   private int width;
 
   private Progress(String verb, Terminal terminal, LongSupplier clockNs) {
@@ -39,10 +35,9 @@ public final class Progress implements AutoCloseable {
     this.terminal = terminal;
     this.clockNs = clockNs;
     startNs = clockNs.getAsLong();
-    painter =
-        terminal.errIsTerminal()
-            ? Thread.ofVirtual().name("progress").start(this::paintUntilClosed)
-            : null;
+    if (terminal.errIsTerminal()) {
+      painter.every(REPAINT, this::paintIfDue);
+    }
   }
 
   /**
@@ -90,18 +85,12 @@ public final class Progress implements AutoCloseable {
     say("ashlar " + verb + ": warning: " + message);
   }
 
-  private void paintUntilClosed() {
+  private void paintIfDue() {
     lock.lock();
     try {
-      long pauseMs = FIRST_PAINT_MS;
-      while (!closed) {
-        if (!closing.await(pauseMs, TimeUnit.MILLISECONDS) && !closed) {
-          paint();
-        }
-        pauseMs = REPAINT_MS;
+      if (!painter.isStopped() && clockNs.getAsLong() - startNs >= FIRST_PAINT_NS) {
+        paint();
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the line stays as it is
     } finally {
       lock.unlock();
     }
@@ -180,15 +169,11 @@ public final class Progress implements AutoCloseable {
   public void close() {
     lock.lock();
     try {
-      closed = true;
-      closing.signalAll();
+      painter.stop();
       erase();
       terminal.err().flush();
     } finally {
       lock.unlock();
-    }
-    if (painter != null) {
-      painter.interrupt();
     }
   }
 }

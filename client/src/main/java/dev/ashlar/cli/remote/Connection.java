@@ -3,7 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.cli.internal.process.ExitHook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.StaleReads;
@@ -23,17 +23,14 @@ public final class Connection implements AutoCloseable {
   private static final String LOCAL = "127.0.0.1:" + ClientConfig.DEFAULT_PORT;
 
   private final AshlarFileSystem fs;
-  private final Thread stopHook;
+  private final ExitHook stopHook;
   private final OutageNotice notice;
   private volatile Runnable beforeStop = () -> {};
 
   private Connection(ClientConfig config, Invocation in) throws IOException {
     fs = AshlarFileSystem.connect(config, CredentialsOption.load(in));
     notice = new OutageNotice(fs, config, in.terminal().err());
-    stopHook = Thread.ofPlatform().name("close-session").unstarted(this::stop);
-    if (!ShutdownHook.running()) { // a mapping that is stopping may have to restart its gateway
-      Runtime.getRuntime().addShutdownHook(stopHook);
-    }
+    stopHook = ExitHook.add("close-session", this::stop);
   }
 
   /** Returns the options of every command that connects to a cluster. */
@@ -112,11 +109,8 @@ public final class Connection implements AutoCloseable {
   @Override
   public void close() {
     notice.close();
-    try {
-      Runtime.getRuntime().removeShutdownHook(stopHook);
-    } catch (IllegalStateException e) {
-      return; // the process is stopping: the hook closes the session
+    if (stopHook.cancel()) { // otherwise the hook closes the session
+      fs.close();
     }
-    fs.close();
   }
 }

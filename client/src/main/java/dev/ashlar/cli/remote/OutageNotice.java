@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.Optional;
@@ -12,36 +13,29 @@ final class OutageNotice implements AutoCloseable {
   private static final Duration QUIET = Duration.ofSeconds(1);
   private static final Duration POLL = Duration.ofMillis(100);
 
-  private final Thread thread;
+  private final WorkerThread worker = new WorkerThread("outage-notice");
+  private boolean notified;
 
   OutageNotice(AshlarFileSystem fs, ClientConfig config, PrintStream err) {
-    thread = Thread.ofPlatform().name("outage-notice").daemon().start(() -> watch(fs, config, err));
+    worker.every(POLL, () -> check(fs, config, err));
   }
 
-  private static void watch(AshlarFileSystem fs, ClientConfig config, PrintStream err) {
-    boolean notified = false;
-    try {
-      while (true) {
-        Thread.sleep(POLL);
-        Optional<String> outage = fs.outage(QUIET);
-        if (outage.isPresent() && !notified) {
-          err.println(
-              Terminal.harmless(
-                  "ashlar: waiting for the cluster at "
-                      + String.join(",", config.masters())
-                      + ", still trying ("
-                      + outage.get()
-                      + ")"));
-        }
-        notified = outage.isPresent();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+  private void check(AshlarFileSystem fs, ClientConfig config, PrintStream err) {
+    Optional<String> outage = fs.outage(QUIET);
+    if (outage.isPresent() && !notified) {
+      err.println(
+          Terminal.harmless(
+              "ashlar: waiting for the cluster at "
+                  + String.join(",", config.masters())
+                  + ", still trying ("
+                  + outage.get()
+                  + ")"));
     }
+    notified = outage.isPresent();
   }
 
   @Override
   public void close() {
-    thread.interrupt();
+    worker.stop();
   }
 }

@@ -2,6 +2,7 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.Program;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Retry;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -49,9 +50,9 @@ public final class Tasks {
     boolean started = false;
     try {
       if (!stopped()) {
-        Thread.ofVirtual()
-            .name("transfer")
-            .start(() -> {
+        RealWorld.INSTANCE.startLight(
+            "transfer",
+            () -> {
               try {
                 guard(label, task);
               } finally {

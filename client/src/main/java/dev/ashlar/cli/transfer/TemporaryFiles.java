@@ -1,5 +1,6 @@
 package dev.ashlar.cli.transfer;
 
+import dev.ashlar.cli.internal.process.ExitHook;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,12 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class TemporaryFiles implements AutoCloseable {
   private final Set<Path> unfinished = ConcurrentHashMap.newKeySet();
-  private final Thread stopHook =
-      Thread.ofPlatform().name("remove-unfinished").unstarted(this::removeAll);
-
-  TemporaryFiles() {
-    Runtime.getRuntime().addShutdownHook(stopHook);
-  }
+  private final ExitHook stopHook = ExitHook.add("remove-unfinished", this::removeAll);
 
   /** Registers and returns an unused name in the target's directory. */
   Path beside(Path target) throws IOException {
@@ -52,11 +48,8 @@ final class TemporaryFiles implements AutoCloseable {
 
   @Override
   public void close() {
-    try {
-      Runtime.getRuntime().removeShutdownHook(stopHook);
-    } catch (IllegalStateException e) {
-      return; // the process is stopping: the hook removes them
+    if (stopHook.cancel()) { // otherwise the hook removes them
+      removeAll();
     }
-    removeAll();
   }
 }

@@ -8,6 +8,7 @@ import static java.nio.file.StandardWatchEventKinds.OVERFLOW;
 import dev.ashlar.client.ChangeWatcher;
 import dev.ashlar.client.FileChange;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.file.ClosedWatchServiceException;
@@ -58,7 +59,7 @@ final class ClusterWatchService implements WatchService {
       ChangeWatcher watcher =
           Errors.call(path, () -> fs.posix().watch(Attr.ROOT, ChangeWatcher.Scope.TREE, true));
       feed = watcher;
-      Thread.ofVirtual().name("ashlar-watch").start(() -> follow(watcher));
+      RealWorld.INSTANCE.startLight("ashlar-watch", () -> follow(watcher));
     }
     Key key = keys.computeIfAbsent(Lookup.directory(path), inode -> new Key(path, inode));
     key.kinds = kinds;

@@ -1,8 +1,8 @@
 package dev.ashlar.csi;
 
 import dev.ashlar.cli.Program;
-import dev.ashlar.linux.BackgroundCall;
 import dev.ashlar.linux.Programs;
+import dev.ashlar.protocol.internal.BackgroundCall;
 import java.io.IOException;
 import java.time.Duration;
 import org.slf4j.Logger;

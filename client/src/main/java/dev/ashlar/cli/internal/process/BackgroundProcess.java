@@ -37,18 +37,17 @@ public final class BackgroundProcess {
       builder.directory(Path.of("/").toFile()); // keeps no other mount busy
     }
     Process process = builder.redirectErrorStream(true).start();
-    Thread cancel =
-        Thread.ofPlatform()
-            .name("cancel-start")
-            .unstarted(() -> {
+    ExitHook kill =
+        ExitHook.add(
+            "cancel-start",
+            () -> {
               process.descendants().forEach(ProcessHandle::destroy);
               process.destroy();
             });
-    Runtime.getRuntime().addShutdownHook(cancel);
+
     try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
       for (String line = output.readLine(); line != null; line = output.readLine()) {
-        if (ready.test(line)) {
-          Runtime.getRuntime().removeShutdownHook(cancel);
+        if (ready.test(line) && kill.cancel()) {
           onReady.accept(line);
           return ExitCode.GOOD;
         }

@@ -1,5 +1,6 @@
 package dev.ashlar.cli.internal.process;
 
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.lang.management.BufferPoolMXBean;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
@@ -32,10 +33,6 @@ public final class GarbageLimit {
 
   /** Watches the heap and the direct buffers until the process ends. */
   public static void start(long memoryBytes) {
-    Thread.ofPlatform().daemon().name("garbage-limit").start(() -> watch(memoryBytes));
-  }
-
-  private static void watch(long memoryBytes) {
     Runtime runtime = Runtime.getRuntime();
     List<BufferPoolMXBean> pools = ManagementFactory.getPlatformMXBeans(BufferPoolMXBean.class);
     LongSupplier used =
@@ -44,14 +41,7 @@ public final class GarbageLimit {
                 - runtime.freeMemory()
                 + pools.stream().mapToLong(BufferPoolMXBean::getMemoryUsed).sum();
     GarbageLimit limit = new GarbageLimit(memoryBytes, used, System::gc);
-    try {
-      while (true) {
-        Thread.sleep(POLL);
-        limit.check();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    new WorkerThread("garbage-limit").every(POLL, limit::check);
   }
 
   /** Runs a full collection if memory use exceeds the live data by the allowed garbage. */

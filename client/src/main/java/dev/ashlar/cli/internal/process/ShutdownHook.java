@@ -1,14 +1,14 @@
 package dev.ashlar.cli.internal.process;
 
 import dev.ashlar.cli.ExitCode;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.util.Arrays;
 import java.util.concurrent.CountDownLatch;
 import org.slf4j.LoggerFactory;
 
 /** Turns SIGTERM and SIGINT into an orderly stop with exit code 0. One per process. */
 public final class ShutdownHook {
-  private static final Thread THREAD =
-      Thread.ofPlatform().name("stop").unstarted(ShutdownHook::stop);
+  private static final Thread THREAD = WorkerThread.factory("stop").newThread(ShutdownHook::stop);
   private static volatile Stop action = () -> {};
   private static volatile boolean running;
   private static boolean installed;

@@ -6,6 +6,7 @@ import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import java.util.ArrayDeque;
@@ -66,7 +67,7 @@ public final class SmallFileCommitter {
       return;
     }
     if (!running) {
-      var _ = services.world().start("ashlar-client-small-files", this::run);
+      new WorkerThread(services.world(), "ashlar-client-small-files").start(this::run);
       running = true; // only now, because starting the thread may fail
     }
     waiting.add(file);

@@ -9,6 +9,7 @@ import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -114,7 +115,7 @@ final class OperationQueue {
       return ++last;
     }
     if (!running) {
-      var _ = services.world().start("ashlar-client-operations", this::run);
+      new WorkerThread(services.world(), "ashlar-client-operations").start(this::run);
       running = true;
     }
     if (last == committed) {

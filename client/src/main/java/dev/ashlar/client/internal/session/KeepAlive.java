@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.session;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.ExtentRequest.Pin;
 import dev.ashlar.protocol.message.MasterReply;
@@ -14,7 +15,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +29,7 @@ public final class KeepAlive implements AutoCloseable {
   private final World world;
   private final MasterClient masters;
   private final Duration interval;
-  private final World.Signal closing;
+  private final WorkerThread worker;
   private final Set<Long> leases = new HashSet<>();
   private final Set<Long> lost = new HashSet<>();
 
@@ -43,12 +43,11 @@ public final class KeepAlive implements AutoCloseable {
   private final Map<Long, Runnable> onLapse = new HashMap<>();
 
   private @Nullable Long allRenewedNs;
-  private World.@Nullable Running thread;
-  private boolean closed;
+  private boolean renewing;
 
   public KeepAlive(World world, MasterClient masters, Duration interval) {
     this.world = world;
-    this.closing = world.signal();
+    this.worker = new WorkerThread(world, "ashlar-client-keepalive");
     this.masters = masters;
     this.interval = interval;
   }
@@ -105,8 +104,9 @@ public final class KeepAlive implements AutoCloseable {
   }
 
   private void start() {
-    if (thread == null && !closed) {
-      thread = world.start("ashlar-client-keepalive", this::run);
+    if (!renewing && !worker.isStopped()) {
+      worker.start(this::run);
+      renewing = true;
     }
   }
 
@@ -114,11 +114,10 @@ public final class KeepAlive implements AutoCloseable {
     boolean holding = true;
     while (holding) {
       try {
-        var _ = closing.await(interval.toNanos());
-        holding = renewAll();
+        holding = worker.pause(interval.toNanos()) && renewAll();
       } catch (InterruptedException e) {
         synchronized (this) {
-          thread = null;
+          renewing = false;
         }
         return;
       } catch (OutOfMemoryError e) {
@@ -132,8 +131,8 @@ public final class KeepAlive implements AutoCloseable {
     long[] epochs;
     List<Pin> held;
     synchronized (this) {
-      if (closed || (leases.isEmpty() && pins.isEmpty())) {
-        thread = null;
+      if (leases.isEmpty() && pins.isEmpty()) {
+        renewing = false;
         return false;
       }
       epochs = leases.stream().mapToLong(Long::longValue).toArray();
@@ -173,15 +172,9 @@ public final class KeepAlive implements AutoCloseable {
 
   @Override
   public void close() {
-    World.Running running;
     synchronized (this) {
-      closed = true;
-      closing.raise();
-      running = thread;
+      worker.interrupt();
     }
-    if (running != null) {
-      running.interrupt();
-      var _ = running.join(TimeUnit.SECONDS.toMillis(10));
-    }
+    var _ = worker.join(Duration.ofSeconds(10));
   }
 }

@@ -2,12 +2,13 @@ package dev.ashlar.protocol.access;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.Credentials;
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -18,7 +19,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class RevocationFeed implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RevocationFeed.class);
-  private static final long INTERVAL_NS = TimeUnit.SECONDS.toNanos(1);
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
 
   /** Answers with {@link SecurityReply.Revocations}. */
   public interface Source {
@@ -27,9 +28,7 @@ public final class RevocationFeed implements AutoCloseable {
 
   private final @Nullable Credentials credentials;
   private final Source source;
-  private final World.Signal closing;
-  private final World world;
-  private volatile World.@Nullable Running thread;
+  private final WorkerThread worker;
   private volatile long digest;
   private volatile boolean loaded;
 
@@ -37,13 +36,12 @@ public final class RevocationFeed implements AutoCloseable {
   public RevocationFeed(@Nullable Credentials credentials, Source source, World world) {
     this.credentials = credentials;
     this.source = source;
-    this.world = world;
-    closing = world.signal();
+    worker = new WorkerThread(world, "ashlar-revocations");
   }
 
   public void start() {
     if (credentials != null) {
-      thread = world.start("ashlar-revocations", this::run);
+      worker.every(INTERVAL, this::refresh);
     }
   }
 
@@ -82,23 +80,8 @@ public final class RevocationFeed implements AutoCloseable {
     return loaded;
   }
 
-  private void run() {
-    try {
-      while (!closing.await(INTERVAL_NS)) {
-        refresh();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
   @Override
   public void close() {
-    closing.raise();
-    World.Running running = thread;
-    if (running != null) {
-      running.interrupt();
-      var _ = running.join(TimeUnit.SECONDS.toMillis(5));
-    }
+    var _ = worker.interrupt().join(Duration.ofSeconds(5));
   }
 }

@@ -17,20 +17,10 @@ public final class JobReporter implements AutoCloseable {
   /** The interval after a refusal. Restricted credentials and older masters cannot use reports. */
   private static final Duration REFUSED_PERIOD = Duration.ofMinutes(10);
 
-  private final Thread thread;
+  private final WorkerThread worker;
 
   public JobReporter(Callable<?> send) {
-    thread = Thread.ofVirtual().name("job-reporter").start(() -> run(send));
-  }
-
-  private static void run(Callable<?> send) {
-    try {
-      while (true) {
-        Thread.sleep(attempt(send));
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    worker = new WorkerThread("job-reporter").repeat(PERIOD, () -> attempt(send));
   }
 
   private static Duration attempt(Callable<?> send) throws InterruptedException {
@@ -51,6 +41,6 @@ public final class JobReporter implements AutoCloseable {
 
   @Override
   public void close() {
-    thread.interrupt();
+    worker.interrupt();
   }
 }

@@ -2,6 +2,7 @@ package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.TlsFailure;
 import io.netty.bootstrap.Bootstrap;
@@ -175,7 +176,7 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
     if (address.isLiteral()) {
       resolve();
     } else {
-      Thread.ofVirtual().name("ashlar-resolve-" + address.host()).start(this::resolve);
+      RealWorld.INSTANCE.startLight("ashlar-resolve-" + address.host(), this::resolve);
     }
   }
 

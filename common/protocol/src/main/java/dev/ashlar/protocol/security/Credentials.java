@@ -2,6 +2,7 @@ package dev.ashlar.protocol.security;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.WorkerThread;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
@@ -68,7 +69,7 @@ public final class Credentials {
           e);
     }
     WeakReference<Credentials> reference = new WeakReference<>(credentials);
-    Thread.ofPlatform().name("ashlar-credentials").daemon().start(() -> poll(reference));
+    new WorkerThread("ashlar-credentials").start(() -> poll(reference));
     return credentials;
   }
 

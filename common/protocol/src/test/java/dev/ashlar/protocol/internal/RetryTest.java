@@ -53,6 +53,16 @@ class RetryTest {
   }
 
   @Test
+  void countedRetryStopsAtItsLimitAndAtOtherFailures() throws Exception {
+    ErrorCode timeout = ErrorCode.TIMEOUT;
+    assertEquals("done", Retry.times(3, Retry::isOutage, failing(timeout, timeout)));
+    assertThrows(
+        AshlarException.class, () -> Retry.times(2, Retry::isOutage, failing(timeout, timeout)));
+    assertThrows(
+        AshlarException.class, () -> Retry.times(3, Retry::isOutage, failing(ErrorCode.EXISTS)));
+  }
+
+  @Test
   void backoffDoublesUpToItsLimit() {
     Backoff backoff = new Backoff(10, 50);
     assertEquals(

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.internal.process.PidFile;
-import dev.ashlar.linux.BackgroundCall;
+import dev.ashlar.protocol.internal.BackgroundCall;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import java.io.BufferedReader;

@@ -1,5 +1,6 @@
-package dev.ashlar.linux;
+package dev.ashlar.protocol.internal;
 
+import dev.ashlar.protocol.RealWorld;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -15,7 +16,7 @@ public final class BackgroundCall<T> implements AutoCloseable {
 
   public BackgroundCall(String threadName, Callable<T> call) {
     task = new FutureTask<>(call);
-    Thread.ofVirtual().name(threadName).start(task);
+    RealWorld.INSTANCE.startLight(threadName, task);
   }
 
   /**
