@@ -11,6 +11,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RevocationFeed;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -362,7 +363,8 @@ public final class ChunkServer implements AutoCloseable {
   private MasterRequest.Heartbeat heartbeat(HeartbeatOutbox.Batch batch) {
     List<DiskDir> dirs = nextDisks.getAndSet(null);
     for (ServedDisk d : dirs == null ? List.<ServedDisk>of() : disks.reconfigure(dirs)) {
-      var _ = world.start(config.name() + "-release-" + DiskName.id(d.id()), () -> release(d));
+      new WorkerThread(world, config.name() + "-release-" + DiskName.id(d.id()))
+          .start(() -> release(d));
     }
     disks.reopenDamaged(this::release);
     startDiskMonitors();

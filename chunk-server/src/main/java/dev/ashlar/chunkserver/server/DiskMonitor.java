@@ -6,11 +6,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,7 +22,7 @@ import org.slf4j.LoggerFactory;
 final class DiskMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(DiskMonitor.class);
 
-  private static final long STOP_MS = 10_000;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   private final ServedDisk disk;
   private final Timing timing;
@@ -29,12 +30,11 @@ final class DiskMonitor {
   private final StampWriter stamps;
   private final HeartbeatOutbox outbox;
   private final Runnable onStateChange;
-  private final String name;
+
   private final World world;
-  private final World.Signal stop;
+  private final WorkerThread worker;
   private final LongSupplier clockMs;
-  private volatile boolean stopping;
-  private World.@Nullable Running thread;
+
   private volatile long aliveNs;
 
   /** When {@link #detectHang} last ran. */
@@ -57,7 +57,7 @@ final class DiskMonitor {
       Runnable onStateChange,
       World world) {
     this.world = world;
-    stop = world.signal();
+    worker = new WorkerThread(world, server + "-disk-" + DiskName.id(disk.id()));
     aliveNs = world.nanoTime();
     watchedNs = aliveNs;
     graceUntilNs = aliveNs;
@@ -75,7 +75,6 @@ final class DiskMonitor {
             timing.scrubBytesPerSecond(),
             clockMs,
             outbox::bad);
-    name = server + "-disk-" + DiskName.id(disk.id());
   }
 
   /** A clock that starts at the wall clock but never goes back, which would delay a scrub. */
@@ -85,7 +84,7 @@ final class DiskMonitor {
   }
 
   void start() {
-    thread = world.start(name, this::run);
+    worker.start(this::run);
   }
 
   /**
@@ -95,9 +94,8 @@ final class DiskMonitor {
    */
   void detectHang() {
     long hang = timing.diskHang().toNanos();
-    World.Running t = thread;
     long silent =
-        Math.max(t != null && t.alive() ? world.nanoTime() - aliveNs : 0, disk.store().busyNs());
+        Math.max(worker.isAlive() ? world.nanoTime() - aliveNs : 0, disk.store().busyNs());
     long now = world.nanoTime(); // read last, so that a pause between the reads is detected
     if (now - watchedNs > timing.heartbeat().toNanos() + hang / 2) {
       // The whole process was paused, so the threads' silence says nothing about the disk.
@@ -109,16 +107,13 @@ final class DiskMonitor {
         hangs ? "has not responded for " + TimeUnit.NANOSECONDS.toSeconds(silent) + " s" : "");
   }
 
-  private void run() {
+  private void run() throws InterruptedException {
     try {
       scrub.resume();
-      boolean end = false;
-      while (!end && !stopping) {
+      while (!worker.isStopped()) {
         aliveNs = world.nanoTime();
-        end = checkAndScrub();
+        checkAndScrub();
       }
-    } catch (InterruptedException e) {
-      LOG.debug("The monitor of the disk in {} was interrupted", disk.path());
     } finally {
       if (reportedState != DiskState.FAILED && !disk.isForeign()) {
         stamps.flush();
@@ -127,22 +122,19 @@ final class DiskMonitor {
     }
   }
 
-  /**
-   * Runs one health check and scrubs until the next is due. Returns true if the monitor should
-   * stop.
-   */
-  private boolean checkAndScrub() throws InterruptedException {
+  /** Runs one health check and scrubs until the next is due. */
+  private void checkAndScrub() throws InterruptedException {
     try {
       checkHealth();
-      return scrubUntil(world.nanoTime() + timing.diskCheck().toNanos());
+      scrubUntil(world.nanoTime() + timing.diskCheck().toNanos());
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
       // A bug or lack of memory is not a disk fault, and the disk must stay monitored.
       LOG.error("Monitoring of the disk in {} continues after an error", disk.path(), e);
-      return stop.await(timing.diskCheck().toNanos());
+      var _ = worker.pause(timing.diskCheck().toNanos());
     }
   }
 
-  private boolean scrubUntil(long untilNs) throws InterruptedException {
+  private void scrubUntil(long untilNs) throws InterruptedException {
     while (scrubbing
         && reportedState != DiskState.FAILED
         && !disk.isForeign()
@@ -154,14 +146,14 @@ final class DiskMonitor {
               Math.min(
                   untilNs - aliveNs,
                   TimeUnit.MILLISECONDS.toNanos(scrub.nextMs() - clockMs.getAsLong())));
-      if (stop.await(waitNs)) {
-        return true;
+      if (!worker.pause(waitNs)) {
+        return;
       }
       if (scrub.nextMs() <= clockMs.getAsLong()) {
         scrubbing = scrub();
       }
     }
-    return stop.await(Math.max(0, untilNs - world.nanoTime()));
+    var _ = worker.pause(Math.max(0, untilNs - world.nanoTime()));
   }
 
   private void checkHealth() {
@@ -212,9 +204,6 @@ final class DiskMonitor {
 
   /** Stops the thread and waits a limited time. Returns whether it has ended. */
   boolean stop() {
-    stopping = true;
-    stop.raise();
-    World.Running t = thread;
-    return t == null || t.join(STOP_MS);
+    return worker.stop().join(STOP_TIMEOUT);
   }
 }

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
@@ -253,8 +254,8 @@ final class DiskSet implements AutoCloseable {
   private Opening beginOpening(DiskDir dir, Runnable first) {
     Opening opening = new Opening(dir, new FormatGate(dir, inspector, world));
     openings.add(opening);
-    var _ =
-        world.start(server + "-open-" + dir.path().getFileName(), () -> opening.run(first, opener));
+    new WorkerThread(world, server + "-open-" + dir.path().getFileName())
+        .start(() -> opening.run(first, opener));
     return opening;
   }
 
@@ -330,7 +331,7 @@ final class DiskSet implements AutoCloseable {
     }
     if (!openings.contains(opening)) {
       // Closing can be slow, and every heartbeat needs this lock.
-      var _ = world.start("close-" + opening.dir.path().getFileName(), store::close);
+      new WorkerThread(world, "close-" + opening.dir.path().getFileName()).start(store::close);
       return;
     }
     for (ServedDisk d : disks) {
@@ -340,7 +341,7 @@ final class DiskSet implements AutoCloseable {
                 + d.path()
                 + ", which is served: remove one of them from this server";
         LOG.error("{} {}", opening.dir.path(), opening.refused);
-        var _ = world.start("close-" + opening.dir.path().getFileName(), store::close);
+        new WorkerThread(world, "close-" + opening.dir.path().getFileName()).start(store::close);
         return;
       }
     }
@@ -525,13 +526,14 @@ final class DiskSet implements AutoCloseable {
   synchronized void end() {
     closed = true;
     openings.forEach(o -> o.gate.close());
-    List<World.Running> ends = new ArrayList<>();
+    List<WorkerThread> ends = new ArrayList<>();
     for (ServedDisk d : disks) {
-      ends.add(world.start(server + "-end-" + DiskName.id(d.id()), d.store()::end));
+      ends.add(
+          new WorkerThread(world, server + "-end-" + DiskName.id(d.id())).start(d.store()::end));
     }
     long untilNs = world.nanoTime() + STOP_TIMEOUT.toNanos();
-    for (World.Running end : ends) {
-      var _ = end.join(Math.max(1, Duration.ofNanos(untilNs - world.nanoTime()).toMillis()));
+    for (WorkerThread end : ends) {
+      var _ = end.join(Duration.ofNanos(untilNs - world.nanoTime()));
     }
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.FailoverWatch;
@@ -13,7 +14,6 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,11 +50,11 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   private final LeaderFinder finder;
   private final FailoverWatch failover;
   private final World.Signal heartbeatRequested;
-  private World.@Nullable Running thread;
+  private final WorkerThread worker;
   private int starting = STARTUP_ATTEMPTS;
   private long nextPauseNs;
   private boolean rebuilding;
-  private volatile boolean stopping;
+
   private volatile String leader = "";
   private volatile boolean connected;
   private volatile boolean leaderTooOld;
@@ -73,6 +73,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     this.world = world;
     heartbeatRequested = world.signal();
     server = config.name();
+    worker = new WorkerThread(world, server + "-heartbeat", heartbeatRequested);
     this.client = client;
     period = config.timing().heartbeat();
     nextPauseNs = period.toNanos();
@@ -84,7 +85,8 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   }
 
   void start() {
-    thread = world.start(server + "-heartbeat", this::run);
+    // No error may end the heartbeats, or the masters would give up on all disks of this server.
+    worker.repeat(period, this::heartbeatAndWait);
   }
 
   /** Requests an immediate heartbeat. */
@@ -97,20 +99,12 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     return connected;
   }
 
-  private void run() {
-    try {
-      while (!stopping) {
-        var _ = heartbeatRequested.await(0);
-        if (heartbeatOrLog()) {
-          requestHeartbeat();
-        }
-        if (heartbeatRequested.await(pauseNs())) {
-          world.sleep(TimeUnit.MILLISECONDS.toNanos(BATCH_DELAY_MS));
-        }
-      }
-    } catch (InterruptedException e) {
-      LOG.debug("{} stops its heartbeats", server);
+  private Duration heartbeatAndWait() throws InterruptedException {
+    boolean more = sendHeartbeat();
+    if (more || (!worker.isStopped() && heartbeatRequested.await(pauseNs()))) {
+      world.sleep(TimeUnit.MILLISECONDS.toNanos(BATCH_DELAY_MS));
     }
+    return Duration.ZERO;
   }
 
   /**
@@ -126,20 +120,10 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
     return Math.min(period.toNanos(), STARTUP_INTERVAL_NS);
   }
 
-  /** No error may end the heartbeats, or the masters would give up on all disks of this server. */
-  private boolean heartbeatOrLog() {
-    try {
-      return sendHeartbeat();
-    } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-      LOG.error("{}: heartbeat failed unexpectedly, will retry", server, e);
-      return false;
-    }
-  }
-
   /** Sends one heartbeat to the leader. Returns whether the outbox holds more to send. */
   private boolean sendHeartbeat() {
     AshlarException last = null;
-    for (int n = 0; n < 2 * finder.size() && !stopping; n++) {
+    for (int n = 0; n < 2 * finder.size() && !worker.isStopped(); n++) {
       HeartbeatOutbox.Batch batch = outbox.next();
       String master = finder.current();
       try {
@@ -176,7 +160,7 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
       }
     }
     // Masters may start later than this server, so warn only after the fast startup retries.
-    if ((!leader.isEmpty() || starting == 1) && last != null && !stopping) {
+    if ((!leader.isEmpty() || starting == 1) && last != null && !worker.isStopped()) {
       LOG.warn("{} cannot reach the leader, will retry: {}", server, last.getMessage());
     }
     leader = "";
@@ -244,11 +228,6 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
   /** Stops the thread. Close the RPC client first, so that the thread does not wait for a reply. */
   @Override
   public void close() {
-    stopping = true;
-    requestHeartbeat();
-    World.Running t = thread;
-    if (t != null) {
-      var _ = t.join(5_000);
-    }
+    var _ = worker.stop().join(Duration.ofSeconds(5));
   }
 }

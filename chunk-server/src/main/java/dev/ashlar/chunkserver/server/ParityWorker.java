@@ -6,6 +6,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
@@ -19,45 +21,37 @@ final class ParityWorker {
   /** The retry delay after a bug, or if the leader's release is too old to locate chunks. */
   private static final long LONG_RETRY_MS = 60_000;
 
-  private static final long STOP_MS = 5_000;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
   private final ServedDisk disk;
   private final LongSupplier clockMs;
-  private final World.Signal stop;
-  private final World.Running thread;
+  private final WorkerThread worker;
 
   /** Starts the thread. */
   ParityWorker(ChunkServerConfig config, ServedDisk disk, ParityRepair repair, World world) {
     this.disk = disk;
     clockMs = DiskMonitor.steadyClockMs(world);
-    stop = world.signal();
+    worker = new WorkerThread(world, config.name() + "-parity-" + DiskName.id(disk.id()));
     ChunkServerConfig.Timing timing = config.timing();
-    thread =
-        world.start(
-            config.name() + "-parity-" + DiskName.id(disk.id()),
-            () ->
-                run(
-                    new ParityScrub(
-                        disk.path(),
-                        disk.store(),
-                        timing.scrubPeriod(),
-                        timing.scrubBytesPerSecond(),
-                        clockMs,
-                        repair)));
+    worker.start(() ->
+        run(
+            new ParityScrub(
+                disk.path(),
+                disk.store(),
+                timing.scrubPeriod(),
+                timing.scrubBytesPerSecond(),
+                clockMs,
+                repair)));
   }
 
-  private void run(ParityScrub scrub) {
-    try {
-      long waitMs = 0;
-      while (!stop.await(TimeUnit.MILLISECONDS.toNanos(waitMs))) {
-        waitMs = disk.isForeign() ? POLL_MS : runOnce(scrub);
-        disk.scrub().parity(scrub.report());
-      }
-      if (!disk.isForeign()) {
-        scrub.save();
-      }
-    } catch (InterruptedException e) {
-      LOG.debug("The parity scrub of {} was interrupted", disk.path());
+  private void run(ParityScrub scrub) throws InterruptedException {
+    long waitMs = 0;
+    while (worker.pause(TimeUnit.MILLISECONDS.toNanos(waitMs))) {
+      waitMs = disk.isForeign() ? POLL_MS : runOnce(scrub);
+      disk.scrub().parity(scrub.report());
+    }
+    if (!disk.isForeign()) {
+      scrub.save();
     }
   }
 
@@ -81,7 +75,6 @@ final class ParityWorker {
 
   /** Returns whether the thread ended in time. */
   boolean stop() {
-    stop.raise();
-    return thread.join(STOP_MS);
+    return worker.stop().join(STOP_TIMEOUT);
   }
 }

@@ -21,6 +21,7 @@ import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.ChunkReply.Blocks;
@@ -34,6 +35,7 @@ import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -49,7 +51,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class DiskStore implements BlockStore {
   private static final Logger LOG = LoggerFactory.getLogger(DiskStore.class);
-  private static final long CLOSE_MILLIS = 10_000;
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
   private final DiskHome directory;
   private final DiskIo io;
@@ -63,7 +65,7 @@ public final class DiskStore implements BlockStore {
   private final DiskLoop loop;
   private final Mount mount;
   private volatile byte[] stamp;
-  private World.@Nullable Running thread;
+  private @Nullable WorkerThread thread;
   private volatile @Nullable AshlarException failure;
   private final AtomicBoolean closed = new AtomicBoolean();
 
@@ -90,7 +92,7 @@ public final class DiskStore implements BlockStore {
   }
 
   private void start() {
-    thread = world.start("disk-" + directory.path().getFileName(), loop);
+    thread = new WorkerThread(world, "disk-" + directory.path().getFileName()).start(loop::run);
   }
 
   /**
@@ -401,8 +403,8 @@ public final class DiskStore implements BlockStore {
 
   private boolean ended() {
     queue.end();
-    World.Running t = thread;
-    boolean ended = t == null || t.join(CLOSE_MILLIS);
+    WorkerThread t = thread;
+    boolean ended = t == null || t.join(CLOSE_TIMEOUT);
     queue.close(
         new AshlarException(ErrorCode.UNAVAILABLE, "Disk " + DiskName.id(diskId()) + " is closed"));
     if (!ended) {

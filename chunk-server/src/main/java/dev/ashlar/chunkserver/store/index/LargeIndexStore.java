@@ -7,8 +7,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
@@ -34,20 +36,20 @@ public final class LargeIndexStore implements OrderedStore {
   /** The sweep alternates between reading and pausing for this long. */
   private static final long TURN_NS = 200_000_000;
 
-  private static final long STOP_MS = 10_000;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   private final World world = RealWorld.INSTANCE;
-  private final World.Signal stop = world.signal();
+  private final WorkerThread worker = new WorkerThread(world, "index-verify");
   private final Path path;
   private final PageProbe probe;
   private final LmdbFile file;
   private final LmdbFile.Tree table;
   private final LmdbStore store;
   private final Runnable unpin;
-  private World.@Nullable Running thread;
+  private boolean started;
   private long turnStartNs;
   private volatile boolean probing = true;
-  private volatile boolean closed;
+
   private volatile @Nullable IOException failure;
 
   public static boolean isLarge(Path file) {
@@ -129,8 +131,9 @@ public final class LargeIndexStore implements OrderedStore {
   @Override
   public boolean verified() throws IOException {
     requireIntact();
-    if (probing && thread == null) {
-      thread = world.start("index-verify", this::sweep);
+    if (probing && !started) {
+      worker.start(this::sweep);
+      started = true;
     }
     return !probing;
   }
@@ -159,13 +162,13 @@ public final class LargeIndexStore implements OrderedStore {
   private void takeTurns() {
     try {
       if (world.nanoTime() - turnStartNs >= TURN_NS) {
-        var _ = stop.await(TURN_NS);
+        var _ = worker.pause(TURN_NS);
         turnStartNs = world.nanoTime();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    if (closed) {
+    if (worker.isStopped()) {
       throw new CancellationException();
     }
   }
@@ -270,11 +273,7 @@ public final class LargeIndexStore implements OrderedStore {
 
   @Override
   public void close() {
-    closed = true;
-    stop.raise();
-    if (thread != null) {
-      var _ = thread.join(STOP_MS);
-    }
+    var _ = worker.stop().join(STOP_TIMEOUT);
     failure = new IndexException("The index " + path + " is closed", null);
     endProbing();
     store.close();
