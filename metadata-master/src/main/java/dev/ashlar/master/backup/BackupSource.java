@@ -7,6 +7,7 @@ import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
 import dev.ashlar.protocol.message.RecoveryReply.BackupPage;
 import dev.ashlar.protocol.message.RecoveryReply.Row;
@@ -36,8 +37,7 @@ public final class BackupSource implements AutoCloseable {
 
   private final KeyValueStore store;
   private final ScheduledThreadPoolExecutor thread =
-      new ScheduledThreadPoolExecutor(
-          1, Thread.ofPlatform().name("metadata-backup").daemon().factory());
+      new ScheduledThreadPoolExecutor(1, WorkerThread.factory("metadata-backup"));
   private final Map<Long, View> views = new LinkedHashMap<>();
 
   /** The transaction is open unless the page is the last one. */

@@ -6,8 +6,9 @@ import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.rpc.RpcSender;
-import java.util.concurrent.TimeUnit;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,7 +20,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class LeadershipMonitor implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeadershipMonitor.class);
-  private static final long ROLE_POLL_MS = 50;
+  private static final Duration ROLE_POLL = Duration.ofMillis(50);
   private static final long DUTY_INTERVAL_NS = 500_000_000L;
 
   /** Wake-up requests within this interval share one run. */
@@ -31,11 +32,15 @@ public final class LeadershipMonitor implements AutoCloseable {
   private final RpcSender toMasters;
   private final RpcSender toServers;
   private final World world;
-  private final World.Signal wakeUps;
+
   private final PauseDetector pauseDetector;
-  private final World.Running pauseThread;
-  private final World.Running thread;
-  private volatile boolean running = true;
+  private final WorkerThread pauseThread;
+  private final WorkerThread dutyThread;
+  private long nextRunNs;
+
+  /** Stays set until the requested run begins. */
+  private volatile boolean runRequested;
+
   private volatile @Nullable Leader leader;
 
   public LeadershipMonitor(
@@ -50,21 +55,13 @@ public final class LeadershipMonitor implements AutoCloseable {
     this.identity = identity;
     this.metadata = metadata;
     world = metadata.world();
-    wakeUps = world.signal();
-    pauseDetector = new PauseDetector(world::nanoTime);
-    pauseThread = world.start(config.name() + "-pulse", this::tickPauseDetector);
-    thread = world.start(config.name() + "-duties", this::run);
-  }
 
-  private void tickPauseDetector() {
-    try {
-      while (running) {
-        world.sleep(PauseDetector.TICK_NS);
-        pauseDetector.tick();
-      }
-    } catch (InterruptedException e) {
-      LOG.debug("{} stopped its pause detector", config.name());
-    }
+    pauseDetector = new PauseDetector(world::nanoTime);
+    pauseThread =
+        new WorkerThread(world, config.name() + "-pulse")
+            .every(Duration.ofNanos(PauseDetector.TICK_NS), pauseDetector::tick);
+    dutyThread = new WorkerThread(world, config.name() + "-duties");
+    dutyThread.every(ROLE_POLL, this::runDutiesIfDue);
   }
 
   /** Returns the current term's leader, or null unless this master leads and is ready to serve. */
@@ -74,33 +71,26 @@ public final class LeadershipMonitor implements AutoCloseable {
     return l != null && r.isLeader() && r.term() == l.term() ? l : null;
   }
 
-  private void run() {
-    long next = world.nanoTime();
-    boolean runRequested = false; // stays set until the requested run has happened
-    while (running) {
-      try {
-        runRequested |= wakeUps.await(TimeUnit.MILLISECONDS.toNanos(ROLE_POLL_MS));
-        long now = world.nanoTime();
-        if (followRole()) {
-          next = now;
-        }
-        Leader l = leader;
-        if (l != null
-            && (now - next >= 0
-                || runRequested && now - next >= MIN_RUN_INTERVAL_NS - DUTY_INTERVAL_NS)) {
-          next = now + DUTY_INTERVAL_NS;
-          runRequested = false;
-          l.duties().run();
-        }
-      } catch (InterruptedException e) {
-        return;
-      } catch (AshlarException e) {
-        LOG.info("{} cannot serve as leader yet: {}", config.name(), e.getMessage());
-      } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-        if (running) { // keep going even after an OutOfMemoryError: no other thread runs the duties
-          LOG.error("{} met a bug in a leader task, will retry", config.name(), e);
-        }
+  private void requestRun() {
+    runRequested = true;
+    dutyThread.wake();
+  }
+
+  private void runDutiesIfDue() {
+    try {
+      long now = world.nanoTime();
+      if (followRole()) {
+        nextRunNs = now;
       }
+      Leader l = leader;
+      if (l != null
+          && now - nextRunNs >= (runRequested ? MIN_RUN_INTERVAL_NS - DUTY_INTERVAL_NS : 0)) {
+        nextRunNs = now + DUTY_INTERVAL_NS;
+        runRequested = false;
+        l.duties().run();
+      }
+    } catch (AshlarException e) {
+      LOG.info("{} cannot serve as leader yet: {}", config.name(), e.getMessage());
     }
   }
 
@@ -122,7 +112,7 @@ public final class LeadershipMonitor implements AutoCloseable {
               config,
               identity,
               pauseDetector,
-              wakeUps::raise,
+              this::requestRun,
               toMasters,
               toServers);
       LOG.info("Master {} became the leader in term {}", config.name(), term);
@@ -133,10 +123,9 @@ public final class LeadershipMonitor implements AutoCloseable {
 
   @Override
   public void close() {
-    running = false;
+    dutyThread.stop();
     leader = null;
-    pauseThread.interrupt();
-    thread.interrupt();
-    var _ = thread.join(TimeUnit.SECONDS.toMillis(25));
+    pauseThread.stop();
+    var _ = dutyThread.interrupt().join(Duration.ofSeconds(25));
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft;
 
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.time.Duration;
 
 /**
@@ -19,14 +20,12 @@ public interface FatalHandler {
       try {
         // Log on another thread, because the log file may be on the disk that hangs.
         var _ =
-            Thread.ofPlatform()
-                .daemon()
+            new WorkerThread("fatal-error")
                 .start(() ->
                     System.getLogger(FatalHandler.class.getName())
                         .log(System.Logger.Level.ERROR, reason, cause))
                 .join(Duration.ofSeconds(2));
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt(); // halt anyway
+
       } finally {
         Runtime.getRuntime().halt(EXIT_CODE); // even if logging ran out of memory
       }

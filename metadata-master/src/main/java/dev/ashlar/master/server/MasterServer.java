@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.RevocationFeed;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -48,7 +49,7 @@ public final class MasterServer implements AutoCloseable {
   private final RpcClient toServers;
   private final RpcServer rpc;
   private final CompletableFuture<Void> started = new CompletableFuture<>();
-  private final Thread starter;
+  private final WorkerThread starter;
   private volatile @Nullable MasterNode node;
   private volatile boolean closed;
 
@@ -99,8 +100,7 @@ public final class MasterServer implements AutoCloseable {
       }
     }
     revocations.start();
-    starter =
-        Thread.ofPlatform().name(config.name() + "-start").daemon().start(() -> begin(identity));
+    starter = new WorkerThread(config.name() + "-start").start(() -> begin(identity));
   }
 
   private void begin(MasterIdentity identity) {
@@ -242,12 +242,7 @@ public final class MasterServer implements AutoCloseable {
     closed = true;
     revocations.close();
     rpc.close();
-    starter.interrupt();
-    try {
-      starter.join(TimeUnit.SECONDS.toMillis(60));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    var _ = starter.interrupt().join(Duration.ofSeconds(60));
     pools.close();
     MasterNode n = node;
     if (n != null) {

@@ -2,6 +2,7 @@ package dev.ashlar.master.store;
 
 import dev.ashlar.lmdb.LmdbFile;
 import dev.ashlar.lmdb.PageProbe;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -24,9 +25,9 @@ final class StoreVerifier implements AutoCloseable {
   private final Consumer<StoreException> onDamage;
   private final CompletableFuture<Void> metaPagesRead = new CompletableFuture<>();
   private final PageProbe probe;
-  private final Thread thread;
+  private final WorkerThread worker = new WorkerThread("metadata-verify");
   private volatile boolean verified;
-  private volatile boolean closed;
+
   private volatile @Nullable StoreException damage;
 
   /**
@@ -41,7 +42,7 @@ final class StoreVerifier implements AutoCloseable {
     this.unpin = unpin;
     this.onDamage = onDamage;
     probe = openProbe(file);
-    thread = Thread.ofPlatform().name("metadata-verify").daemon().start(() -> run(gate));
+    worker.start(() -> run(gate));
     metaPagesRead.join(); // it has read the meta pages, which commits overwrite
   }
 
@@ -59,7 +60,7 @@ final class StoreVerifier implements AutoCloseable {
             if (metaPagesRead.complete(null)) {
               gate.run();
             }
-            if (closed) {
+            if (worker.isStopped()) {
               throw new CancellationException();
             }
             LmdbTxn.check(table, key, value);
@@ -119,8 +120,7 @@ final class StoreVerifier implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    closed = true;
-    Threads.awaitEnd(thread);
+    worker.stop().joinUninterruptibly();
     probe.close();
   }
 }

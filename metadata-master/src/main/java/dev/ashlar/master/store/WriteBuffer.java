@@ -1,6 +1,7 @@
 package dev.ashlar.master.store;
 
 import dev.ashlar.master.store.ReadTxn.Visitor;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -35,7 +36,7 @@ final class WriteBuffer implements AutoCloseable {
   private final Supplier<LmdbTxn> writes;
   private final Consumer<StoreException> onFailure;
   private final long limit;
-  private final Thread thread;
+  private final WorkerThread thread;
   private volatile State state;
   private volatile Applied durable;
 
@@ -66,7 +67,7 @@ final class WriteBuffer implements AutoCloseable {
       frozen = new State(txn.id(), null, Overlay.EMPTY, durable, 0);
     }
     state = frozen;
-    thread = Thread.ofPlatform().name("metadata-checkpoint").daemon().start(this::run);
+    thread = new WorkerThread("metadata-checkpoint").start(this::run);
   }
 
   Applied applied() {
@@ -228,7 +229,7 @@ final class WriteBuffer implements AutoCloseable {
       closed = true;
       notifyAll();
     }
-    Threads.awaitEnd(thread);
+    thread.joinUninterruptibly();
   }
 
   private final class Txn implements WriteTxn {

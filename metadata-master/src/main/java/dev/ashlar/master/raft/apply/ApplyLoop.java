@@ -6,7 +6,9 @@ import dev.ashlar.master.raft.log.Entry;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -48,8 +50,7 @@ final class ApplyLoop implements AutoCloseable {
   private final FatalHandler fatal;
   private final BlockingQueue<Job> queue = new LinkedBlockingQueue<>(QUEUE);
   private final Semaphore queueBytes = new Semaphore(QUEUE_BYTES);
-  private final Thread thread;
-  private volatile boolean running = true;
+  private final WorkerThread worker;
   private volatile boolean failed;
   private volatile boolean closing;
   private volatile List<Job> stuck = List.of();
@@ -74,7 +75,8 @@ final class ApplyLoop implements AutoCloseable {
     this.store = store;
     this.applier = applier;
     this.fatal = fatal;
-    thread = Thread.ofPlatform().name(name + "-apply").daemon().start(this::run);
+    worker = new WorkerThread(name + "-apply");
+    worker.start(this::run);
   }
 
   /**
@@ -125,12 +127,12 @@ final class ApplyLoop implements AutoCloseable {
    * released.
    */
   private boolean isAbandoned() {
-    return !running || (failed && closing);
+    return worker.isStopped() || (failed && closing);
   }
 
   private void run() {
     List<Job> jobs = new ArrayList<>();
-    while (running && !failed) {
+    while (!worker.isStopped() && !failed) {
       try {
         jobs.clear();
         Job first = queue.poll(1, TimeUnit.SECONDS);
@@ -229,12 +231,7 @@ final class ApplyLoop implements AutoCloseable {
   /** Stops after the current transaction. Queued entries are replayed after the next start. */
   @Override
   public void close() {
-    running = false;
-    try {
-      thread.join(TimeUnit.SECONDS.toMillis(60));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    var _ = worker.stop().join(Duration.ofSeconds(60));
     abandon();
   }
 }

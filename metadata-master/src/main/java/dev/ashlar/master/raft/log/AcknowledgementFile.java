@@ -1,6 +1,7 @@
 package dev.ashlar.master.raft.log;
 
 import dev.ashlar.linux.BootId;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -11,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
@@ -67,8 +69,7 @@ public final class AcknowledgementFile implements AutoCloseable {
   private Recorded recorded;
   private boolean dirty;
   private long ceiling = NO_CEILING;
-  private @Nullable Thread watcher;
-  private volatile boolean running = true;
+  private @Nullable WorkerThread watcher;
 
   public record Slot(long sequence, byte[] boot, Recorded known) {}
 
@@ -178,8 +179,20 @@ public final class AcknowledgementFile implements AutoCloseable {
       channel.force(true);
       dirty = false;
     }
-    watcher =
-        Thread.ofPlatform().name(name + "-promises").daemon().start(() -> watch(current, failed));
+    WorkerThread worker = new WorkerThread(name + "-promises");
+    watcher = worker;
+    worker.every(
+        Duration.ofMillis(PERIOD_MS),
+        () -> {
+          try {
+            pollAndSync(current);
+          } catch (IOException e) {
+            if (!worker.isStopped()) {
+              worker.stop();
+              failed.accept(e);
+            }
+          }
+        });
   }
 
   /**
@@ -248,24 +261,6 @@ public final class AcknowledgementFile implements AutoCloseable {
     dirty = true;
   }
 
-  private void watch(Path current, Consumer<Throwable> failed) {
-    while (running) {
-      try {
-        Thread.sleep(PERIOD_MS);
-        pollAndSync(current);
-      } catch (InterruptedException e) {
-        return;
-      } catch (IOException e) {
-        if (running) {
-          failed.accept(e);
-          return;
-        }
-      } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-        LOG.warn("Cannot update {}, will retry: {}", file, e.toString());
-      }
-    }
-  }
-
   private void pollAndSync(Path current) throws IOException {
     boolean sync;
     synchronized (this) {
@@ -318,19 +313,12 @@ public final class AcknowledgementFile implements AutoCloseable {
 
   @Override
   public void close() {
-    running = false;
-    Thread t = watcher;
-    if (t != null) {
-      t.interrupt();
-    }
-    try (channel) { // an interrupt must not leave the directory locked
-      if (t != null) {
-        var _ = t.join(java.time.Duration.ofSeconds(10));
+    try (channel) {
+      if (watcher != null) {
+        var _ = watcher.stop().join(Duration.ofSeconds(10));
       }
     } catch (IOException e) {
       LOG.warn("Cannot close {}: {}", file, e.toString());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 }

@@ -4,6 +4,7 @@ import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.ReplicationException.Kind;
 import dev.ashlar.master.raft.log.Entry;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,8 +46,10 @@ final class ProposalBatcher implements AutoCloseable {
   private final BlockingQueue<Proposal> queue = new ArrayBlockingQueue<>(QUEUE);
   private final AtomicLong queuedBytes = new AtomicLong();
   private final Semaphore inFlight = new Semaphore(IN_FLIGHT);
-  private final Thread thread;
-  private volatile boolean running = true;
+  private final WorkerThread worker;
+
+  /** The worker's thread. Unparking it is cheaper than a signal. */
+  private volatile @Nullable Thread thread;
 
   /** The queue length at which the submitting thread must be woken. */
   private volatile int wakeAtSize = NOT_WAITING;
@@ -84,7 +87,8 @@ final class ProposalBatcher implements AutoCloseable {
     this.fatal = fatal;
     this.wallClockNs = wallClockNs;
     batchDelayNs = batchDelay.toNanos();
-    thread = Thread.ofPlatform().name(name + "-submit").daemon().start(this::run);
+    worker = new WorkerThread(name + "-submit");
+    worker.start(this::run);
   }
 
   CompletableFuture<byte[]> propose(byte[] command) {
@@ -107,7 +111,7 @@ final class ProposalBatcher implements AutoCloseable {
   }
 
   private CompletableFuture<byte[]> enqueue(Proposal p) {
-    if (!running) {
+    if (worker.isStopped()) {
       return CompletableFuture.failedFuture(stopped());
     }
     if (queuedBytes.addAndGet(p.size()) > QUEUE_BYTES || !queue.offer(p)) {
@@ -115,7 +119,7 @@ final class ProposalBatcher implements AutoCloseable {
       return CompletableFuture.failedFuture(
           new ReplicationException(Kind.RETRY, "Too many commands are waiting to be replicated"));
     }
-    if (!running) {
+    if (worker.isStopped()) {
       failQueued();
     } else if (queue.size() >= wakeAtSize) {
       LockSupport.unpark(thread);
@@ -124,8 +128,9 @@ final class ProposalBatcher implements AutoCloseable {
   }
 
   private void run() {
+    thread = Thread.currentThread();
     try {
-      while (running) {
+      while (!worker.isStopped()) {
         inFlight.acquire();
         List<Proposal> group = next();
         if (group.isEmpty()) {
@@ -137,7 +142,7 @@ final class ProposalBatcher implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (Throwable e) { // it is also unknown whether Ratis has the entry
-      running = false;
+      worker.stop();
       fatal.fatal("This master can no longer submit commands and is stopping: " + e, e);
     } finally {
       failQueued();
@@ -242,13 +247,7 @@ final class ProposalBatcher implements AutoCloseable {
 
   @Override
   public void close() {
-    running = false;
-    thread.interrupt();
-    try {
-      thread.join(TimeUnit.SECONDS.toMillis(5));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    var _ = worker.interrupt().join(Duration.ofSeconds(5));
     Proposal p = overflow;
     if (p != null) {
       p.reply.completeExceptionally(stopped());

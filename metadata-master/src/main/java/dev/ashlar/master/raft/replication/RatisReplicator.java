@@ -17,6 +17,7 @@ import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -31,7 +32,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -81,7 +81,7 @@ public final class RatisReplicator implements Replicator {
   private final ProposalBatcher batcher;
   private final RatisAdmin admin;
   private final ExecutorService replies;
-  private final ScheduledExecutorService ticker;
+  private final WorkerThread ticker;
   private final TickSchedule ticks = new TickSchedule(System.nanoTime());
 
   /** Ticker thread only. */
@@ -215,9 +215,7 @@ public final class RatisReplicator implements Replicator {
     submitter = (RaftClientAsynchronousProtocol) division;
     lease = new ReadLease(timeouts::leaseNs, setup.settings().readLease());
     replies =
-        Executors.newFixedThreadPool(
-            REPLY_THREADS,
-            Thread.ofPlatform().name(setup.name() + "-reply-", 0).daemon().factory());
+        Executors.newFixedThreadPool(REPLY_THREADS, WorkerThread.factory(setup.name() + "-reply"));
     batcher =
         new ProposalBatcher(
             setup.name(),
@@ -226,13 +224,9 @@ public final class RatisReplicator implements Replicator {
             ProposalBatcher.BATCH_DELAY,
             fatal);
     admin = new RatisAdmin(server, division, machine, lease, setup.credentials());
-    ticker =
-        Executors.newSingleThreadScheduledExecutor(
-            Thread.ofPlatform().name(setup.name() + "-tick").daemon().factory());
+    ticker = new WorkerThread(setup.name() + "-tick");
     machine.snapshots().start(admin::offerSnapshot);
-    Duration period = RaftSettings.TICK;
-    var _ =
-        ticker.scheduleAtFixedRate(() -> tick(tick), 0, period.toMillis(), TimeUnit.MILLISECONDS);
+    ticker.every(RaftSettings.TICK, () -> tick(tick));
   }
 
   private static long wallClockNs() {
@@ -241,17 +235,11 @@ public final class RatisReplicator implements Replicator {
 
   /** Runs the periodic checks, and proposes a tick if one is due. */
   private void tick(Supplier<byte[]> command) {
-    try {
-      long now = System.nanoTime();
-      checkHealth(now);
-      checkFreeSpace(now);
-      if (isLeader() && !admin.transferring() && ticks.tryTick(now)) {
-        var _ = batcher.propose(command.get());
-      }
-    } catch (RuntimeException
-        | VirtualMachineError
-        | LinkageError e) { // an escaping error would cancel all later ticks
-      LOG.warn("{} could not propose a tick: {}", setup.name(), e.toString());
+    long now = System.nanoTime();
+    checkHealth(now);
+    checkFreeSpace(now);
+    if (isLeader() && !admin.transferring() && ticks.tryTick(now)) {
+      var _ = batcher.propose(command.get());
     }
   }
 
@@ -291,7 +279,7 @@ public final class RatisReplicator implements Replicator {
   }
 
   private void startHandOver(String reason) {
-    Thread.ofPlatform().name(setup.name() + "-hand-over").daemon().start(() -> handOver(reason));
+    new WorkerThread(setup.name() + "-hand-over").start(() -> handOver(reason));
   }
 
   /** Transfers leadership to the first master that accepts, in name order after this one. */
@@ -474,7 +462,7 @@ public final class RatisReplicator implements Replicator {
       return;
     }
     closed = true;
-    ticker.shutdownNow();
+    ticker.interrupt();
     batcher.close();
     machine.stopping();
     closeQuietly(server);
@@ -487,10 +475,8 @@ public final class RatisReplicator implements Replicator {
       return;
     }
     // Ratis waits without a limit for its apply thread, which never ends once applying has failed.
-    Thread closing =
-        Thread.ofPlatform()
-            .daemon()
-            .name("raft-close")
+    WorkerThread closing =
+        new WorkerThread("raft-close")
             .start(() -> {
               try {
                 server.close();
@@ -498,12 +484,8 @@ public final class RatisReplicator implements Replicator {
                 LOG.warn("Raft did not close cleanly: {}", e.toString());
               }
             });
-    try {
-      if (!closing.join(CLOSE_LIMIT)) {
-        LOG.warn("Raft did not close within {} s", CLOSE_LIMIT.toSeconds());
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+    if (!closing.join(CLOSE_LIMIT)) {
+      LOG.warn("Raft did not close within {} s", CLOSE_LIMIT.toSeconds());
     }
   }
 }

@@ -10,14 +10,14 @@ import dev.ashlar.master.raft.snapshot.SnapshotFiles.Snapshot;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +42,7 @@ public final class SnapshotManager implements AutoCloseable {
   private static final Duration CATCH_UP = Duration.ofMinutes(5);
 
   private static final long MIN_HELD_BYTES = 1L << 30;
-  private static final long POLL_MS = 1000;
+  private static final Duration POLL = Duration.ofSeconds(1);
 
   /** The subdirectory of the master's directory in which snapshots are prepared. */
   public static final String WORK = "copy";
@@ -55,13 +55,12 @@ public final class SnapshotManager implements AutoCloseable {
   private final LmdbStore store;
   private final LogApplier applier;
   private final FreeSpace freeSpace;
-  private final Semaphore wakeUp = new Semaphore(0);
+  private final WorkerThread writer;
+  private final WorkerThread verifier;
 
-  /** Each permit starts a verification; the first is for the files of earlier runs. */
-  private final Semaphore verifyRequests = new Semaphore(1);
+  /** Initially set, for the files of earlier runs. */
+  private final AtomicBoolean verifyRequested = new AtomicBoolean(true);
 
-  private volatile @Nullable Thread writer;
-  private volatile boolean closed;
   private volatile long sentNs = System.nanoTime() - CATCH_UP.toNanos();
   private volatile @Nullable Failure failure;
 
@@ -92,6 +91,8 @@ public final class SnapshotManager implements AutoCloseable {
       LogApplier applier,
       FreeSpace freeSpace) {
     name = setup.name();
+    writer = new WorkerThread(name + "-snapshot");
+    verifier = new WorkerThread(name + "-snapshot-verify");
     logDir = StartCheck.current(setup);
     work = setup.dir().resolve(WORK);
     policy = new SnapshotPolicy(setup.settings());
@@ -107,49 +108,36 @@ public final class SnapshotManager implements AutoCloseable {
    * @param offer runs while {@link #take} has a new index to report, and should make Ratis call it
    */
   public void start(Runnable offer) {
-    writer = Thread.ofPlatform().name(name + "-snapshot").daemon().start(() -> run(offer));
-    Thread.ofPlatform().name(name + "-snapshot-verify").daemon().start(this::verifyWhenAsked);
-  }
-
-  private void run(Runnable offer) {
-    try {
-      while (!closed) {
-        maintain();
-        if (expendable > reported && !closed) {
-          offer.run();
-        }
-        var _ = wakeUp.tryAcquire(POLL_MS, TimeUnit.MILLISECONDS);
-        var _ = wakeUp.drainPermits();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    writer.repeat(
+        POLL,
+        () -> {
+          maintain();
+          if (expendable > reported && !writer.isStopped()) {
+            offer.run();
+          }
+          return POLL;
+        });
+    verifier.repeat(
+        POLL,
+        () -> {
+          if (verifyRequested.getAndSet(false) && damaged.isEmpty()) {
+            verify();
+          }
+          return POLL;
+        });
   }
 
   /** Verifies the files again, because a follower refused one that may be damaged. */
   public void verifyAgain() {
-    if (verifyRequests.availablePermits() == 0) {
-      verifyRequests.release();
-    }
-  }
-
-  private void verifyWhenAsked() {
-    try {
-      while (!closed) {
-        if (verifyRequests.tryAcquire(POLL_MS, TimeUnit.MILLISECONDS) && damaged.isEmpty()) {
-          verify();
-        }
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    verifyRequested.set(true);
+    verifier.wake();
   }
 
   private void verify() {
     List<Snapshot> found = new ArrayList<>();
     try {
       for (Snapshot s : storage.chain()) {
-        String fault = closed ? null : SnapshotFiles.fault(s.path());
+        String fault = verifier.isStopped() ? null : SnapshotFiles.fault(s.path());
         if (fault != null && Files.exists(s.path())) {
           LOG.warn("{} is replacing a damaged snapshot: {} {}", name, s.path(), fault);
           found.add(s);
@@ -159,7 +147,7 @@ public final class SnapshotManager implements AutoCloseable {
       LOG.warn("{} cannot verify its snapshot: {}", name, e.toString());
     }
     damaged = List.copyOf(found);
-    wakeUp.release();
+    writer.wake();
   }
 
   /** Adds the increments and copies that are due, on the calling thread. */
@@ -177,7 +165,7 @@ public final class SnapshotManager implements AutoCloseable {
         increments = applier.allowsIncrements(txn);
       }
       boolean stuck = increments && !extend(segments, target);
-      if (!closed && !isBackingOff() && (stuck || copyDue(segments, increments))) {
+      if (!writer.isStopped() && !isBackingOff() && (stuck || copyDue(segments, increments))) {
         copy();
       }
       if (damaged.isEmpty() && !followerNeeds(sizes)) {
@@ -187,7 +175,7 @@ public final class SnapshotManager implements AutoCloseable {
       // Ratis renamed a segment during the listing; the next round sees the result.
       LOG.debug("{} cannot list its log: {}", name, e.toString());
     } catch (IOException | RuntimeException | VirtualMachineError e) {
-      if (!closed && !isBackingOff()) {
+      if (!writer.isStopped() && !isBackingOff()) {
         failure = new Failure("none can be written: " + e, System.nanoTime());
         LOG.warn("{} cannot maintain its snapshot, and its log grows until it can", name, e);
       }
@@ -230,7 +218,7 @@ public final class SnapshotManager implements AutoCloseable {
   /** Adds increments. Returns whether the snapshot now reaches the target; else a copy must. */
   private boolean extend(List<Segment> segments, long target) {
     for (Segment s : segments) {
-      if (!s.open() && s.to() > finished() && s.to() <= target && !closed) {
+      if (!s.open() && s.to() > finished() && s.to() <= target && !writer.isStopped()) {
         if (copied() < 0 || s.from() > finished() + 1 || isBackingOff()) {
           return false;
         }
@@ -281,7 +269,7 @@ public final class SnapshotManager implements AutoCloseable {
   public void request(long index) {
     failure = null;
     wanted = index;
-    wakeUp.release();
+    writer.wake();
   }
 
   /** The last entry in the snapshot, with its increments; -1 if there is none. */
@@ -341,21 +329,14 @@ public final class SnapshotManager implements AutoCloseable {
 
   /** Prevents new work from starting. */
   public void stop() {
-    closed = true;
-    wakeUp.release();
+    writer.stop();
+    verifier.stop();
   }
 
   /** Waits for a copy under way, but not for the verification, which only reads. */
   @Override
   public void close() {
     stop();
-    Thread thread = writer;
-    if (thread != null) {
-      try {
-        thread.join(TimeUnit.SECONDS.toMillis(60));
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      }
-    }
+    var _ = writer.join(Duration.ofSeconds(60));
   }
 }

@@ -3,6 +3,8 @@ package dev.ashlar.master.raft.transport;
 import dev.ashlar.master.raft.apply.LogStateMachine;
 import dev.ashlar.master.raft.snapshot.SnapshotFiles;
 import dev.ashlar.master.raft.snapshot.SnapshotManager;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -89,24 +91,25 @@ public final class PeerRpc implements RaftServerRpc {
   /** One mark for each request whose entries the log has not written yet. */
   private final Set<Object> unwritten = ConcurrentHashMap.newKeySet();
 
-  private volatile boolean closed;
+  private final WorkerThread watcher;
 
   public PeerRpc(RaftServer raft, PeerRpcType type, PeerRpcType.Self self) throws IOException {
     this.raft = raft;
     this.type = type;
     this.self = self;
+    watcher = new WorkerThread(self.name() + "-raft-watch");
     server = new PeerServer(self.name(), self.address(), this::handle, self.credentials());
   }
 
   @Override
   public void start() throws IOException {
     server.start();
-    Thread.ofPlatform().name(self.name() + "-raft-watch").daemon().start(this::watch);
+    watcher.every(Duration.ofMillis(WATCH_MS), this::watch);
   }
 
   @Override
   public void close() throws IOException {
-    closed = true;
+    watcher.stop();
     links.values().forEach(PeerLink::close);
     server.close();
   }
@@ -243,7 +246,8 @@ public final class PeerRpc implements RaftServerRpc {
   private void awaitSynced(RaftLog log, long index) throws IOException {
     long start = System.nanoTime();
     while (!unwritten.isEmpty() || log.getFlushIndex() < index) {
-      if (closed || System.nanoTime() - start > SYNC_LIMIT.toLong(TimeUnit.NANOSECONDS)) {
+      if (watcher.isStopped()
+          || System.nanoTime() - start > SYNC_LIMIT.toLong(TimeUnit.NANOSECONDS)) {
         throw new IOException("Entry " + index + " is not synced yet");
       }
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
@@ -399,23 +403,15 @@ public final class PeerRpc implements RaftServerRpc {
   }
 
   private void watch() {
-    while (!closed) {
-      try {
-        links.values().forEach(PeerLink::abortExpired);
-        appenders.values().stream().filter(this::needsHeartbeat).forEach(this::startHeartbeat);
-      } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-        LOG.error("{} failed to check its followers, will retry", self.name(), e);
-      }
-      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(WATCH_MS));
-    }
+    links.values().forEach(PeerLink::abortExpired);
+    appenders.values().stream().filter(this::needsHeartbeat).forEach(this::startHeartbeat);
   }
 
   private void startHeartbeat(LogAppender appender) {
     if (sendingHeartbeat.add(appender.getFollowerId())) {
       try {
-        Thread.ofVirtual()
-            .name(self.name() + "-raft-beat-" + appender.getFollowerId())
-            .start(() -> sendHeartbeat(appender));
+        RealWorld.INSTANCE.startLight(
+            self.name() + "-raft-beat-" + appender.getFollowerId(), () -> sendHeartbeat(appender));
       } catch (RuntimeException | VirtualMachineError | LinkageError e) {
         sendingHeartbeat.remove(appender.getFollowerId());
         throw e;

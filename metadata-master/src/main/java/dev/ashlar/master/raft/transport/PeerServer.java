@@ -1,6 +1,7 @@
 package dev.ashlar.master.raft.transport;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.HandshakeLimit;
@@ -34,6 +35,9 @@ public final class PeerServer implements Closeable {
   private static final Duration CLOSE_LIMIT = Duration.ofSeconds(2);
   private static final int GREETING_MS = 3000;
 
+  /** A pause is needed, because accept fails immediately while file descriptors are exhausted. */
+  private static final Duration ACCEPT_RETRY = Duration.ofMillis(100);
+
   /** The idle timeout. A live master uses its connections more often, and reconnects if needed. */
   private static final int IDLE_TIMEOUT_MS = 600_000;
 
@@ -45,8 +49,7 @@ public final class PeerServer implements Closeable {
   private final RefusalLog refusals;
   private final ServerSocket socket;
   private final Set<Socket> connections = ConcurrentHashMap.newKeySet();
-  private @Nullable Thread acceptor;
-  private volatile boolean closed;
+  private final WorkerThread acceptor;
 
   /** Handles a request. */
   @FunctionalInterface
@@ -68,6 +71,7 @@ public final class PeerServer implements Closeable {
     this.credentials = credentials;
     refusals = new RefusalLog("The Raft port of " + name);
     this.name = name;
+    acceptor = new WorkerThread(name + "-raft-accept");
     this.address = address;
     this.answers = answers;
     socket = new ServerSocket();
@@ -82,19 +86,18 @@ public final class PeerServer implements Closeable {
     socket.setReuseAddress(true);
     socket.bind(address);
     Exposure.warnIfOpen(name, address, credentials);
-    acceptor = Thread.ofPlatform().name(name + "-raft-accept").daemon().start(this::accept);
+    acceptor.repeat(ACCEPT_RETRY, this::accept);
   }
 
-  private void accept() {
-    while (!closed) {
-      try {
-        take(socket.accept());
-      } catch (IOException | RuntimeException | VirtualMachineError | LinkageError e) {
-        if (!closed) {
-          LOG.warn("{} could not accept a connection on its Raft port: {}", name, e.toString());
-          pause();
-        }
+  private Duration accept() {
+    try {
+      take(socket.accept());
+      return Duration.ZERO;
+    } catch (IOException e) {
+      if (!acceptor.isStopped()) {
+        LOG.warn("{} could not accept a connection on its Raft port: {}", name, e.toString());
       }
+      return ACCEPT_RETRY;
     }
   }
 
@@ -105,23 +108,11 @@ public final class PeerServer implements Closeable {
     }
     connections.add(connection);
     try {
-      Thread.ofPlatform()
-          .name(name + "-raft-" + connection.getPort())
-          .daemon()
-          .start(() -> serve(connection));
+      new WorkerThread(name + "-raft-" + connection.getPort()).start(() -> serve(connection));
     } catch (OutOfMemoryError e) { // out of threads; a later connection may succeed
       connections.remove(connection);
       connection.close();
       throw new IOException("cannot create a thread", e);
-    }
-  }
-
-  /** Backs off, because accept fails immediately while file descriptors are exhausted. */
-  private static void pause() {
-    try {
-      Thread.sleep(100);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 
@@ -136,7 +127,7 @@ public final class PeerServer implements Closeable {
       PeerMessage.greet(out);
       PeerMessage.expectGreeting(in);
       connection.setSoTimeout(IDLE_TIMEOUT_MS);
-      while (!closed && !secured.isOutdated()) {
+      while (!acceptor.isStopped() && !secured.isOutdated()) {
         answer(PeerMessage.read(in), out);
       }
     } catch (AshlarException e) {
@@ -144,7 +135,7 @@ public final class PeerServer implements Closeable {
     } catch (EOFException e) {
       LOG.debug("{}: a master ended its connection", name);
     } catch (IOException | RuntimeException e) {
-      if (!closed) {
+      if (!acceptor.isStopped()) {
         LOG.info("{} closed a connection on its Raft port: {}", name, e.toString());
       }
     } finally {
@@ -166,18 +157,11 @@ public final class PeerServer implements Closeable {
 
   @Override
   public void close() throws IOException {
-    closed = true;
+    acceptor.stop();
     socket.close();
     for (Socket connection : connections) {
       connection.close();
     }
-    Thread last = acceptor;
-    if (last != null) {
-      try {
-        var _ = last.join(CLOSE_LIMIT); // the port is free once the acceptor has exited
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      }
-    }
+    var _ = acceptor.join(CLOSE_LIMIT); // the port is free once the acceptor has exited
   }
 }
