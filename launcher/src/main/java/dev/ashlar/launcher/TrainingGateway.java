@@ -56,9 +56,9 @@ final class TrainingGateway {
 
   private static NbdClient connect(OpenExport export) {
     NbdClient client = new NbdClient(TIMEOUT);
-    Thread.ofVirtual()
-        .name("training-nbd-replies")
-        .start(() -> {
+    RealWorld.INSTANCE.startLight(
+        "training-nbd-replies",
+        () -> {
           try {
             client.serve(export);
           } catch (IOException closed) {

@@ -5,6 +5,7 @@ import dev.ashlar.client.Compactor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorReply.Assignment;
 import java.time.Duration;
@@ -61,8 +62,7 @@ final class BackgroundReencoding implements Job {
     long startNs = System.nanoTime();
     long before = filesDone.get();
     try (ExecutorService threads =
-        Executors.newThreadPerTaskExecutor(
-            Thread.ofPlatform().daemon().name("re-encoder-", 1).factory())) {
+        Executors.newThreadPerTaskExecutor(WorkerThread.factory("re-encoder"))) {
       IntStream.range(0, THREADS)
           .forEach(thread -> threads.execute(() -> reencode(assigned, thread)));
     }

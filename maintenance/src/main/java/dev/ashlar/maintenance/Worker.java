@@ -8,6 +8,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.MonitorReply.Assignment;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
@@ -65,7 +66,7 @@ public final class Worker implements AutoCloseable {
 
   private final Settings settings;
   private final List<Slot> slots = new CopyOnWriteArrayList<>();
-  private final List<Thread> threads = new CopyOnWriteArrayList<>();
+  private final List<WorkerThread> threads = new CopyOnWriteArrayList<>();
   private final JobRunner checkInBugs = new JobRunner("check-in", "", RealWorld.INSTANCE);
   private Assignment assignment = UNASSIGNED;
   private long assignedNs;
@@ -171,37 +172,23 @@ public final class Worker implements AutoCloseable {
         settings.credentials);
   }
 
-  private interface Attempt {
-    void run() throws InterruptedException;
-  }
-
   /** Repeats an attempt on a new thread until this worker is closed. */
-  private void start(String name, Attempt attempt) {
-    Runnable loop =
-        () -> {
-          try {
-            while (!closed) {
-              attempt.run();
-              Thread.sleep(RETRY.dividedBy(4));
-            }
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt(); // closed
-          }
-        };
-    threads.add(Thread.ofPlatform().daemon().name(settings.master + "-" + name).start(loop));
+  private void start(String name, WorkerThread.Task attempt) {
+    threads.add(
+        new WorkerThread(settings.master + "-" + name)
+            .repeat(
+                RETRY,
+                () -> {
+                  attempt.run();
+                  return RETRY.dividedBy(4);
+                }));
   }
 
   @Override
   public void close() {
     closed = true;
-    threads.forEach(Thread::interrupt);
+    threads.forEach(WorkerThread::interrupt);
     long deadlineNs = System.nanoTime() + STOP_TIMEOUT.toNanos();
-    try {
-      for (Thread thread : threads) {
-        var _ = thread.join(Duration.ofNanos(deadlineNs - System.nanoTime()));
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    threads.forEach(thread -> thread.join(Duration.ofNanos(deadlineNs - System.nanoTime())));
   }
 }

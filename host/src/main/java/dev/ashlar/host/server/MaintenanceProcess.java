@@ -8,6 +8,7 @@ import dev.ashlar.maintenance.Maintenance;
 import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -56,7 +57,7 @@ public final class MaintenanceProcess implements AutoCloseable {
 
   private final MasterServer master;
   private final List<String> command;
-  private final Thread supervisor;
+  private final WorkerThread supervisor;
 
   /** Starts the child once the master has started. */
   MaintenanceProcess(MasterServer master, Worker.Settings settings, boolean busy) {
@@ -73,7 +74,7 @@ public final class MaintenanceProcess implements AutoCloseable {
                 settings.compactEvery().toString(),
                 settings.backupEvery().toString(),
                 Boolean.toString(busy)));
-    supervisor = Thread.ofPlatform().daemon().name("maintenance-supervisor").start(this::supervise);
+    supervisor = new WorkerThread("maintenance-supervisor").start(this::supervise);
   }
 
   /** The child's main method, without {@link #COMMAND}. */
@@ -150,10 +151,7 @@ public final class MaintenanceProcess implements AutoCloseable {
               .redirectErrorStream(true)
               .start();
       AtomicInteger silentPolls = new AtomicInteger(-POLLS_FOR_START);
-      Thread.ofPlatform()
-          .daemon()
-          .name("maintenance-log")
-          .start(() -> relayLog(child, silentPolls));
+      new WorkerThread("maintenance-log").start(() -> relayLog(child, silentPolls));
       try {
         while (!child.waitFor(POLL)) {
           master.expectMaintenance(); // each new term must learn it
@@ -210,11 +208,6 @@ public final class MaintenanceProcess implements AutoCloseable {
 
   @Override
   public void close() {
-    supervisor.interrupt();
-    try {
-      var _ = supervisor.join(STOP_TIMEOUT.multipliedBy(2));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    var _ = supervisor.interrupt().join(STOP_TIMEOUT.multipliedBy(2));
   }
 }

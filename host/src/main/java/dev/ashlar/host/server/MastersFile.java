@@ -2,12 +2,12 @@ package dev.ashlar.host.server;
 
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.linux.AtomicFile;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,29 +21,29 @@ final class MastersFile {
   private static final Duration INTERVAL = Duration.ofSeconds(1);
   private static final Duration RETRY = Duration.ofMinutes(1);
 
-  private MastersFile() {}
+  private List<String> stored;
+
+  private MastersFile(List<String> stored) {
+    this.stored = stored;
+  }
 
   /** Updates the file until the process ends. */
   static void keep(Path file, Supplier<List<String>> masters) {
-    Thread.ofPlatform()
-        .daemon()
-        .name("masters-file")
-        .start(() -> {
-          for (List<String> stored = HostDefaults.readMasters(file);
-              ;
-              LockSupport.parkNanos(INTERVAL.toNanos())) {
-            List<String> present = masters.get();
-            try {
-              if (!present.isEmpty() && !present.equals(stored)) {
-                AtomicFile.replace(
-                    file, (String.join("\n", present) + "\n").getBytes(StandardCharsets.UTF_8));
-                stored = present;
-              }
-            } catch (IOException e) {
-              LOG.warn("Cannot write {}, will retry: {}", file, e.toString());
-              LockSupport.parkNanos(RETRY.toNanos());
-            }
-          }
-        });
+    MastersFile keeper = new MastersFile(HostDefaults.readMasters(file));
+    new WorkerThread("masters-file").repeat(RETRY, () -> keeper.update(file, masters.get()));
+  }
+
+  private Duration update(Path file, List<String> present) {
+    try {
+      if (!present.isEmpty() && !present.equals(stored)) {
+        AtomicFile.replace(
+            file, (String.join("\n", present) + "\n").getBytes(StandardCharsets.UTF_8));
+        stored = present;
+      }
+      return INTERVAL;
+    } catch (IOException e) {
+      LOG.warn("Cannot write {}, will retry: {}", file, e.toString());
+      return RETRY;
+    }
   }
 }

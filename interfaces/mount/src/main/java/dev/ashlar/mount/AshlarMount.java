@@ -15,6 +15,7 @@ import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.io.IOException;
@@ -45,7 +46,8 @@ public final class AshlarMount implements Closeable {
   private final PosixFileSystem posix;
   private final FuseDevice device;
   private final FuseFileSystem operations;
-  private final Thread invalidator;
+  private final CacheInvalidator invalidator;
+  private final WorkerThread invalidatorThread = new WorkerThread("mount-invalidator");
   private boolean closed;
 
   private AshlarMount(
@@ -93,11 +95,7 @@ public final class AshlarMount implements Closeable {
             ErrorNumbers::of,
             features,
             READERS);
-    invalidator =
-        Thread.ofPlatform()
-            .daemon()
-            .name("mount-invalidator")
-            .unstarted(new CacheInvalidator(posix, inodes, handles, device));
+    invalidator = new CacheInvalidator(posix, inodes, handles, device);
   }
 
   /**
@@ -183,7 +181,7 @@ public final class AshlarMount implements Closeable {
 
   private void serve() throws IOException {
     device.serve(operations);
-    invalidator.start();
+    invalidatorThread.repeat(CacheInvalidator.RETRY, invalidator::follow);
     try {
       device.kernelMount().setReadAhead(READ_AHEAD_KIB);
     } catch (IOException e) {
@@ -217,7 +215,7 @@ public final class AshlarMount implements Closeable {
   public synchronized void close() throws IOException {
     if (!closed) {
       closed = true;
-      invalidator.interrupt();
+      invalidatorThread.interrupt();
       try (posix) {
         device.close();
       }

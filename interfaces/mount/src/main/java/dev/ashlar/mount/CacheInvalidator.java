@@ -11,27 +11,15 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Drops the cached pages of files that other clients change. Runs until interrupted. */
+/** Drops the cached pages of files that other clients change. */
 record CacheInvalidator(
-    PosixFileSystem posix, Inodes inodes, HandleTable handles, KernelCache kernel)
-    implements Runnable {
+    PosixFileSystem posix, Inodes inodes, HandleTable handles, KernelCache kernel) {
   private static final Logger LOG = LoggerFactory.getLogger(CacheInvalidator.class);
   private static final Duration POLL = Duration.ofSeconds(10);
-  private static final Duration RETRY = Duration.ofSeconds(1);
+  static final Duration RETRY = Duration.ofSeconds(1);
 
-  @Override
-  public void run() {
-    try {
-      while (true) {
-        follow();
-        Thread.sleep(RETRY);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  private void follow() {
+  /** Runs until an interrupt or a failure, and returns the pause before the next attempt. */
+  Duration follow() {
     try (ChangeWatcher watcher = posix.watchOpenFiles(inodes.root())) {
       handles.openInodes().forEach(this::invalidate);
       while (!Thread.currentThread().isInterrupted()) {
@@ -48,6 +36,7 @@ record CacheInvalidator(
     } catch (AshlarException e) {
       LOG.debug("Cannot follow changes, will retry: {}", e.getMessage());
     }
+    return RETRY;
   }
 
   /** Invalidates a file even if it has no handle, because an open may be in progress. */

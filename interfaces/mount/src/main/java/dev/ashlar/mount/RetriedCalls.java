@@ -6,6 +6,7 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import java.util.Map;
@@ -28,7 +29,7 @@ final class RetriedCalls {
   private static final Logger LOG = LoggerFactory.getLogger(RetriedCalls.class);
   private static final Executor EXPIRY =
       CompletableFuture.delayedExecutor(
-          2, TimeUnit.SECONDS, task -> Thread.ofVirtual().name("mount-retry-expiry").start(task));
+          2, TimeUnit.SECONDS, task -> RealWorld.INSTANCE.startLight("mount-retry-expiry", task));
   private static final int MAX_KEPT = 4_096;
   private static final int MAX_LOOKUPS = 100;
 

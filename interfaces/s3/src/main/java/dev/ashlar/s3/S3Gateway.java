@@ -9,6 +9,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobReporter;
 import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.KeyCache;
@@ -18,9 +19,6 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +36,7 @@ public final class S3Gateway implements AutoCloseable {
 
   private final HttpServer server;
   private final JobReporter reporter;
-  private final ScheduledExecutorService sweeper;
+  private final WorkerThread sweeper;
 
   /**
    * @param domain the base domain of virtual-hosted buckets; empty for none
@@ -80,15 +78,17 @@ public final class S3Gateway implements AutoCloseable {
             "S3 gateway of " + settings.root + " (pid " + ProcessHandle.current().pid() + ")",
             RealWorld.INSTANCE);
     Job expiry = new UploadExpiry(storage, settings.uploadExpiry);
+    Duration interval =
+        Duration.ofMillis(
+            Math.clamp(settings.uploadExpiry.toMillis(), 1, SWEEP_INTERVAL.toMillis()));
     sweeper =
-        Executors.newSingleThreadScheduledExecutor(
-            Thread.ofVirtual().name("s3-upload-expiry").factory());
-    var _ =
-        sweeper.scheduleWithFixedDelay(
-            () -> runner.run(expiry),
-            0,
-            Math.clamp(settings.uploadExpiry.toMillis(), 1, SWEEP_INTERVAL.toMillis()),
-            TimeUnit.MILLISECONDS);
+        new WorkerThread("s3-upload-expiry")
+            .repeat(
+                interval,
+                () -> {
+                  var _ = runner.run(expiry);
+                  return interval;
+                });
     reporter = new JobReporter(() -> fs.admin().monitor(runner.report(), MasterReply.Done.class));
   }
 
@@ -121,7 +121,7 @@ public final class S3Gateway implements AutoCloseable {
 
   @Override
   public void close() {
-    sweeper.shutdownNow();
+    sweeper.interrupt();
     reporter.close();
     server.close();
   }

@@ -5,6 +5,7 @@ import dev.ashlar.client.ObjectStore;
 import dev.ashlar.client.ObjectVersions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.rules.StorageClasses;
@@ -20,7 +21,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -112,7 +112,7 @@ record Storage(
           }
           return true;
         };
-    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+    try (ExecutorService threads = WorkerThread.virtualExecutor("s3-command")) {
       for (Future<Boolean> done :
           threads.invokeAll(
               Collections.nCopies(Math.min(items.size(), PARALLEL_COMMANDS), worker))) {

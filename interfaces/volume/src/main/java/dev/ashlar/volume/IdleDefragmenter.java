@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.log.Footer;
 import java.time.Duration;
@@ -38,7 +39,7 @@ final class IdleDefragmenter {
   /** Bounds a job. Cleaning precedes defragmenting, and never ends if segments are unreadable. */
   private static final int MAX_SLICES_WITHOUT_PROGRESS = 10;
 
-  private static final long STOP_TIMEOUT_MS = 10_000;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   /** Longer than the interval at which a waiting writer asks for the lease. */
   private static final long PAUSE_NS = 300_000_000;
@@ -54,13 +55,13 @@ final class IdleDefragmenter {
   /** By inode, in the order of their turns. A thread runs while this is not empty. */
   private final SequencedMap<Long, Job> jobs = new LinkedHashMap<>();
 
-  private World.@Nullable Running thread;
-  private volatile boolean stopped;
+  private final WorkerThread worker;
 
   IdleDefragmenter(Catalog catalog, LongSupplier memoryBytes) {
     this.catalog = catalog;
     this.memoryBytes = () -> Math.min(MAX_MEMORY_BYTES, memoryBytes.getAsLong() / 2);
     world = catalog.world;
+    worker = new WorkerThread(world, "volume-defragmenter");
     attacher = new Attacher(catalog, WriterToken.CLEANER, Duration.ZERO);
   }
 
@@ -71,11 +72,11 @@ final class IdleDefragmenter {
   }
 
   synchronized void request(VolumeName name, long inode, FragmentedRanges ranges) {
-    if (stopped) {
+    if (worker.isStopped()) {
       return;
     }
     if (jobs.isEmpty()) {
-      thread = world.start("volume-defragmenter", this::run);
+      worker.start(this::run);
     }
     if (jobs.size() < MAX_JOBS) {
       jobs.putIfAbsent(inode, new Job(name, inode, ranges, new AtomicInteger()));
@@ -84,18 +85,14 @@ final class IdleDefragmenter {
 
   /** Waits for the current slice to detach, which leaves the volume to the masters' cleaner. */
   void stop() {
-    World.Running running;
     synchronized (this) {
-      stopped = true;
-      running = thread;
+      worker.stop();
     }
-    if (running != null) {
-      var _ = running.join(STOP_TIMEOUT_MS);
-    }
+    var _ = worker.join(STOP_TIMEOUT);
   }
 
   private void run() {
-    for (Job job = first(); job != null && !stopped; ) {
+    for (Job job = first(); job != null && !worker.isStopped(); ) {
       boolean more = false;
       try {
         more = isInUse(job) || slice(job);
@@ -161,7 +158,7 @@ final class IdleDefragmenter {
       boolean working = true;
       while (working) {
         working =
-            !stopped
+            !worker.isStopped()
                 && deadline.pause()
                 && !job.ranges.isEmpty()
                 && !isInUse(job)

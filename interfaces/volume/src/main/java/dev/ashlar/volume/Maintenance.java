@@ -4,10 +4,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
-import java.util.ArrayList;
-import java.util.List;
+import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,7 +28,7 @@ final class Maintenance {
   /** While clients use the volume, defragmentation handles one unit in this time. */
   private static final long BUSY_DEFRAGMENT_NS = 250_000_000;
 
-  private static final long STOP_TIMEOUT_MS = 10_000;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   private final Catalog catalog;
   private final World world;
@@ -37,10 +37,8 @@ final class Maintenance {
   private final LeasedLog log;
   private final Volume volume;
   private final FragmentedRanges fragmented;
-  private final World.Signal wakeWriter;
-  private final World.Signal wakeCleaner;
-  private final List<World.Running> threads = new ArrayList<>();
-  private volatile boolean stopped;
+  private final WorkerThread writer;
+  private final WorkerThread cleaner;
   private volatile long lastWriteNs;
   private volatile long lastFlushNs;
   private long lastRefreshNs;
@@ -61,8 +59,8 @@ final class Maintenance {
     this.log = log;
     this.volume = volume;
     world = catalog.world;
-    wakeWriter = batchFull;
-    wakeCleaner = world.signal();
+    writer = new WorkerThread(world, "volume-writer-" + name, batchFull);
+    cleaner = new WorkerThread(world, "volume-cleaner-" + name);
     lastFlushNs = world.nanoTime();
     lastWriteNs = lastFlushNs - BUSY_DEFRAGMENT_NS;
     lastDefragmentNs = lastWriteNs;
@@ -72,14 +70,8 @@ final class Maintenance {
     volume.setClonedLogBytes(
         catalog.attribute(log.inode(), Catalog.ORIGIN_BYTES).map(Long::parseLong).orElse(0L));
     refresh();
-    threads.add(
-        world.start(
-            "volume-writer-" + name,
-            () -> repeat("Writing", this::write, wakeWriter, INTERVAL_NS)));
-    threads.add(
-        world.start(
-            "volume-cleaner-" + name,
-            () -> repeat("Cleaning", this::clean, wakeCleaner, CLEANER_POLL_NS)));
+    writer.start(() -> repeat("Writing", this::write, writer, INTERVAL_NS));
+    cleaner.start(() -> repeat("Cleaning", this::clean, cleaner, CLEANER_POLL_NS));
   }
 
   void noteWrite() {
@@ -140,35 +132,30 @@ final class Maintenance {
 
   /** Runs a step, which returns whether there may be more to do at once, until the end. */
   private void repeat(
-      String activity, Calls.Call<Boolean, AshlarException> step, World.Signal wake, long pollNs) {
+      String activity, Calls.Call<Boolean, AshlarException> step, WorkerThread worker, long pollNs)
+      throws InterruptedException {
     boolean failing = false;
-    while (!stopped && !log.isFenced()) {
+    while (!worker.isStopped() && !log.isFenced()) {
       boolean more = false;
       try {
         more = step.run();
         failing = false;
       } catch (AshlarException e) {
-        if (!failing && !stopped && !log.wasPreempted()) {
+        if (!failing && !worker.isStopped() && !log.wasPreempted()) {
           LOG.warn("{} volume {} failed: {}", activity, name, e.getMessage());
         }
         failing = true;
       }
-      try {
-        if (!more) {
-          var _ = wake.await(failing ? INTERVAL_NS : pollNs);
-        }
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
+      if (!more) {
+        var _ = worker.pause(failing ? INTERVAL_NS : pollNs);
       }
     }
   }
 
   /** Stops the threads. One that is stuck in I/O ends when the log is closed. */
   void stop() {
-    stopped = true;
-    wakeWriter.raise();
-    wakeCleaner.raise();
-    threads.forEach(thread -> thread.join(STOP_TIMEOUT_MS));
+    cleaner.stop();
+    var _ = writer.stop().join(STOP_TIMEOUT);
+    var _ = cleaner.join(STOP_TIMEOUT);
   }
 }

@@ -2,6 +2,7 @@ package dev.ashlar.volume;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.volume.engine.BlockDevice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,7 +13,6 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.LongConsumer;
 
@@ -88,7 +88,7 @@ public final class RawImages {
   private static void readAllocated(BlockDevice device, Sink sink, LongConsumer progress)
       throws IOException {
     Deque<Future<Piece>> pending = new ArrayDeque<>();
-    try (ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor()) {
+    try (ExecutorService readers = WorkerThread.virtualExecutor("image-read")) {
       for (long at = 0; at < device.size(); ) {
         long offset = at;
         long remaining = device.size() - offset;

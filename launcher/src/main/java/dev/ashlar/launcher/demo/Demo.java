@@ -18,6 +18,7 @@ import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;
@@ -136,7 +137,7 @@ final class Demo {
             throw new CompletionException(e);
           }
         },
-        task -> Thread.ofPlatform().name("gather").daemon().start(task));
+        task -> new WorkerThread("gather").start(task::run));
   }
 
   private static ExpectedFiles await(CompletableFuture<ExpectedFiles> gathering)
@@ -324,7 +325,7 @@ final class Demo {
                 throw new CompletionException(e);
               }
             },
-            task -> Thread.ofPlatform().name("put").daemon().start(task));
+            task -> new WorkerThread("put").start(task::run));
     while (progress.doneBytes() < size / 3 && !put.isDone()) {
       TimeUnit.MILLISECONDS.sleep(1);
       if (System.nanoTime() - t > PUT_LIMIT.toNanos()) {

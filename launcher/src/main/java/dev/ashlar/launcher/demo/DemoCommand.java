@@ -6,6 +6,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.process.ExitHook;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,8 +48,7 @@ public final class DemoCommand extends DescribedCommand {
               + ": free some space, or choose another directory with ASHLAR_JAVA_OPTS=-Djava.io.tmpdir=DIR");
     }
     DemoCluster cluster = new DemoCluster(dir, in.has("keep"), in.has("secure"));
-    Thread cleaner = Thread.ofPlatform().name("clean-up").unstarted(cluster::clean);
-    Runtime.getRuntime().addShutdownHook(cleaner);
+    var _ = ExitHook.add("clean-up", cluster::clean);
     boolean good = new Demo(cluster, in.terminal()).run();
     if (in.has("keep")) {
       in.terminal()

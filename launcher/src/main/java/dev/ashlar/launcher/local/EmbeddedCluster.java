@@ -16,6 +16,7 @@ import dev.ashlar.host.server.ServerRunner;
 import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.time.Duration;
@@ -105,7 +106,7 @@ public final class EmbeddedCluster implements AutoCloseable {
       throws IOException, InterruptedException {
     Map<String, Future<AutoCloseable>> starts = new LinkedHashMap<>();
     try (ExecutorService threads =
-        Executors.newThreadPerTaskExecutor(Thread.ofPlatform().name("start-", 1).factory())) {
+        Executors.newThreadPerTaskExecutor(WorkerThread.factory("start"))) {
       members.forEach(m ->
           starts.put(
               m.name(), threads.submit(() -> start(m, formed, members.size() == 1, terminal))));

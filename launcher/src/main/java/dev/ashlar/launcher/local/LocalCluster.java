@@ -9,6 +9,7 @@ import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.BusyWorkload;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -429,7 +430,7 @@ public final class LocalCluster {
       });
       return ExitCode.GOOD;
     }
-    Thread.ofPlatform().name("watch").daemon().start(() -> watch(started.processes));
+    new WorkerThread("watch").start(() -> watch(started.processes));
     ShutdownHook.await(() -> {
       s3.stop();
       stop(started.processes);

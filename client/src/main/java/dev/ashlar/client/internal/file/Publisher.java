@@ -20,6 +20,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -144,19 +145,14 @@ final class Publisher implements AutoCloseable {
   }
 
   private void startUpload(PendingChanges.Flush flush, long length, ChunkUpload.Source source) {
-    var _ =
-        services
-            .world()
-            .start(
-                "ashlar-client-upload",
-                () -> {
-                  try {
-                    var _ = tryUpload(flush, length, source);
-                  } catch (AshlarException e) {
-                    LOG.debug(
-                        "Write-back of {} failed and will be retried: {}", name, e.getMessage());
-                  }
-                });
+    new WorkerThread(services.world(), "ashlar-client-upload")
+        .start(() -> {
+          try {
+            var _ = tryUpload(flush, length, source);
+          } catch (AshlarException e) {
+            LOG.debug("Write-back of {} failed and will be retried: {}", name, e.getMessage());
+          }
+        });
   }
 
   /** Returns once the flush is durable or no longer needed. */

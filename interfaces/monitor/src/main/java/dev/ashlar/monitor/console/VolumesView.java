@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.VolumeName;
@@ -14,7 +15,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -58,7 +58,7 @@ record VolumesView(
       throws AshlarException {
     List<Callable<VolumeInfo>> reads = new ArrayList<>();
     names.forEach(name -> reads.add(() -> volumes.info(name)));
-    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+    try (ExecutorService threads = WorkerThread.virtualExecutor("console-volumes")) {
       List<Future<VolumeInfo>> results =
           threads.invokeAll(reads, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
       return IntStream.range(0, names.size())

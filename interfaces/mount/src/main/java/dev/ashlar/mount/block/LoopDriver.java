@@ -7,6 +7,7 @@ import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.mount.fuse.FuseDevice;
 import dev.ashlar.mount.linux.MountOptions;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
@@ -77,7 +78,7 @@ public final class LoopDriver {
         Libc.close(file);
       }
       Libc.unmount(mountPoint, Libc.MNT_DETACH);
-      Thread.ofPlatform().daemon().name("loop-device").start(() -> awaitEnd(fuse, onDetach));
+      new WorkerThread("loop-device").start(() -> awaitEnd(fuse, onDetach));
     } catch (Errno e) {
       fuse.close();
       throw new IOException(
@@ -88,14 +89,12 @@ public final class LoopDriver {
     }
   }
 
-  private static void awaitEnd(FuseDevice fuse, Runnable onDetach) {
+  private static void awaitEnd(FuseDevice fuse, Runnable onDetach) throws InterruptedException {
     try (fuse) {
       fuse.awaitUnmount();
       onDetach.run();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 

@@ -16,6 +16,7 @@ import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.rules.StorageClasses;
 import java.io.File;
@@ -26,8 +27,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
@@ -161,10 +160,8 @@ public final class S3Command extends CompoundCommand {
       }
       GarbageLimit.start(GARBAGE_BYTES);
       if (settings.tls() instanceof RenewedCertificate certificate) {
-        var _ =
-            Executors.newSingleThreadScheduledExecutor(
-                    Thread.ofVirtual().name("s3-certificate-reload").factory())
-                .scheduleWithFixedDelay(certificate::refresh, 1, 1, TimeUnit.SECONDS);
+        new WorkerThread("s3-certificate-reload")
+            .every(Duration.ofSeconds(1), certificate::refresh);
       }
       ShutdownHook.await(() -> {
         try (fs) {

@@ -1,6 +1,7 @@
 package dev.ashlar.volume.cli;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -107,7 +108,7 @@ final class ExternalProgram implements AutoCloseable {
 
   private static <T> Future<T> inBackground(String thread, Callable<T> work) {
     FutureTask<T> task = new FutureTask<>(work);
-    Thread.ofPlatform().daemon().name(thread).start(task);
+    new WorkerThread(thread).start(task::run);
     return task;
   }
 

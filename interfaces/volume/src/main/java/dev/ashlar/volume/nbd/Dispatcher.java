@@ -2,6 +2,7 @@ package dev.ashlar.volume.nbd;
 
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.concurrent.CompletableFuture;
@@ -84,7 +85,7 @@ final class Dispatcher {
   }
 
   private static void spawn(Runnable request) {
-    Thread.ofVirtual().name("nbd-request").start(request);
+    RealWorld.INSTANCE.startLight("nbd-request", request);
   }
 
   /** A period in which one platform thread receives and runs the requests. */
@@ -106,7 +107,7 @@ final class Dispatcher {
     /** Returns whether the caller has to go on receiving. */
     boolean supervise() throws IOException {
       try {
-        var _ = RealWorld.INSTANCE.start("nbd-inline", this::receive);
+        new WorkerThread("nbd-inline").start(this::receive);
       } catch (OutOfMemoryError e) { // no thread could be started
         return true;
       }

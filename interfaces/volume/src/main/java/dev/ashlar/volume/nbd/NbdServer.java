@@ -1,6 +1,7 @@
 package dev.ashlar.volume.nbd;
 
 import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.HandshakeLimit;
@@ -24,7 +25,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import jdk.net.ExtendedSocketOptions;
@@ -58,7 +58,7 @@ public final class NbdServer implements AutoCloseable {
   private final BufferPool buffers;
   private volatile Function<String, ? extends @Nullable OperationObserver> observers = _ -> null;
   private final Set<Wire> connections = ConcurrentHashMap.newKeySet();
-  private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+  private final ExecutorService threads = WorkerThread.virtualExecutor("nbd-server");
   private final CountDownLatch stopping = new CountDownLatch(1);
 
   private NbdServer(

@@ -6,6 +6,8 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.internal.process.GarbageLimit;
 import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.nio.channels.ServerSocketChannel;
@@ -68,7 +70,7 @@ final class GroupSupervisor {
         serve(mapping);
       }
     }
-    Thread.ofVirtual().name("mapping-requests").start(() -> accept(listener));
+    RealWorld.INSTANCE.startLight("mapping-requests", () -> accept(listener));
   }
 
   private void accept(ServerSocketChannel listener) {
@@ -76,7 +78,7 @@ final class GroupSupervisor {
       try {
         SocketChannel socket = listener.accept();
         requests.acquireUninterruptibly();
-        Thread.ofPlatform().daemon().name("mapping-request").start(() -> answer(socket));
+        new WorkerThread("mapping-request").start(() -> answer(socket));
       } catch (IOException e) {
         LOG.warn("Cannot accept a request: {}", e.getMessage());
         LockSupport.parkNanos(ACCEPT_RETRY.toNanos());
@@ -146,7 +148,7 @@ final class GroupSupervisor {
 
   private void terminate() throws InterruptedException, ExecutionException {
     try (ExecutorService threads =
-        Executors.newCachedThreadPool(Thread.ofPlatform().name("mapping-stop-", 0).factory())) {
+        Executors.newCachedThreadPool(WorkerThread.factory("mapping-stop"))) {
       List<Callable<Boolean>> tasks = new ArrayList<>();
       for (MappingSupervisor supervisor : byLabel.values()) {
         tasks.add(() -> {

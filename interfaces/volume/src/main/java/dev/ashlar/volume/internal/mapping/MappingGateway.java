@@ -3,6 +3,7 @@ package dev.ashlar.volume.internal.mapping;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -60,14 +61,13 @@ final class MappingGateway {
             .start();
     try {
       group.gateway().claim(process.pid());
-      Thread logger =
-          Thread.ofPlatform().daemon().name("gateway-log").start(() -> copyLog(process));
+      WorkerThread logger = new WorkerThread("gateway-log").start(() -> copyLog(process));
       Deadline deadline = new Deadline(RealWorld.INSTANCE, START_TIMEOUT);
       while (!process.waitFor(POLL)) {
         Optional<SocketChannel> socket = tryConnect();
         if (socket.isPresent()) {
           started = true;
-          Thread.ofVirtual().name("gateway-watch").start(() -> killIfFrozen(process));
+          new WorkerThread("gateway-watch").start(() -> killIfFrozen(process));
           return socket.get();
         }
         if (deadline.expired()) {
@@ -86,20 +86,16 @@ final class MappingGateway {
   }
 
   /** I/O may wait for the cluster without a limit, so its delay says nothing about the gateway. */
-  private void killIfFrozen(Process process) {
-    try {
-      while (!process.waitFor(CHECK_INTERVAL)) {
-        try (SocketChannel socket = SocketChannel.open(group.gatewaySocket())) {
-          MappingGroup.within(GREETING_TIMEOUT, () -> socket.read(ByteBuffer.allocate(1)));
-        } catch (TimeoutException e) {
-          LOG.warn("Killing gateway {}, which does not answer", process.pid());
-          process.destroyForcibly();
-        } catch (IOException e) {
-          LOG.debug("The gateway is stopping: {}", e.getMessage());
-        }
+  private void killIfFrozen(Process process) throws InterruptedException {
+    while (!process.waitFor(CHECK_INTERVAL)) {
+      try (SocketChannel socket = SocketChannel.open(group.gatewaySocket())) {
+        MappingGroup.within(GREETING_TIMEOUT, () -> socket.read(ByteBuffer.allocate(1)));
+      } catch (TimeoutException e) {
+        LOG.warn("Killing gateway {}, which does not answer", process.pid());
+        process.destroyForcibly();
+      } catch (IOException e) {
+        LOG.debug("The gateway is stopping: {}", e.getMessage());
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 

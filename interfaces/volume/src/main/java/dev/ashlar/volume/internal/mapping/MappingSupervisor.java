@@ -9,6 +9,7 @@ import dev.ashlar.mount.linux.MountSet;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.volume.nbd.NbdClient;
 import dev.ashlar.volume.nbd.OpenExport;
 import java.io.EOFException;
@@ -71,7 +72,7 @@ final class MappingSupervisor {
           NbdDriver.connect(
               mapping.label(), export.socket(), export.size(), export.flags(), ioTimeout);
     }
-    Thread.ofPlatform().daemon().name("mapping-supervisor").start(() -> supervise(export));
+    new WorkerThread("mapping-supervisor").start(() -> supervise(export));
     if (export != null && mapping.driver() == LocalDevice.Driver.LOOP) {
       LoopDriver.attach(
           mapping.label(),
