@@ -78,8 +78,13 @@ public final class PackWriter implements AutoCloseable {
           .forEach(SmallFile::decline);
       left = files.stream().filter(file -> !file.outcome().isDone()).toList();
     }
-    while (!left.isEmpty()) {
-      left = left.subList(writePack(left, more, fixed), left.size());
+    try {
+      while (!left.isEmpty()) {
+        left = left.subList(writePack(left, more, fixed), left.size());
+      }
+    } catch (AshlarException e) {
+      close();
+      throw e;
     }
   }
 

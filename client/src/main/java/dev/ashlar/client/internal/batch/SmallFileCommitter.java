@@ -6,6 +6,8 @@ import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -246,20 +248,16 @@ public final class SmallFileCommitter {
 
   private static void writeWithRetries(PackWriter writer, List<SmallFile> batch, boolean more)
       throws AshlarException {
-    for (int attempt = 1; ; attempt++) {
-      try {
-        writer.write(batch.stream().filter(file -> !file.outcome().isDone()).toList(), more);
-        return;
-      } catch (AshlarException e) {
-        writer.close();
-        if (!isStagedDataLost(e)) {
-          throw e;
-        }
-        if (attempt == MAX_ATTEMPTS) { // the leases of the files themselves are not affected
-          throw new AshlarException(
-              ErrorCode.UNAVAILABLE, "Small files could not be written: " + e.getMessage(), e);
-        }
-      }
+    Calls.Action<AshlarException> attempt =
+        () -> writer.write(batch.stream().filter(file -> !file.outcome().isDone()).toList(), more);
+    try {
+      var _ =
+          Retry.times(MAX_ATTEMPTS, SmallFileCommitter::isStagedDataLost, Calls.asCall(attempt));
+    } catch (AshlarException e) { // the leases of the files themselves are not affected
+      throw isStagedDataLost(e)
+          ? new AshlarException(
+              ErrorCode.UNAVAILABLE, "Small files could not be written: " + e.getMessage(), e)
+          : e;
     }
   }
 

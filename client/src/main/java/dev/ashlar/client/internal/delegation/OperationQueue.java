@@ -285,7 +285,6 @@ final class OperationQueue {
     try {
       writer.write(batch, true);
     } catch (AshlarException e) {
-      writer.close();
       if (services.masters().isClosed()
           || e.code() == ErrorCode.PERMISSION
           || e.code() == ErrorCode.INVALID) {
