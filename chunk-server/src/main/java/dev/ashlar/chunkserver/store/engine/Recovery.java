@@ -289,6 +289,7 @@ final class Recovery {
     if (!whole) {
       if (end < size && !suspect) {
         segment.file().truncate(end); // or the zeros of a spare would stay for good
+        segment.file().sync(); // the log syncs only its active segment
       }
       log.adopt(new Segment(segment.id(), segment.file(), true));
     } else if (last && log.synced() <= LogRecord.align(LogAddress.of(segment.id(), end))) {

@@ -16,6 +16,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Files of zeros that an idle hard disk writes in advance, and that become its next segments. A
@@ -41,10 +42,15 @@ final class SpareSegments {
   /** The spares take at most this fraction of the free space, and are deleted at twice that. */
   private static final int FREE_SPACE_DIVISOR = 8;
 
+  /** Steps to skip after an I/O error. An idle disk takes one every few seconds. */
+  private static final int STEPS_AFTER_ERROR = 100;
+
   private final Path directory;
   private final List<Path> files;
   private final HardDiskProbe probe = new HardDiskProbe();
   private @Nullable Boolean hardDisk;
+  private int stepsToSkip;
+  private boolean warned;
 
   /**
    * @param hardDisk null to measure it when that is first needed
@@ -75,18 +81,25 @@ final class SpareSegments {
   /** Writes some zeros. Returns false if there was nothing to do. */
   boolean step(long segmentBytes, long usableBytes) {
     long allowedBytes = usableBytes / FREE_SPACE_DIVISOR;
+    stepsToSkip = Math.max(0, stepsToSkip - 1);
     try {
       for (Path file : files) {
         if (COUNT * segmentBytes > 2 * allowedBytes) {
           Files.deleteIfExists(file);
         } else if (size(file) < segmentBytes
             && COUNT * segmentBytes <= allowedBytes
+            && stepsToSkip == 0
             && !Boolean.FALSE.equals(hardDisk)) {
           return hardDisk == null ? measure() : extend(file, segmentBytes);
         }
       }
-    } catch (IOException | UnsupportedOperationException e) {
-      LOG.debug("No spare segments in {}", directory, e); // the next real write reports a fault
+    } catch (IOException e) { // the next real write reports a fault of the disk
+      LOG.atLevel(warned ? Level.DEBUG : Level.WARN)
+          .log("Cannot write spare segments in {}, will retry: {}", directory, e.toString());
+      warned = true;
+      stepsToSkip = STEPS_AFTER_ERROR;
+    } catch (UnsupportedOperationException e) {
+      LOG.debug("No spare segments in {}", directory, e);
       hardDisk = false;
     }
     return false;

@@ -28,6 +28,9 @@ public final class SegmentScanner {
   private long windowStart;
   private long position;
 
+  /** Whether the last position held no record. */
+  private boolean searching;
+
   /**
    * @param from the position of the first record
    * @param size the end of the range to scan
@@ -52,6 +55,7 @@ public final class SegmentScanner {
     long bad = -1;
     while (position < size) {
       LogRecord found = recordAt(position);
+      searching = found == null;
       if (found != null) {
         noteDamage(bad, position);
         position = LogAddress.position(found.next());
@@ -105,8 +109,7 @@ public final class SegmentScanner {
     if (!inWindow(at, length)) {
       window.clear();
       // After a jump over a large record, read only one header; otherwise fill the whole window.
-      window.limit(
-          (int) Math.min(size - at, at == windowStart + 8 || length > PAGE ? WINDOW : PAGE));
+      window.limit((int) Math.min(size - at, searching || length > PAGE ? WINDOW : PAGE));
       int read = read(at);
       if (read < Math.min(length, size - at)) {
         throw new IOException(

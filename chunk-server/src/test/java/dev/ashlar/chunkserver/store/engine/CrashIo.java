@@ -22,8 +22,13 @@ final class CrashIo implements DiskIo {
    *
    * @param direct whether segments are written past the page cache
    * @param capacity bytes that its files may have
+   * @param spares whether each new segment is a renamed file of zeros
    */
-  record Kind(boolean direct, boolean punching, long capacity, int segmentBytes) {}
+  record Kind(boolean direct, boolean punching, long capacity, int segmentBytes, boolean spares) {
+    Kind(boolean direct, boolean punching, long capacity, int segmentBytes) {
+      this(direct, punching, capacity, segmentBytes, false);
+    }
+  }
 
   private static final int PAGE = 4096;
 
@@ -178,6 +183,11 @@ final class CrashIo implements DiskIo {
       throw new IOException(name + " exists");
     }
     Content content = new Content(++lastFile, new byte[0]);
+    if (kind.spares()) { // the zeros are never synced, so a power cut may leave the file shorter
+      write(content, kind.segmentBytes() / 2 - 1, new byte[1]);
+      sync(content);
+      write(content, kind.segmentBytes() - 1, new byte[1]);
+    }
     note(new CrashOp.Create(name, lastFile));
     files.put(name, content);
     return new CrashFile(this, content);

@@ -26,7 +26,14 @@ class CrashPointTest {
   @Tag("extended")
   void recoversFromACrashAtEveryPoint(CrashScenario scenario) {
     boolean direct = scenario == CrashScenario.LARGE || (scenario.name().length() + SEED) % 2 == 0;
-    run(scenario, direct, SEED % 3 > 0, SEED, new CrashPoints.Effort(1, 1, 1, 20));
+    run(scenario, direct, SEED % 3 > 0, false, SEED, new CrashPoints.Effort(1, 1, 1, 20));
+  }
+
+  /** Spares need direct I/O and ample space. */
+  @ParameterizedTest
+  @EnumSource(names = {"PUT", "APPEND"})
+  void recoversFromACrashAtEveryPointWithSpares(CrashScenario scenario) {
+    run(scenario, true, true, true, SEED, new CrashPoints.Effort(1, 1, 2, 20));
   }
 
   @Tag("slow")
@@ -36,8 +43,11 @@ class CrashPointTest {
     for (long seed = SEED; seed < SEED + ROUNDS; seed++) {
       for (boolean direct : new boolean[] {true, false}) {
         for (boolean punching : new boolean[] {true, false}) {
-          run(scenario, direct, punching, seed, new CrashPoints.Effort(40, 8, 8, 4));
+          run(scenario, direct, punching, false, seed, new CrashPoints.Effort(40, 8, 8, 4));
         }
+      }
+      if (scenario != CrashScenario.FULL) {
+        run(scenario, true, true, true, seed, new CrashPoints.Effort(40, 8, 8, 4));
       }
     }
   }
@@ -46,12 +56,18 @@ class CrashPointTest {
       CrashScenario scenario,
       boolean direct,
       boolean punching,
+      boolean spares,
       long seed,
       CrashPoints.Effort effort) {
     CrashIo.Kind kind =
-        new CrashIo.Kind(direct, punching, scenario.capacity(), scenario.segmentBytes());
+        new CrashIo.Kind(direct, punching, scenario.capacity(), scenario.segmentBytes(), spares);
     String name =
-        scenario + ", seed " + seed + (direct ? ", direct" : "") + (punching ? ", punching" : "");
+        scenario
+            + ", seed "
+            + seed
+            + (direct ? ", direct" : "")
+            + (punching ? ", punching" : "")
+            + (spares ? ", spares" : "");
     try {
       CrashScript script = new CrashScript(kind, seed);
       scenario.run(script);

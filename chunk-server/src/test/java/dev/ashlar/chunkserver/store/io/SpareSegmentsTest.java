@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.store.io;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.store.DiskOptions;
@@ -11,16 +12,20 @@ import dev.ashlar.chunkserver.store.engine.Bytes;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
 import dev.ashlar.chunkserver.store.engine.Until;
 import dev.ashlar.chunkserver.store.log.SegmentName;
+import dev.ashlar.chunkserver.store.log.SegmentScanner;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.RealWorld;
 import java.io.File;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -128,6 +133,36 @@ final class SpareSegmentsTest {
         assertEquals(64, file.size());
       }
     }
+  }
+
+  @Test
+  void sparesResumeAfterAnIoError() throws IOException {
+    SpareSegments spares = new SpareSegments(dir.resolve("log"), true);
+    assertFalse(spares.step(SEGMENT, Long.MAX_VALUE), "The directory is missing");
+    Files.createDirectory(dir.resolve("log"));
+    for (int i = 0; i < 1_000; i++) {
+      var _ = spares.step(SEGMENT, Long.MAX_VALUE);
+    }
+    assertEquals(ALL_SPARES, bytes(dir.resolve("log")));
+  }
+
+  @Test
+  void recoveryScansTheZerosOfASpareInLargeReads() throws IOException {
+    AtomicInteger reads = new AtomicInteger();
+    try (RealDiskIo io = prepared();
+        SegmentFile file = io.create(SegmentName.of(1))) {
+      InvocationHandler counting =
+          (_, method, arguments) -> {
+            reads.incrementAndGet();
+            return method.invoke(file, arguments);
+          };
+      SegmentFile counted =
+          (SegmentFile)
+              Proxy.newProxyInstance(
+                  getClass().getClassLoader(), new Class<?>[] {SegmentFile.class}, counting);
+      assertNull(new SegmentScanner(counted, 1, 1, 0, SEGMENT, 0).next());
+    }
+    assertTrue(reads.get() < SEGMENT / (16 << 10), reads + " reads");
   }
 
   @Test
