@@ -5,6 +5,7 @@ import dev.ashlar.protocol.internal.Calls;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,14 +22,15 @@ final class GroupCommit {
   /** The longest wait for an earlier flush, so that the timeouts of an outage do not add up. */
   private static final long MAX_WAIT_NS = 1_000_000_000;
 
-  private static final class Group {
-    final long startNs = System.nanoTime();
+  private final class Group {
+    final long startNs = clock.getAsLong();
     final CompletableFuture<Boolean> flushed = new CompletableFuture<>();
     @Nullable AshlarException failure;
     int writers;
   }
 
   private final Calls.Action<AshlarException> flush;
+  private final LongSupplier clock;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
   private final GroupSize size = new GroupSize();
@@ -39,8 +41,9 @@ final class GroupCommit {
   /** A moving average. */
   private long flushNs;
 
-  GroupCommit(Calls.Action<AshlarException> flush) {
+  GroupCommit(Calls.Action<AshlarException> flush, LongSupplier clock) {
     this.flush = flush;
+    this.clock = clock;
   }
 
   /** Returns after a flush that began after the call. */
@@ -52,7 +55,7 @@ final class GroupCommit {
       leads = open == null;
       group = open == null ? new Group() : open;
       open = group;
-      lastEventNs = System.nanoTime();
+      lastEventNs = clock.getAsLong();
       size.observe(++group.writers + flushingWriters);
       if (leads) {
         gather(group);
@@ -78,7 +81,7 @@ final class GroupCommit {
       while (group.writers < size.wanted()) {
         long leftNs =
             (flushingWriters > 0 ? group.startNs + MAX_WAIT_NS : lastEventNs + gapNs)
-                - System.nanoTime();
+                - clock.getAsLong();
         if (leftNs <= 0) {
           break;
         }
@@ -93,7 +96,7 @@ final class GroupCommit {
   }
 
   private void lead(Group group) throws AshlarException {
-    long startNs = System.nanoTime();
+    long startNs = clock.getAsLong();
     boolean flushed = false;
     try {
       flush.run();
@@ -104,7 +107,7 @@ final class GroupCommit {
     } finally {
       lock.lock();
       try {
-        lastEventNs = System.nanoTime();
+        lastEventNs = clock.getAsLong();
         flushNs += (lastEventNs - startNs - flushNs) / 4;
         flushingWriters -= group.writers;
         size.committed(group.writers, lastEventNs);

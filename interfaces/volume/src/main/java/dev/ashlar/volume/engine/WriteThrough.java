@@ -41,7 +41,7 @@ public final class WriteThrough implements BlockDevice {
 
   public WriteThrough(BlockDevice device) {
     this.device = device;
-    commits = new GroupCommit(device::flush);
+    commits = new GroupCommit(device::flush, System::nanoTime);
   }
 
   /** Applies a change that stays within a range, and makes it durable. */

@@ -1,133 +1,173 @@
 package dev.ashlar.volume.engine;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
-import java.util.function.IntToLongFunction;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
 final class GroupCommitTest {
   private final AtomicInteger flushes = new AtomicInteger();
+  private final Semaphore flushing = new Semaphore(0);
   private final Semaphore gate = new Semaphore(0);
+  private final Semaphore arrivals = new Semaphore(0);
+  private final Set<Thread> arrived = ConcurrentHashMap.newKeySet();
+
+  // The model: writes are numbered, and a flush makes those durable that preceded its start.
+  private final AtomicInteger written = new AtomicInteger();
+  private final AtomicInteger durable = new AtomicInteger();
+
   private volatile boolean failing;
   private long nowNs;
-  private final GroupCommit commits =
-      new GroupCommit(() -> {
-        flushes.incrementAndGet();
-        gate.acquireUninterruptibly();
-        if (failing) {
-          throw new AshlarException(ErrorCode.NO_SPACE, "full");
-        }
-      });
+  private final GroupCommit commits = new GroupCommit(this::flush, this::frozenClock);
 
-  private static void await(BooleanSupplier condition) {
-    while (!condition.getAsBoolean()) {
-      assertFalse(Thread.interrupted(), "The test timed out");
-      LockSupport.parkNanos(1_000_000);
+  private record Writer(Thread thread, FutureTask<Boolean> isDurable) {
+    ErrorCode failure() {
+      return ((AshlarException) assertThrows(ExecutionException.class, isDurable::get).getCause())
+          .code();
     }
   }
 
-  /** Starts writers one after the other, and returns when all of them wait. */
-  private List<FutureTask<?>> start(int count) {
-    List<FutureTask<?>> writers = new ArrayList<>();
+  private void flush() throws AshlarException {
+    int covered = written.get();
+    flushes.incrementAndGet();
+    flushing.release();
+    try {
+      gate.acquire();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AshlarException(ErrorCode.TIMEOUT, "interrupted", e);
+    }
+    if (failing) {
+      throw new AshlarException(ErrorCode.NO_SPACE, "full");
+    }
+    durable.accumulateAndGet(covered, Math::max);
+  }
+
+  /**
+   * No wait times out. A writer first reads the clock under the lock with which it joins a batch.
+   */
+  private long frozenClock() {
+    if (arrived.add(Thread.currentThread())) {
+      arrivals.release();
+    }
+    return 0;
+  }
+
+  /**
+   * Starts writers. The first is in a flush by itself, and the second leads the batch of the rest.
+   */
+  private List<Writer> start(int count) {
+    List<Writer> writers = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      FutureTask<?> writer =
+      FutureTask<Boolean> write =
           new FutureTask<>(() -> {
+            int number = written.incrementAndGet();
             commits.flush();
-            return true;
+            return durable.get() >= number;
           });
-      Thread thread = Thread.ofPlatform().daemon().start(writer);
-      await(() -> thread.getState().name().endsWith("WAITING"));
-      writers.add(writer);
+      writers.add(new Writer(Thread.ofPlatform().daemon().start(write), write));
+      arrivals.acquireUninterruptibly();
+      flushing.acquireUninterruptibly(i == 0 ? 1 : 0);
     }
     return writers;
   }
 
+  private static void assertDurable(List<Writer> writers) throws Exception {
+    for (Writer writer : writers) {
+      assertTrue(writer.isDurable.get(), "A write was acknowledged before it was durable");
+    }
+  }
+
   @Test
   void writersThatArriveDuringAFlushShareTheNextOne() throws Exception {
-    List<FutureTask<?>> writers = start(8);
-    gate.release();
-    writers.removeFirst().get();
-    await(() -> flushes.get() == 2);
-    assertFalse(writers.stream().anyMatch(FutureTask::isDone));
-
-    gate.release();
-    for (FutureTask<?> writer : writers) {
-      writer.get();
-    }
+    List<Writer> writers = start(8);
+    gate.release(100);
+    assertDurable(writers);
     assertEquals(2, flushes.get());
   }
 
   @Test
-  void failedFlushFailsEveryWriterOfItsGroup() {
-    List<FutureTask<?>> writers = start(4);
+  void failedFlushFailsEveryWriterOfItsBatch() {
+    List<Writer> writers = start(4);
     failing = true;
     gate.release(100);
-    for (FutureTask<?> writer : writers) {
-      assertEquals(
-          "full", assertThrows(ExecutionException.class, writer::get).getCause().getMessage());
+    writers.forEach(writer -> assertEquals(ErrorCode.NO_SPACE, writer.failure()));
+    assertEquals(2, flushes.get());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void followersOfAnInterruptedLeaderFlushForThemselves(boolean duringItsFlush) throws Exception {
+    List<Writer> writers = start(4);
+    Writer leader = writers.remove(1);
+    if (duringItsFlush) {
+      gate.release();
+      flushing.acquire();
     }
+    leader.thread.interrupt();
+    assertEquals(ErrorCode.TIMEOUT, leader.failure());
+    gate.release(100);
+    assertDurable(writers);
   }
 
-  /** Returns how many of 1,000 commits of eight writers' stream had all of them. */
-  private int wholeGroups(GroupSize size, IntToLongFunction timePerWrite) {
-    return wholeGroups(size, timePerWrite, 1_000);
-  }
-
-  private int wholeGroups(GroupSize size, IntToLongFunction timePerWrite, int commits) {
-    int whole = 0;
+  /**
+   * Runs the commits of eight writers, with occasional stalls. Returns the mean time per write
+   * without the stalls.
+   */
+  private double timePerWrite(GroupSize size, long inFullBatchNs, long inHalfBatchNs, int commits) {
+    long writes = 0;
+    long totalNs = 0;
     for (int i = 0; i < commits; i++) {
       size.observe(8);
       int writers = size.wanted();
       size.closed();
-      whole += writers == 8 ? 1 : 0;
-      long stall = i % 50 == 7 ? 1_000 : 0;
-      nowNs += writers * (timePerWrite.applyAsLong(writers) + stall);
+      long tookNs = writers * (writers == 8 ? inFullBatchNs : inHalfBatchNs);
+      writes += writers;
+      totalNs += tookNs;
+      nowNs += tookNs + (i % 50 == 7 ? 8_000 : 0);
       size.committed(writers, nowNs);
     }
-    return whole;
+    return (double) totalNs / writes;
   }
 
   @Test
-  void groupSizeFollowsTheHigherThroughputDespiteStalls() {
+  void batchSizeFollowsTheHigherThroughputDespiteStalls() {
     GroupSize size = new GroupSize();
-    assertEquals(905, wholeGroups(size, writers -> writers == 8 ? 50 : 70), "after 4 periods");
-    assertEquals(960, wholeGroups(size, writers -> writers == 8 ? 50 : 53), 30);
-    assertEquals(
-        25, wholeGroups(new GroupSize(), _ -> 100, 400), "the first commit and two trials");
-    var _ = wholeGroups(size, writers -> writers == 8 ? 120 : 100);
-    assertEquals(40, wholeGroups(size, writers -> writers == 8 ? 120 : 100), 30);
+    assertEquals(100, timePerWrite(size, 100, 200, 2_000), 10);
+    assertEquals(100, timePerWrite(size, 150, 100, 10_000), 10, "after the disks have changed");
   }
 
   @Test
-  void trialThatWonByChanceIsSoonReversed() {
+  void batchSizeRecoversFromATrialThatRanInAQuietMoment() {
     GroupSize size = new GroupSize();
-    IntToLongFunction usual = writers -> writers == 8 ? 120 : 100;
-    assertEquals(13, wholeGroups(size, usual, 60), "the first trial of one group loses");
-    while (size.wanted() < 8) {
-      var _ = wholeGroups(size, usual, 12);
+    do {
+      var _ = timePerWrite(size, 200, 100, 2);
       size.observe(8);
-    }
-    var _ = wholeGroups(size, _ -> 10, 12); // this one falls into a quiet moment
-    assertEquals(36, wholeGroups(size, usual, 120), 12);
+    } while (size.wanted() < 8);
+    var _ = timePerWrite(size, 10, 100, 12);
+    assertEquals(100, timePerWrite(size, 200, 100, 2_000), 15);
   }
 
   @Test
-  void streamStartsWithTwoGroupsAfterItsFirstCommit() {
-    assertEquals(1, wholeGroups(new GroupSize(), _ -> 100, 48));
+  void streamSplitsItsWritersAfterItsFirstCommit() {
+    GroupSize size = new GroupSize();
+    var _ = timePerWrite(size, 100, 100, 1);
+    assertEquals(4, size.wanted());
   }
 
   @Test
@@ -142,7 +182,7 @@ final class GroupCommitTest {
   }
 
   @Test
-  void groupsThatEndTogetherKeepTheirSize() {
+  void batchesThatEndTogetherKeepTheirSize() {
     GroupSize size = new GroupSize();
     size.observe(4);
     size.closed();

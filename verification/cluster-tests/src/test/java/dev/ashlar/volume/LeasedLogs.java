@@ -1,0 +1,30 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.volume.log.PipelinedLogFile;
+import java.time.Duration;
+import org.jspecify.annotations.NullMarked;
+
+/** Gives the tests of whole clusters access to a {@link LeasedLog}. */
+@NullMarked
+public final class LeasedLogs {
+  private LeasedLogs() {}
+
+  public static PipelinedLogFile lease(AshlarFileSystem fs, VolumeName name)
+      throws AshlarException {
+    return new Attacher(new Catalog(fs, RealWorld.INSTANCE), "test", Duration.ZERO).takeOver(name);
+  }
+
+  /** Ends the lease but leaves the writer's token, as an expiry does. */
+  public static void expire(AshlarFileSystem admin, PipelinedLogFile log) throws AshlarException {
+    long inode = ((LeasedLog) log).inode();
+    admin.breakLease(inode, Catalog.WRITER, admin.getxattr(inode, Catalog.WRITER));
+  }
+
+  /** Drops all uncommitted bytes, as a crash does. */
+  public static void abort(PipelinedLogFile log) {
+    ((LeasedLog) log).close();
+  }
+}
