@@ -74,7 +74,7 @@ public final class LockService {
     return timing.maxLock().toMillis();
   }
 
-  /** Checks the term of an object lock, and gives the commands that may end one the time. */
+  /** Checks the term of an object lock, and gives the commands that start or end one the time. */
   public ObjectCommand prepare(ObjectCommand command) {
     return switch (command) {
       case ObjectCommand.Delete m ->
@@ -88,6 +88,7 @@ public final class LockService {
               m.version().isEmpty() ? ClockReading.NONE : clocks.read().orElse(ClockReading.NONE));
       case ObjectCommand.SetRetention m -> {
         requireAllowed(m.mode(), m.untilMs() - metadata.world().wallMs());
+        clocks.read().ifPresent(this::refreshClock);
         yield new ObjectCommand.SetRetention(
             m.inode(),
             m.mode(),
@@ -97,18 +98,39 @@ public final class LockService {
       }
       case ObjectCommand.SetBucketLock m -> {
         requireAllowed(m.retention().mode(), m.retention().termMs());
+        refreshClock(requireReading()); // for the commits that pass before this one is applied
         yield m;
       }
       default -> command;
     };
   }
 
-  /** Gateways check each file before, with their own clock, because this refuses a whole pack. */
-  public void requireAllowed(CommitFiles commit) {
+  /**
+   * Checks the requested locks of a commit, and refreshes the clock from which they start. Gateways
+   * check each file before, with their own clock, because this refuses a whole pack.
+   */
+  public void admit(CommitFiles commit) {
     for (CommitFiles.File file : commit.files()) {
       ObjectLock lock =
           file.name() == null ? ObjectLock.NONE : ObjectWrite.requestedLock(file.name());
       requireAllowed(lock.mode(), lock.untilMs() - metadata.world().wallMs() - CLOCK_SKEW_MS);
+    }
+    if (commit.files().stream().anyMatch(file -> file.name() != null) && anyBucketHasLock()) {
+      clocks.read().ifPresent(this::refreshClock);
+    }
+  }
+
+  /**
+   * Puts a reading into the log ahead of a command that may start a term, unless the stored clock
+   * is recent. The next reading adds all the time since the stored one to the running time, so a
+   * term that starts from an old clock would be short by that time.
+   */
+  private void refreshClock(ClockReading now) {
+    if (isTickDue(storedClock(), now)
+        && metadata
+            .propose(new ContentLogCommand.EndLocks(now, List.of()))
+            .isCompletedExceptionally()) {
+      throw new Refusal(ErrorCode.RETRY, "The leader cannot advance the clock of locks");
     }
   }
 
@@ -121,6 +143,10 @@ public final class LockService {
   /** Checks the term of a new lock, and returns the time at which it starts. */
   public ClockReading start(long termMs, boolean restricted) {
     requireAllowed(termMs, restricted);
+    return requireReading();
+  }
+
+  private ClockReading requireReading() {
     return clocks
         .read()
         .orElseThrow(() ->
@@ -136,14 +162,28 @@ public final class LockService {
     List<Found<ProtectionRow>> page =
         metadata.read(txn -> new Tables(txn).page(ProtectionRow.class, all, cursor, PAGE));
     cursor = page.size() < PAGE ? all : Keys.next(page.getLast().key());
-    if (page.stream().anyMatch(found -> found.row().lock() != null)
-        || metadata.read(txn -> BucketTable.hasLockBelow(new Tables(txn), Attr.ROOT))) {
+    if (page.stream().anyMatch(found -> found.row().lock() != null) || anyBucketHasLock()) {
       clocks.read().ifPresent(now -> advance(now, page));
     }
   }
 
+  private boolean anyBucketHasLock() {
+    return metadata.read(txn -> BucketTable.hasLockBelow(new Tables(txn), Attr.ROOT));
+  }
+
+  private LockClock storedClock() {
+    return metadata.read(txn -> LockClock.of(new Tables(txn)));
+  }
+
+  private static boolean isTickDue(LockClock stored, ClockReading now) {
+    // A failover loses the time since the last reading, so a new leader stores them more often.
+    long tickMs = Math.clamp(now.monotonicMs() / 10, MIN_TICK_MS, MAX_TICK_MS);
+    return stored.reading().leader() != now.leader()
+        || now.monotonicMs() - stored.reading().monotonicMs() >= tickMs;
+  }
+
   private void advance(ClockReading now, List<Found<ProtectionRow>> page) {
-    LockClock stored = metadata.read(txn -> LockClock.of(new Tables(txn)));
+    LockClock stored = storedClock();
     LockClock clock = stored.at(now, 0);
     List<ProtectionRow.Target> due = new ArrayList<>();
     for (Found<ProtectionRow> found : page) {
@@ -152,11 +192,7 @@ public final class LockService {
         due.add(ProtectionRow.Target.of(found.key()));
       }
     }
-    // A failover loses the time since the last reading, so a new leader stores them more often.
-    long tickMs = Math.clamp(now.monotonicMs() / 10, MIN_TICK_MS, MAX_TICK_MS);
-    if (!due.isEmpty()
-        || stored.reading().leader() != now.leader()
-        || clock.runningMs() - stored.runningMs() >= tickMs) {
+    if (!due.isEmpty() || isTickDue(stored, now)) {
       proposal = metadata.propose(new ContentLogCommand.EndLocks(now, due));
     }
   }

@@ -96,7 +96,7 @@ record CommandPreparer(
         yield m;
       }
       case CommitFiles m -> {
-        locks.requireAllowed(m);
+        locks.admit(m);
         yield m;
       }
       // The state machine refuses these commands from a restricted sender.
