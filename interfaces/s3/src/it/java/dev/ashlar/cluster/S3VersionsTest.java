@@ -285,6 +285,23 @@ class S3VersionsTest extends S3Fixture {
   }
 
   @Test
+  void emptyVersionIdIsRefused() {
+    put("k", "text");
+    fails("InvalidArgument", () -> delete("k", ""));
+    fails("InvalidArgument", () -> get("k", ""));
+    var unset = ObjectIdentifier.builder().key("k").versionId("").build();
+    assertEquals(
+        "InvalidArgument",
+        s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(unset)))
+            .errors()
+            .getFirst()
+            .code());
+    assertEquals("text", get("k", null));
+    assertEquals(
+        1, s3.listObjectVersions(b -> b.bucket(bucket).versionIdMarker("")).versions().size());
+  }
+
+  @Test
   void fileThatIsCopiedFromAnOldVersionIsTheNullVersion() throws IOException {
     versioning("Enabled");
     String first = put("k", "1");

@@ -61,7 +61,10 @@ record Deletes(Storage storage) {
       Call call, long bucket, String key, String version, Expected expected) throws IOException {
     Attr object = expected.isAnything() ? null : findExpected(call, key, version, expected);
     try {
-      return storage.versions().delete(bucket, key, version, object, Locks.bypasses(call));
+      ObjectReply.Deleted deleted =
+          storage.versions().delete(bucket, key, version, object, Locks.bypasses(call));
+      // At feature level 5, the leader may have deleted the version under another of its names.
+      return version.isEmpty() ? deleted : new ObjectReply.Deleted(version, deleted.deleteMarker());
     } catch (AshlarException e) {
       if (object == null || (e.code() != ErrorCode.EXISTS && e.code() != ErrorCode.NOT_FOUND)) {
         throw e;

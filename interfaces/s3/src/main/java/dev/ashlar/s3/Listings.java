@@ -94,9 +94,9 @@ record Listings(Storage storage) {
   }
 
   private long markerId(Request request, String key) throws IOException {
-    String marker = Versioning.id(request.parameter("version-id-marker"));
+    String marker = request.parameter("version-id-marker");
     if (!marker.equals(ObjectVersion.NULL)) {
-      return marker.isEmpty() ? Long.MAX_VALUE : ObjectVersion.parseId(marker);
+      return marker.isEmpty() ? Long.MAX_VALUE : ObjectVersion.parseId(Versioning.id(marker));
     }
     ObjectReply.Node node =
         storage.resolve(request.bucket(), key, marker, List.of()).found().object();

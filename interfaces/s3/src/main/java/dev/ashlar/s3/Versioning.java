@@ -54,12 +54,9 @@ record Versioning(Storage storage) {
     }
   }
 
-  /** Checks a version id of a request. Returns the empty text for none. */
+  /** Checks a version id of a request. Returns the empty text for none, and refuses an empty id. */
   static String id(@Nullable String text) throws S3Exception {
-    if (text == null
-        || text.isEmpty()
-        || text.equals(ObjectVersion.NULL)
-        || ObjectVersion.parseId(text) >= 0) {
+    if (text == null || text.equals(ObjectVersion.NULL) || ObjectVersion.parseId(text) >= 0) {
       return text == null ? "" : text;
     }
     throw S3Error.INVALID_ARGUMENT.because(

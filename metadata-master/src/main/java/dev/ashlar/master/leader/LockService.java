@@ -5,6 +5,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectWrite;
+import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LockClock;
@@ -77,15 +78,20 @@ public final class LockService {
   /** Checks the term of an object lock, and gives the commands that start or end one the time. */
   public ObjectCommand prepare(ObjectCommand command) {
     return switch (command) {
-      case ObjectCommand.Delete m ->
-          new ObjectCommand.Delete(
-              m.bucket(),
-              m.key(),
-              m.version(),
-              m.condition(),
-              m.onlyOld(),
-              m.bypassGovernance(),
-              m.version().isEmpty() ? ClockReading.NONE : clocks.read().orElse(ClockReading.NONE));
+      case ObjectCommand.Delete m -> {
+        var timed =
+            new ObjectCommand.Delete(
+                m.bucket(),
+                m.key(),
+                m.version(),
+                m.condition(),
+                m.onlyOld(),
+                m.bypassGovernance(),
+                m.version().isEmpty()
+                    ? ClockReading.NONE
+                    : clocks.read().orElse(ClockReading.NONE));
+        yield metadata.read(txn -> VersionChain.disambiguate(new Tables(txn), timed));
+      }
       case ObjectCommand.SetRetention m -> {
         requireAllowed(m.mode(), m.untilMs() - metadata.world().wallMs());
         clocks.read().ifPresent(this::refreshClock);

@@ -316,14 +316,15 @@ final class ObjectListing {
             : VersionChain.old(
                 t, directory, fromId, Math.max(0, request.limit() - items.size()) + SCAN_ROWS);
     for (VersionChain.Entry entry : old) {
-      ObjectVersion version = entry.version();
+      ObjectVersion version =
+          entry.version().isNull() ? chain(key).named(entry).version() : entry.version();
       if (stopsAt(position(key, version.id()))) {
         return false;
       }
       boolean latest =
           version.deleteMarker()
               && entry.equals(old.getFirst())
-              && entry.equals(chain(key).find(""));
+              && entry.isSameFile(chain(key).find(""));
       add(
           key,
           node(

@@ -45,7 +45,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     if (settings.isVersioned() && !path.wantsDirectory()) {
       ObjectWrite.requireUnreserved(settings, path);
       path.names().forEach(name -> Inodes.validName(c, name));
-      VersionChain chain = VersionChain.of(c, path);
+      VersionChain chain = VersionChain.forCommand(c, path);
       return m.version().isEmpty() ? hide(m, settings, chain) : deleteVersion(m, settings, chain);
     }
     boolean named =
@@ -110,6 +110,9 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     ProtectionGuard.requireSnapshotsIntact(c, entry.directory(), entry.name());
     ObjectLocks.requireDeletable(c, entry.attr().inode(), m.bypassGovernance(), m.now());
     new LinkedFiles(c).requireUnlink(entry.directory(), entry.name());
+    if (!entry.version().latest()) {
+      chain.keepCurrentId(c); // or a repeated request would delete the current file
+    }
     entries.remove(
         entry.directory(), entry.name(), Inodes.entry(c, entry.directory(), entry.name()));
     Entry next = latest ? chain.newestOld() : null;

@@ -20,6 +20,9 @@ import dev.ashlar.protocol.message.ObjectLock.Mode;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -149,13 +152,33 @@ public final class ObjectLocks {
     } else {
       requireNotRetained(c, m.inode(), old, m.bypassGovernance());
     }
+    keepVersionId(c, m.inode());
     store(c, m.inode(), lock, term);
   }
 
   static void setLegalHold(Changes c, ObjectCommand.SetLegalHold m) {
     requireLockable(c, m.inode());
+    keepVersionId(c, m.inode());
     Row old = row(c, m.inode());
     store(c, m.inode(), new ObjectLock(old.lock.mode(), old.lock.untilMs(), m.on()), old.term);
+  }
+
+  /** A lock decides which of two versions keeps an id, so the file's id is stored first. */
+  private static void keepVersionId(Changes c, long inode) {
+    if (c.level() < FeatureLevel.UNIQUE_VERSION_IDS) {
+      return;
+    }
+    Deque<String> names = new ArrayDeque<>();
+    long at = inode;
+    do {
+      InodeRow row = Inodes.existing(c, at);
+      names.addFirst(row.name());
+      at = row.parent();
+    } while (BucketTable.of(c, at).lock() == null);
+    List<String> key = List.copyOf(names);
+    if (!VersionChain.isReserved(key)) {
+      VersionChain.forCommand(c, KeyPath.of(c, at, key, false)).keepCurrentId(c);
+    }
   }
 
   /** A writer or a hard link could bypass the lock. */

@@ -70,7 +70,9 @@ public final class ObjectWrite {
     }
     requireUnreserved(settings, path);
     supersession =
-        settings.isVersioned() ? new Supersession(c, settings, VersionChain.of(c, path)) : null;
+        settings.isVersioned()
+            ? new Supersession(c, settings, VersionChain.forCommand(c, path))
+            : null;
   }
 
   /** Returns null unless a gateway commits the name. Its parent must be a directory. */

@@ -2,14 +2,18 @@ package dev.ashlar.master.state.object;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.CommitFiles.Condition;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,11 +26,17 @@ import org.jspecify.annotations.Nullable;
  * the files {@code .s3-versions/KEY/.s3-version-ID} of the bucket, which sort newest first. Mounts
  * can change all of these unless they are locked, so nothing here assumes that they are consistent.
  *
+ * <p>If the current file and an old version claim the same id, or both claim to be the null
+ * version, the old one keeps its name and the current file gets another. Only a locked file does
+ * not yield to an unlocked one, so that a mount cannot hide it.
+ *
  * @param path of the key
  * @param archive of the directory with the old versions
+ * @param uniqueIds false for commands below {@link FeatureLevel#UNIQUE_VERSION_IDS}, for which
+ *     "null" names the current file even if an old version has that name
  */
 @NullMarked
-public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
+public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniqueIds) {
   /** The start of the name of an old version. */
   static final String FILE_PREFIX = ObjectVersion.RESERVED + "-";
 
@@ -36,17 +46,63 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
   /** Bounds the search for the newest version among files that a mount has put there. */
   private static final int MAX_STRAYS = 8;
 
-  /** A version, and the directory entry that holds it. */
-  public record Entry(long directory, String name, Attr attr, ObjectVersion version) {}
+  private static final ObjectVersion WITHOUT_ID = new ObjectVersion(0, true, false, true);
 
+  /** A version, and the directory entry that holds it. */
+  public record Entry(long directory, String name, Attr attr, ObjectVersion version) {
+    public boolean isSameFile(@Nullable Entry other) {
+      return other != null && directory == other.directory && name.equals(other.name);
+    }
+  }
+
+  /** The versions as queries show them, at any feature level. */
   public static VersionChain of(Tables t, KeyPath path) {
+    return of(t, path, true);
+  }
+
+  /** The versions as a command sees them at the cluster's feature level. */
+  static VersionChain forCommand(Tables t, KeyPath path) {
+    return of(t, path, t.level() >= FeatureLevel.UNIQUE_VERSION_IDS);
+  }
+
+  private static VersionChain of(Tables t, KeyPath path, boolean uniqueIds) {
     List<String> names = new ArrayList<>(path.names());
     boolean inSnapshot =
         path.rows().size() > 2
             && SnapshotIds.isFrozen(path.rows().get(2).attr().inode())
             && names.getFirst().equals(SnapshotIds.DIRECTORY);
     names.add(inSnapshot ? 2 : 0, ObjectVersion.DIRECTORY);
-    return new VersionChain(t, path, KeyPath.of(t, path.bucket(), names, true));
+    return new VersionChain(t, path, KeyPath.of(t, path.bucket(), names, true), uniqueIds);
+  }
+
+  /**
+   * Rewrites a deletion for a state machine below {@link FeatureLevel#UNIQUE_VERSION_IDS}, so that
+   * it removes the version that queries show under its id.
+   */
+  public static ObjectCommand.Delete disambiguate(Tables t, ObjectCommand.Delete m) {
+    if (t.level() >= FeatureLevel.UNIQUE_VERSION_IDS
+        || m.version().isEmpty()
+        || m.key().endsWith("/")
+        || !BucketTable.of(t, m.bucket()).isVersioned()) {
+      return m;
+    }
+    KeyPath path = KeyPath.of(t, m.bucket(), m.key());
+    VersionChain applied = forCommand(t, path);
+    Entry meant = of(t, path).find(m.version());
+    if (meant == null || meant.isSameFile(applied.find(m.version()))) {
+      return m;
+    }
+    Entry current = applied.current();
+    String version = ObjectVersion.format(meant.version.id());
+    Condition condition = m.condition();
+    if (current != null && meant.isSameFile(current)) {
+      version = current.version.name();
+      if (condition.equals(Condition.ANY)) { // a locked old version would win that name
+        condition = new Condition(meant.attr.inode(), meant.attr.version());
+      }
+    }
+    return new ObjectCommand.Delete(
+        m.bucket(), m.key(), version, condition, m.onlyOld(), m.bypassGovernance(), m.now());
   }
 
   /** The inodes on the way to a key, and to its old versions. */
@@ -86,11 +142,71 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
         newest != null
             && newest.version.id() <= version.id()
             && !ObjectLocks.isLocked(t, file.inode());
+    ObjectVersion claimed =
+        copied ? WITHOUT_ID : new ObjectVersion(version.id(), version.isNull(), false, true);
     return new Entry(
         path.deepestDirectory(),
         path.names().getLast(),
         file,
-        new ObjectVersion(copied ? 0 : version.id(), copied || version.isNull(), false, true));
+        uniqueIds ? unique(file, claimed) : claimed);
+  }
+
+  /** Gives the current file an identity that no old version keeps. */
+  private ObjectVersion unique(Attr file, ObjectVersion claimed) {
+    Attr directory = archive.target();
+    if (directory == null) {
+      return claimed;
+    }
+    ObjectVersion version =
+        claimed.id() > 0 && yields(file, old(t, directory.inode(), claimed.id()))
+            ? WITHOUT_ID
+            : claimed;
+    if (!version.isNull() || !yields(file, oldNull())) {
+      return version;
+    }
+    return new ObjectVersion(version.id() > 0 ? version.id() : unusedId(file), false, false, true);
+  }
+
+  private boolean yields(Attr file, @Nullable Entry old) {
+    return old != null
+        && (!ObjectLocks.isLocked(t, file.inode()) || ObjectLocks.isLocked(t, old.attr.inode()));
+  }
+
+  /** The id before that of the newest old version. Unlike the ctime, it survives edits and tags. */
+  private long unusedId(Attr file) {
+    Entry newest = newestOld();
+    return newest != null && newest.version.id() > 1
+        ? newest.version.id() - 1
+        : ObjectVersion.idOf(file);
+  }
+
+  /**
+   * Stores the identity of the current file, if it is derived from the old versions. Call it before
+   * deleting one of those or locking the file, either of which could give the file an old id.
+   */
+  void keepCurrentId(Changes c) {
+    Entry current = uniqueIds ? current() : null;
+    if (current == null) {
+      return;
+    }
+    var version = new ObjectVersion(current.version.id(), current.version.isNull(), false, false);
+    if (!version.equals(stored(t, current.attr.inode()))) {
+      c.put(Inodes.xattrKey(current.attr.inode(), ObjectVersion.XATTR), version.toBytes());
+    }
+  }
+
+  /** Returns an old version under its id, if it wrongly claims to be the null version. */
+  public Entry named(Entry old) {
+    if (!uniqueIds || !old.version.isNull()) {
+      return old;
+    }
+    Entry current = current();
+    boolean isNull = old.isSameFile(oldNull()) && (current == null || !current.version.isNull());
+    return new Entry(
+        old.directory,
+        old.name,
+        old.attr,
+        new ObjectVersion(old.version.id(), isNull, old.version.deleteMarker(), false));
   }
 
   /** Reads the old versions in a directory, from an id on. It may skip files that are none. */
@@ -162,7 +278,7 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
     Entry current = current();
     if (version.isEmpty()) {
       Entry newest = current == null ? newestOld() : null;
-      return newest != null && newest.version.deleteMarker() ? newest : current;
+      return newest != null && newest.version.deleteMarker() ? named(newest) : current;
     }
     boolean isNull = version.equals(ObjectVersion.NULL);
     long id = ObjectVersion.parseId(version);
@@ -170,6 +286,9 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive) {
     Entry old = isNull || directory == null ? oldNull() : old(t, directory.inode(), id);
     boolean matches =
         current != null && (isNull ? current.version.isNull() : current.version.id() == id);
-    return matches && (old == null || !ObjectLocks.isLocked(t, old.attr.inode())) ? current : old;
+    if (matches && (old == null || !ObjectLocks.isLocked(t, old.attr.inode()))) {
+      return current;
+    }
+    return old == null ? null : named(old);
   }
 }
