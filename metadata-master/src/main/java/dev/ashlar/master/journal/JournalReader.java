@@ -1,6 +1,7 @@
 package dev.ashlar.master.journal;
 
 import dev.ashlar.master.journal.DiskCalls.Answer;
+import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -9,6 +10,7 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd;
+import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
@@ -25,8 +27,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Fences a journal and reads its records. The writer acknowledges a record only when every replica
- * has it. So one fenced replica stops the writer, and one intact replica has every acknowledged
- * record.
+ * has it, so one fenced replica stops the writer. But a restart of its disk may have cost a replica
+ * its last records. The records that were read are known to be complete in three cases:
+ *
+ * <ul>
+ *   <li>An intact replica, whose disk has not restarted, has no more.
+ *   <li>Two replicas whose recoveries found nothing have no more.
+ *   <li>Every replica that is not lost for good has answered, and none has more.
+ * </ul>
  */
 final class JournalReader {
   /** Reads in flight. */
@@ -64,32 +72,47 @@ final class JournalReader {
                 calls.send(
                     disk, new ReplicaRequest.FenceJournal(disk, token), null, JournalEnd.class))
             .toList(),
-        JournalReader::anyIntact);
+        JournalReader::areTrusted);
   }
 
-  private static boolean anyIntact(List<Answer<JournalEnd>> ends) {
-    return ends.stream().anyMatch(end -> end.reply().intact());
+  /** Whether these replicas have every acknowledged record, whatever the others have. */
+  private static boolean areTrusted(List<Answer<JournalEnd>> ends) {
+    return ends.stream().anyMatch(end -> end.reply().intact())
+        || ends.stream().filter(end -> end.reply().log() == LogCondition.CLEAN).count() >= 2;
   }
 
   Prefix read(List<Answer<JournalEnd>> ends, Sink sink) throws AshlarException {
     int last = ends.stream().mapToInt(end -> end.reply().lastRecord()).max().orElse(0);
     int records = readUpTo(last, ends, sink);
-    // Records beyond the end of an intact replica were never acknowledged.
-    boolean complete =
-        ends.stream()
-                .anyMatch(end ->
-                    end.reply().intact()
-                        && end.reply().lastRecord() <= records
-                        && records >= last - 1)
-            || (ends.size() == journal.disks().length && records == last);
-    if (complete) {
+    // The writer has one record in flight, which was not acknowledged if trusted replicas lack it.
+    if (records >= last - 1
+        && areTrusted(ends.stream().filter(end -> end.reply().lastRecord() <= records).toList())) {
       return new Prefix(records, "");
     }
     return new Prefix(
         records,
         records < last
             ? "record " + (records + 1) + " of " + last + " is unreadable"
-            : "no intact replica is available");
+            : doubt(ends));
+  }
+
+  /** Why the replicas that did not answer may have had more records; empty if they did not. */
+  private String doubt(List<Answer<JournalEnd>> ends) {
+    long[] silent =
+        Arrays.stream(journal.disks())
+            .filter(disk -> ends.stream().noneMatch(end -> end.disk() == disk))
+            .toArray();
+    if (ends.isEmpty()) {
+      return "no replica is available";
+    }
+    if (Arrays.stream(silent).anyMatch(disk -> calls.view().disk(disk).health() != Health.LOST)) {
+      return "the available replicas may have lost their last records in a restart, and %d of %d do not answer"
+          .formatted(silent.length, journal.disks().length);
+    }
+    return silent.length > 0
+            && ends.stream().allMatch(end -> end.reply().log() == LogCondition.DAMAGED)
+        ? "the remaining replicas are damaged"
+        : "";
   }
 
   private int readUpTo(int last, List<Answer<JournalEnd>> ends, Sink sink) throws AshlarException {

@@ -18,7 +18,8 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * Cuts the power of a journaling writer in the middle of an fsync, together with the hosts of all
- * replicas but one. The last acknowledged fsync must be readable while they stay down.
+ * replicas but one. The last acknowledged fsync must be readable while they stay down. In half of
+ * the drills, the last host restarts too, and the others return a while after it.
  */
 @NullMarked
 final class JournalDrill {
@@ -92,15 +93,18 @@ final class JournalDrill {
 
   private void cutPower(long[] replicas) {
     long survivor = replicas[random.nextInt(replicas.length)];
+    boolean restartsAll = random.nextBoolean();
     int disksLeft = cluster.servers().stream().mapToInt(JournalDrill::hardDisks).sum();
     for (ServerMachine host : cluster.servers()) {
       List<Long> disks = host.slots().stream().map(slot -> slot.disk().disk()).toList();
       if (disks.contains(survivor)) {
-        host.crash(true, SECOND);
+        if (restartsAll) {
+          host.crash(true, SECOND);
+        }
       } else if (Arrays.stream(replicas).anyMatch(disks::contains)
           && disksLeft - hardDisks(host) >= 2) {
         disksLeft -= hardDisks(host);
-        host.crash(true, -1);
+        host.crash(true, restartsAll ? 20 * SECOND : -1);
       }
     }
     scheduler.note("JOURNAL DRILL: " + disksLeft + " disks are left");
@@ -124,7 +128,7 @@ final class JournalDrill {
         if (e.code() != ErrorCode.DATA_AWAY || attempt == 30) {
           throw e;
         }
-        world.pause(2 * SECOND); // the surviving host is rebooting
+        world.pause(2 * SECOND); // the hosts are rebooting
       }
     }
   }

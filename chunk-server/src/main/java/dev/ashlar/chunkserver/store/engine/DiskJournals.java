@@ -9,11 +9,14 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import dev.ashlar.protocol.message.ChunkReply.Sealed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.NullMarked;
 
@@ -22,11 +25,17 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 final class DiskJournals implements JournalStore {
+  /** Twice the journals that a cluster allows. Forgetting one only makes it less trusted. */
+  private static final int MAX_REMEMBERED = 8_192;
+
   private final DiskQueue queue;
   private final StoreState state;
 
   /** The content of a fence block: one byte, because a block cannot be empty. */
   private final ByteBuffer fenceContent = ByteBuffer.allocateDirect(1);
+
+  /** The last record of each journal that got one since the disk was opened. Disk's thread only. */
+  private final SequencedMap<Long, Integer> appended = new LinkedHashMap<>();
 
   DiskJournals(DiskQueue queue, StoreState state) {
     this.queue = queue;
@@ -49,7 +58,12 @@ final class DiskJournals implements JournalStore {
                 + (record - 1)
                 + " on this disk");
       }
-      return put(core, JournalFormat.block(journal, record), epoch, crcs, payload);
+      Sealed sealed = put(core, JournalFormat.block(journal, record), epoch, crcs, payload);
+      appended.merge(journal, record, Math::max);
+      if (appended.size() > MAX_REMEMBERED) {
+        appended.pollFirstEntry();
+      }
+      return sealed;
     });
   }
 
@@ -65,16 +79,33 @@ final class DiskJournals implements JournalStore {
               fenceContent.duplicate());
       core.sync(); // readers see only the committed index
       BlockRow last = rows(journal).getLast();
-      int record = last.key().index();
-      long address = record == 0 ? 0 : last.extents().getFirst().address();
-      return new ChunkReply.JournalEnd(record, state.damagedUpTo <= address);
+      // Any restart may have lost a tail without a trace, if the device has lost its write cache.
+      return new ChunkReply.JournalEnd(
+          Math.max(last.key().index(), appended.getOrDefault(journal, 0)),
+          appended.containsKey(journal),
+          logCondition(last.key(), last.extents().getFirst().address()));
     });
+  }
+
+  /**
+   * The findings of recoveries that may concern a journal. A dropped tail is dated by chunk ids,
+   * which only grow and which compaction does not change. A journal without records has no date.
+   */
+  private LogCondition logCondition(BlockKey last, long address) throws IOException {
+    boolean empty = last.index() == 0;
+    if (state.damagedUpTo > (empty ? 0 : address)) {
+      return LogCondition.DAMAGED;
+    }
+    return state.index.chunkAtDroppedTail(state.index.pending()) >= (empty ? 0 : last.chunk())
+        ? LogCondition.TAIL_DROPPED
+        : LogCondition.CLEAN;
   }
 
   @Override
   public CompletableFuture<ChunkReply.JournalDeleted> delete(long journal) {
     return queue.submit(
         core -> {
+          appended.remove(journal);
           core.delete(rows(journal).reversed().stream().map(BlockRow::key).toList());
           return new ChunkReply.JournalDeleted();
         },

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -42,6 +43,9 @@ import org.slf4j.LoggerFactory;
  *   <li>Invalid bytes anywhere else are damage: nothing is truncated, readable records are kept,
  *       and the affected blocks are reported.
  * </ol>
+ *
+ * <p>Damage to the last acknowledged records looks like a torn tail. So the index remembers that
+ * records were dropped, and {@link DiskJournals} tells the leader.
  */
 final class Recovery {
   private static final Logger LOG = LoggerFactory.getLogger(Recovery.class);
@@ -69,6 +73,9 @@ final class Recovery {
 
   /** Whether the index may name bytes that are lost. Seals after the synced part are verified. */
   private boolean suspect;
+
+  /** Whether a truncated tail had the remains of a record. */
+  private boolean truncatedRecord;
 
   private int uncommitted;
 
@@ -107,6 +114,11 @@ final class Recovery {
     }
     if (state.damagedUpTo > 0) {
       index.damagedUpTo(state.damagedUpTo); // the next replay starts after the damage
+    }
+    if (truncatedRecord || !rejected.isEmpty() || !damage.isEmpty()) {
+      index.commit();
+      index.chunkAtDroppedTail(
+          Math.max(index.highestChunk(), index.chunkAtDroppedTail(index.committed())));
     }
     finishRecovery(appender);
     index.commit();
@@ -281,6 +293,7 @@ final class Recovery {
             bad.length(),
             LogAddress.text(bad.address()));
         end = LogAddress.position(bad.address());
+        truncatedRecord = !startsWithZeros(segment, bad);
       } else {
         damaged(bad, "no valid records");
         whole = false;
@@ -298,6 +311,13 @@ final class Recovery {
       }
       log.resume(segment, end);
     }
+  }
+
+  /** Tells the unused part of a segment from a torn record. */
+  private static boolean startsWithZeros(Segment segment, Extent range) throws IOException {
+    ByteBuffer start = ByteBuffer.allocateDirect(Math.min(range.length(), 2 * PAGE));
+    var _ = segment.file().read(start, LogAddress.position(range.address()));
+    return start.flip().equals(ByteBuffer.allocate(start.limit()));
   }
 
   private void apply(LogRecord r) throws IOException {
@@ -334,7 +354,9 @@ final class Recovery {
     BlockRow before = index.row(index.pending(), r.key());
     if (r.address() >= log.synced() && verifier.fault(row, log.synced()) != null) {
       LOG.info(
-          "Disk {}: dropping {}, whose bytes were never synced", DiskName.id(log.disk()), r.key());
+          "Disk {}: dropping {}, whose bytes are torn or damaged",
+          DiskName.id(log.disk()),
+          r.key());
       rejected.put(r.key(), new Rejected(row, before));
       return;
     }

@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 public final class BlockIndex {
   static final char POSITION = 'p';
   private static final char DAMAGE = 'd';
+  private static final char DROPPED_TAIL = 'e';
 
   /**
    * From this length on, a block also has a head: its row without places and checksums. A block
@@ -307,6 +308,17 @@ public final class BlockIndex {
   public void damagedUpTo(long address) throws IOException {
     byte[] key = IndexKeys.meta(DAMAGE);
     store.put(key, number(key, address));
+  }
+
+  /** The highest chunk id on the disk when recovery last dropped invalid records; -1 if never. */
+  public long chunkAtDroppedTail(OrderedStore.View view) throws IOException {
+    byte[] key = IndexKeys.meta(DROPPED_TAIL);
+    return number(key, view.get(key), -1);
+  }
+
+  public void chunkAtDroppedTail(long chunk) throws IOException {
+    byte[] key = IndexKeys.meta(DROPPED_TAIL);
+    store.put(key, number(key, chunk));
   }
 
   public void commit() throws IOException {

@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.store.engine;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.store.BlockStore;
@@ -11,6 +12,7 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Collections;
@@ -58,7 +60,7 @@ final class CrashJournalCheck {
       CompletableFuture<ChunkReply.JournalEnd> fenced = life.store.journals().fence(JOURNAL);
       life.world.turn();
       int last = fenced.resultNow().lastRecord();
-      assertTrue(fenced.resultNow().intact(), "a crash is not damage");
+      assertNotEquals(LogCondition.DAMAGED, fenced.resultNow().log(), "a crash is not damage");
       assertTrue(last == acknowledged || last == acknowledged + 1, "the journal ends at " + last);
       for (int record = 1; record <= last; record++) {
         BlockKey key = JournalFormat.block(JOURNAL, record);

@@ -2,19 +2,26 @@ package dev.ashlar.chunkserver.store.engine;
 
 import static dev.ashlar.chunkserver.store.engine.CrashJournalCheck.JOURNAL;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.chunkserver.store.log.Extent;
 import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.chunkserver.store.log.SegmentName;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.message.ChunkReply.JournalEnd;
+import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 @ExtendWith(QuietLog.class)
 class DiskJournalsTest {
@@ -49,7 +56,7 @@ class DiskJournalsTest {
     CrashLife life = CrashLife.begin(blank(), new CrashIo.Kind(false, true, 100_000, 1 << 20));
     try {
       CrashJournalCheck.assertRefused(ErrorCode.NO_SPACE, life, 1);
-      assertEquals(new ChunkReply.JournalEnd(0, true), fence(life));
+      assertEquals(new JournalEnd(0, false, LogCondition.CLEAN), fence(life));
       CrashJournalCheck.assertRefused(ErrorCode.STALE_EPOCH, life, 1);
     } finally {
       life.end();
@@ -57,23 +64,113 @@ class DiskJournalsTest {
   }
 
   @Test
-  void replicaThatLostItsLastRecordToDamageIsNotIntact() throws IOException {
+  void replicaIsIntactOnlyUntilItsDiskRestarts() throws IOException {
+    CrashLife life = CrashLife.begin(blank(), KIND);
+    try {
+      CrashJournalCheck.append(life.store, JOURNAL, 1, new byte[64]);
+      life.world.turn();
+      assertEquals(new JournalEnd(1, true, LogCondition.CLEAN), fence(life));
+      life = life.afterClose();
+      assertEquals(new JournalEnd(1, false, LogCondition.CLEAN), fence(life));
+    } finally {
+      life.end();
+    }
+  }
+
+  @Test
+  void replicaReportsALastRecordThatWasDeletedAsBad() throws IOException {
+    CrashScript script = new CrashScript(KIND, 1);
+    try {
+      script.append(JOURNAL, 1, 64);
+      script.append(JOURNAL, 2, 64);
+      script.turn();
+      script.delete(JournalFormat.block(JOURNAL, 2));
+      script.turn();
+      CompletableFuture<JournalEnd> end = script.store().journals().fence(JOURNAL);
+      script.turn();
+      assertEquals(2, end.resultNow().lastRecord());
+    } finally {
+      script.end();
+    }
+  }
+
+  /** The ways in which the second and last record of a journal can be lost. */
+  enum Fault {
+    DATA_HEADER(LogCondition.TAIL_DROPPED),
+    DATA(LogCondition.TAIL_DROPPED),
+    SEAL(LogCondition.TAIL_DROPPED),
+    SEAL_BEFORE_SYNC_MARK(LogCondition.DAMAGED),
+    ZEROED(LogCondition.CLEAN),
+    CUT_OFF(LogCondition.CLEAN);
+
+    final LogCondition found;
+
+    Fault(LogCondition found) {
+      this.found = found;
+    }
+  }
+
+  private static CrashDisk.Image imageWith(Fault fault) throws IOException {
     CrashScript script = new CrashScript(KIND, 1);
     script.append(JOURNAL, 1, 64);
-    script.append(JOURNAL, 2, 64);
+    script.turn();
+    int start = (int) LogAddress.position(script.store().state().log.tail());
+    CompletableFuture<Integer> acknowledged =
+        CrashJournalCheck.append(script.store(), JOURNAL, 2, new byte[64])
+            .thenApply(_ -> script.history().size());
     script.rest();
-    long lastSeal = StoreChecks.rows(script.store().state()).getLast().extents().getLast().end();
+    Extent data = StoreChecks.rows(script.store().state()).getLast().extents().getLast();
     script.end();
     CrashDisk disk = new CrashDisk(blank());
-    script.history().forEach(disk::apply);
+    script.history().stream()
+        .limit(fault == Fault.SEAL_BEFORE_SYNC_MARK ? Long.MAX_VALUE : acknowledged.resultNow())
+        .forEach(disk::apply);
     CrashDisk.Image image = disk.image((_, _) -> true, null);
-    image.files().get(SegmentName.of(1))[(int) LogAddress.position(lastSeal) + 20] ^= 1;
+    byte[] segment = image.files().get(SegmentName.of(1));
+    int payload = (int) LogAddress.position(data.address());
+    switch (fault) {
+      case DATA_HEADER -> segment[payload - 20] ^= 1;
+      case DATA -> segment[payload] ^= 1;
+      case SEAL, SEAL_BEFORE_SYNC_MARK -> segment[payload + data.length() + 20] ^= 1;
+      case ZEROED -> Arrays.fill(segment, start, segment.length, (byte) 0);
+      case CUT_OFF -> image.files().put(SegmentName.of(1), Arrays.copyOf(segment, start));
+    }
+    return image;
+  }
 
-    CrashLife life = CrashLife.begin(image, KIND);
+  @ParameterizedTest
+  @EnumSource
+  void replicaThatMayHaveLostARecordIsNeverIntact(Fault fault) throws IOException {
+    // A seal can outlive the header of its data, whose bytes have their own checksums.
+    JournalEnd expected = new JournalEnd(fault == Fault.DATA_HEADER ? 2 : 1, false, fault.found);
+    CrashLife life = CrashLife.begin(imageWith(fault), KIND);
     try {
-      assertEquals(new ChunkReply.JournalEnd(1, false), fence(life));
+      life = life.again();
+      assertEquals(expected, fence(life));
       life = life.afterClose();
-      assertEquals(new ChunkReply.JournalEnd(1, false), fence(life));
+      assertEquals(expected, fence(life));
+    } finally {
+      life.end();
+    }
+  }
+
+  @Test
+  void droppedTailIsRememberedAcrossACompactionButNotForLaterJournals() throws IOException {
+    CrashLife life = CrashLife.begin(imageWith(Fault.DATA), KIND);
+    try {
+      life.put(CrashScript.key(1, 1), 1, 0, 0, new byte[2 << 20], 1 << 18);
+      CrashJournalCheck.append(life.store, JOURNAL + 1, 1, new byte[64]);
+      life.world.turn();
+      life.store.delete(List.of(CrashScript.key(1, 1)));
+      for (int i = 0; i < 100 && life.store.state().log.segment(1) != null; i++) {
+        life.world.turn();
+      }
+      assertNull(life.store.state().log.segment(1));
+      life = life.afterClose();
+      assertEquals(new JournalEnd(1, false, LogCondition.TAIL_DROPPED), fence(life));
+      CompletableFuture<JournalEnd> later = life.store.journals().fence(JOURNAL + 1);
+      life.world.turn();
+      assertEquals(LogCondition.CLEAN, later.resultNow().log());
     } finally {
       life.end();
     }
@@ -99,8 +196,8 @@ class DiskJournalsTest {
     }
   }
 
-  private static ChunkReply.JournalEnd fence(CrashLife life) {
-    CompletableFuture<ChunkReply.JournalEnd> end = life.store.journals().fence(JOURNAL);
+  private static JournalEnd fence(CrashLife life) {
+    CompletableFuture<JournalEnd> end = life.store.journals().fence(JOURNAL);
     life.world.turn();
     return end.resultNow();
   }

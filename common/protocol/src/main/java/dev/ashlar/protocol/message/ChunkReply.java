@@ -57,10 +57,27 @@ public sealed interface ChunkReply extends Message {
    * The end of a fenced journal replica.
    *
    * @param lastRecord 0 if it has none
-   * @param intact false if damage to the disk's log may hide later records
+   * @param intact whether it is certain that the replica never had a later record. That is so only
+   *     if the disk has stayed open since it stored the last one. Before 0.6.0, it meant that the
+   *     log was not damaged
+   * @param log how far a replica that is not intact can be trusted
    */
   @Tag(2160)
-  record JournalEnd(int lastRecord, boolean intact) implements ChunkReply {}
+  record JournalEnd(int lastRecord, boolean intact, LogCondition log) implements ChunkReply {
+    /** The findings of the disk's recoveries that may concern the replica. Append only. */
+    public enum LogCondition {
+      /** Synced records were lost. Servers before 0.6.0 send no value, which reads as this one. */
+      DAMAGED,
+      /** Invalid records were dropped from the end: a torn write, or damage to the last one. */
+      TAIL_DROPPED,
+      /** Nothing was found. A device that has lost its write cache looks the same. */
+      CLEAN
+    }
+
+    public JournalEnd(int lastRecord, boolean intact) {
+      this(lastRecord, intact, intact ? LogCondition.CLEAN : LogCondition.DAMAGED);
+    }
+  }
 
   @Tag(2161)
   record JournalDeleted() implements ChunkReply {}

@@ -1,0 +1,172 @@
+package dev.ashlar.master.journal;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.journal.JournalFixture.Replica;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
+import dev.ashlar.protocol.message.ChunkRequest;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Folds of a journal on three SSDs, whose writer has died. */
+class JournalFolderTest {
+  private final JournalFixture j = new JournalFixture();
+
+  JournalFolderTest() throws AshlarException {}
+
+  private void assertFolded() {
+    assertFalse(j.isOpen());
+    assertArrayEquals(j.acknowledged(), j.content());
+    assertEquals(0, j.stagedChunks());
+  }
+
+  private void assertFoldFails(ErrorCode code) {
+    assertEquals(code, assertThrows(AshlarException.class, () -> j.fold(false)).code());
+    assertTrue(j.isOpen());
+    assertEquals(0, j.content().length);
+  }
+
+  /** Gives the replicas these states. The last record is the third. */
+  private void become(String states) {
+    List<String> names = List.of(states.split(" +"));
+    for (int i = 0; i < names.size(); i++) {
+      Replica replica = j.replicas.get(i);
+      switch (names.get(i)) {
+        case "running" -> {}
+        case "restarted" -> replica.restart(LogCondition.CLEAN, 3);
+        case "lostCache" -> replica.restart(LogCondition.CLEAN, 2);
+        case "emptied" -> replica.restart(LogCondition.CLEAN, 0);
+        case "droppedTail" -> replica.restart(LogCondition.TAIL_DROPPED, 2);
+        case "tornAfterLast" -> replica.restart(LogCondition.TAIL_DROPPED, 3);
+        case "damaged" -> replica.restart(LogCondition.DAMAGED, 2);
+        case "unreadable" -> replica.records.getLast()[0] ^= 1;
+        default -> replica.health = Health.valueOf(names.get(i));
+      }
+    }
+  }
+
+  private void writeThreeRecords() throws AshlarException {
+    j.fsync(0, 5_000);
+    j.fsync(4_000, 300);
+    j.fsync(9_000, 100);
+    j.killWriter();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "running       SUSPECT     DOWN",
+    "LOST          LOST        running",
+    "restarted     restarted   SUSPECT",
+    "lostCache     restarted   DOWN",
+    "droppedTail   running     SUSPECT",
+    "unreadable    running     SUSPECT",
+    "damaged       droppedTail tornAfterLast",
+    "restarted     LOST        LOST",
+    "tornAfterLast LOST        LOST",
+  })
+  void foldKeepsAllAcknowledgedWrites(String states) throws Exception {
+    writeThreeRecords();
+    become(states);
+    assertEquals(new JournalReader.Prefix(3, ""), j.fold(false));
+    assertFolded();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "droppedTail SUSPECT     SUSPECT",
+    "droppedTail DOWN        DOWN",
+    "droppedTail LOST        DOWN",
+    "droppedTail droppedTail SUSPECT",
+    "droppedTail lostCache   SUSPECT",
+    "lostCache   SUSPECT     SUSPECT",
+    "emptied     DOWN        DOWN",
+    "damaged     SUSPECT     SUSPECT",
+    "unreadable  SUSPECT     SUSPECT",
+    "unreadable  lostCache   SUSPECT",
+  })
+  void foldWaitsForTheReplicaThatMayHaveMore(String states) throws Exception {
+    writeThreeRecords();
+    become(states);
+    assertFoldFails(ErrorCode.DATA_AWAY);
+    j.replicas.getLast().health = Health.UP;
+    j.replicas.getLast().restart(LogCondition.TAIL_DROPPED, 3);
+    if (j.replicas.get(1).health.isSilent()) {
+      j.replicas.get(1).health = Health.LOST;
+    }
+    j.fold(false);
+    assertFolded();
+  }
+
+  @Test
+  void foldWaitsIfTheLongestReplicaFailsAfterItsFence() throws Exception {
+    writeThreeRecords();
+    become("lostCache droppedTail restarted");
+    j.dropped = m -> m instanceof ChunkRequest.ReadBlock read && read.block().index() == 3;
+    assertFoldFails(ErrorCode.DATA_AWAY);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"damaged LOST LOST", "droppedTail DOWN DOWN"})
+  void salvageKeepsThePrefixAndReportsTheLoss(String states) throws Exception {
+    j.fsync(0, 5_000);
+    j.fsync(4_000, 300);
+    byte[] prefix = j.acknowledged();
+    j.fsync(9_000, 100);
+    j.killWriter();
+    become(states);
+    assertFoldFails(ErrorCode.DATA_AWAY);
+    assertFalse(j.fold(true).loss().isEmpty());
+    assertArrayEquals(prefix, j.content());
+  }
+
+  @Test
+  void lossOfAllReplicasIsReportedAsLoss() throws Exception {
+    writeThreeRecords();
+    become("LOST LOST LOST");
+    assertFoldFails(ErrorCode.DATA_LOST);
+  }
+
+  @Test
+  void fullJournalOnSsdsIsFolded() throws Exception {
+    int recordBytes = (2 << 20) - 64;
+    for (int i = 0; i < JournalFormat.MAX_SSD_BYTES >> 21; i++) {
+      j.fsync(i % 5 * 1_500_001, recordBytes);
+    }
+    j.killWriter();
+    j.fold(false);
+    assertFolded();
+  }
+
+  @Test
+  void damagedPieceOfALargeRecordIsReadFromAnotherReplica() throws Exception {
+    j.fsync(0, 1 << 20);
+    j.killWriter();
+    j.replicas.getFirst().records.getFirst()[900_000] ^= 1;
+    j.fold(false);
+    assertFolded();
+  }
+
+  @Test
+  void newLeaderRepeatsAFoldThatStoppedHalfway() throws Exception {
+    for (int i = 0; i < 5; i++) {
+      j.fsync(i * 1_000_000, 2_000_000);
+    }
+    j.killWriter();
+    j.dropped = m -> m instanceof ChunkRequest.WriteBlock && j.stagedChunks() > 1;
+    assertFoldFails(ErrorCode.UNAVAILABLE);
+    j.dropped = _ -> false;
+    become("LOST running running");
+    j.fold(false);
+    assertFolded();
+  }
+}
