@@ -197,6 +197,13 @@ public final class ChunkServerCommand extends DescribedCommand {
   }
 
   public static ChunkServerConfig config(ServerArguments a) throws UsageException {
+    return config(a, Path.of("/"));
+  }
+
+  /**
+   * @param root the root directory of the machine, which supplies the default of --host
+   */
+  public static ChunkServerConfig config(ServerArguments a, Path root) throws UsageException {
     String name = a.required("name").text();
     InetSocketAddress bind = Addresses.resolve(a.required("listen"), DEFAULT_PORT);
     String advertise = advertise(a, bind);
@@ -230,7 +237,7 @@ public final class ChunkServerCommand extends DescribedCommand {
               r.rangeBytes(),
               r.slowSource()),
           ChunkServerConfig.REPORT_BLOCKS,
-          a.text("host", HostIdentity.detect(name)));
+          a.text("host", HostIdentity.detect(root, name)));
     } catch (IllegalArgumentException e) {
       throw a.invalid(e);
     }

@@ -17,17 +17,17 @@ final class HostIdentity {
    *
    * @param fallback used if the system reports no host name
    */
-  static String detect(String fallback) {
-    String name = read("/proc/sys/kernel/hostname");
-    String machine = read("/etc/machine-id");
+  static String detect(Path root, String fallback) {
+    String name = read(root.resolve("proc/sys/kernel/hostname"));
+    String machine = read(root.resolve("etc/machine-id"));
     if (name.isEmpty()) {
       return fallback;
     }
     return machine.isEmpty() ? name : name + "-" + HexFormat.of().toHexDigits(machine.hashCode());
   }
 
-  private static String read(String file) {
-    try (Stream<String> lines = Files.lines(Path.of(file))) {
+  private static String read(Path file) {
+    try (Stream<String> lines = Files.lines(file)) {
       return lines.findFirst().orElse("").strip();
     } catch (IOException | UncheckedIOException e) {
       return "";

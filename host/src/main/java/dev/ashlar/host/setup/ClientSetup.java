@@ -4,7 +4,6 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.HostDefaults;
-import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,7 +17,7 @@ import java.util.Set;
 final class ClientSetup {
   private ClientSetup() {}
 
-  static void run(Invocation in, Invitation invitation)
+  static void run(Host host, Invocation in, Invitation invitation)
       throws UsageException, IOException, InterruptedException {
     for (String option : List.of("disk", "ssd", "master-disk", "address", "encrypt")) {
       if (in.has(option)) {
@@ -28,11 +27,12 @@ final class ClientSetup {
                 + " does not apply: invite without --client for a server");
       }
     }
-    Path directory = Libc.isRoot() ? Host.ETC : HostDefaults.userDirectory(in.terminal());
+    Path directory =
+        host.machine.isSuperuser() ? host.etc : HostDefaults.userDirectory(in.terminal());
     Path credentials = directory.resolve("credentials").resolve(IdentityRole.CLIENT.label());
     Host.requireOurs(directory);
     if (!invitation.fits(credentials)
-        || Files.exists(directory.resolve(Host.SERVER_CONFIG.getFileName()))) {
+        || Files.exists(directory.resolve(host.serverConfig.getFileName()))) {
       throw new FailedException("This host already belongs to a cluster: run 'ashlar leave' first");
     }
     Plan plan = new Plan();
@@ -42,18 +42,19 @@ final class ClientSetup {
             + " and the masters' addresses to "
             + directory,
         () -> {
-          Host.mark(directory);
-          invitation.unpack(credentials);
-          if (Libc.isRoot() && Host.succeeds("id", Host.USER)) {
-            Host.run("chown", "-R", "-h", Host.USER + ":", credentials.toString());
+          host.mark(directory);
+          invitation.unpack(host, credentials);
+          if (host.machine.isSuperuser() && host.succeeds("id", Host.USER)) {
+            host.run("chown", "-R", "-h", Host.USER + ":", credentials.toString());
           }
-          configure(directory, invitation.masters(), IdentityRole.CLIENT);
+          configure(host, directory, invitation.masters(), IdentityRole.CLIENT);
         });
     plan.add(
         "Connect to the cluster",
         () -> {
           try (Cluster cluster =
               new Cluster(
+                  host,
                   new HostDefaults(invitation.masters(), credentials),
                   in.terminal(),
                   Duration.ofSeconds(20))) {
@@ -66,14 +67,14 @@ final class ClientSetup {
   /**
    * @param role of the credentials that commands use. Gateways always use those of a client
    */
-  static void configure(Path directory, List<String> masters, IdentityRole role)
+  static void configure(Host host, Path directory, List<String> masters, IdentityRole role)
       throws IOException {
     Set<String> known = new LinkedHashSet<>(masters);
     HostDefaults earlier = HostDefaults.read(directory);
     if (earlier != null) {
       known.addAll(earlier.masters()); // the invitation may be an old one
     }
-    Host.write(
+    host.write(
         directory.resolve(HostDefaults.FILE),
         """
         # The defaults of --cluster and --credentials.
@@ -81,16 +82,17 @@ final class ClientSetup {
         credentials=credentials/%s
         """
             .formatted(String.join(",", known), role.label()));
-    if (directory.equals(Host.ETC) && !Files.exists(Host.ENVIRONMENT)) {
-      Host.write(
-          Host.ENVIRONMENT,
+    Path environment = host.etc.resolve("environment");
+    if (directory.equals(host.etc) && !Files.exists(environment)) {
+      host.write(
+          environment,
           """
           # All services of Ashlar read this file.
           ASHLAR_CREDENTIALS=%s
           ASHLAR_NBD_OPTIONS="--listen 127.0.0.1:10809"
           ASHLAR_S3_OPTIONS="--listen 127.0.0.1:7480"
           """
-              .formatted(Host.CREDENTIALS.resolve(IdentityRole.CLIENT.label())));
+              .formatted(host.credentials.resolve(IdentityRole.CLIENT.label())));
     }
   }
 }

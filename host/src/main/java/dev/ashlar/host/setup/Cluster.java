@@ -11,9 +11,6 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.ClientCommands;
 import dev.ashlar.cli.remote.HostDefaults;
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -27,7 +24,6 @@ import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
-import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,7 +38,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** An administrator's connection to the cluster of this host, whatever the environment names. */
 final class Cluster implements AutoCloseable {
@@ -50,55 +45,50 @@ final class Cluster implements AutoCloseable {
   private static final Duration START_TIMEOUT = Duration.ofMinutes(3);
   private static final Duration SETTLE_TIMEOUT = Duration.ofSeconds(20);
 
+  private final Host host;
   private final HostDefaults settings;
   private final Terminal terminal;
-  private final AshlarFileSystem fs;
+  private final Masters masters;
 
-  Cluster(HostDefaults settings, Terminal terminal, Duration deadline) throws IOException {
+  Cluster(Host host, HostDefaults settings, Terminal terminal, Duration deadline)
+      throws IOException {
+    this.host = host;
     this.settings = settings;
     this.terminal = terminal;
-    fs =
-        AshlarFileSystem.connect(
-            config(settings.masters()).withMasterDeadline(deadline),
-            settings.credentials() == null ? null : Credentials.load(settings.credentials()));
+    masters = host.machine.connect(settings, deadline);
   }
 
-  /** The first address is repeated, so that the client tries no neighboring ports. */
-  private static ClientConfig config(List<String> masters) {
-    return ClientConfig.of(Stream.concat(masters.stream(), masters.stream().limit(1)).toList());
-  }
-
-  static HostDefaults settings() throws IOException {
-    HostDefaults settings = HostDefaults.read(Host.ETC);
+  static HostDefaults settings(Host host) throws IOException {
+    HostDefaults settings = HostDefaults.read(host.etc);
     if (settings == null) {
       throw new FailedException(
           "This host has no "
-              + Host.ETC.resolve(HostDefaults.FILE)
+              + host.etc.resolve(HostDefaults.FILE)
               + ": run 'ashlar init' or 'ashlar join', or write that file");
     }
     return settings;
   }
 
-  static Cluster open(Terminal terminal) throws IOException {
-    return new Cluster(settings(), terminal, MASTER_DEADLINE);
+  static Cluster open(Host host, Terminal terminal) throws IOException {
+    return new Cluster(host, settings(host), terminal, MASTER_DEADLINE);
   }
 
   void warn(String text) {
     terminal.err().println("ashlar: warning: " + Terminal.harmless(text));
   }
 
-  ClusterAdmin admin() {
-    return fs.admin();
+  Masters masters() {
+    return masters;
   }
 
   /** Waits for a leader, which alone knows the servers. */
   ClusterStatus status() throws IOException {
-    var _ = admin().features();
-    return admin().status();
+    var _ = masters.features();
+    return masters.status();
   }
 
   List<Inventory.Server> servers() throws IOException {
-    return admin().inventory().servers().stream()
+    return masters.inventory().servers().stream()
         .filter(server -> !server.mode().equals("removed"))
         .toList();
   }
@@ -108,7 +98,7 @@ final class Cluster implements AutoCloseable {
   }
 
   List<Inventory.Disk> disksOf(String server) throws IOException {
-    return admin().inventory().disks().stream()
+    return masters.inventory().disks().stream()
         .filter(disk -> disk.server().equals(server))
         .toList();
   }
@@ -117,10 +107,11 @@ final class Cluster implements AutoCloseable {
   Optional<String> masterAt(String address) throws IOException {
     try (Cluster one =
         new Cluster(
+            host,
             new HostDefaults(List.of(address), settings.credentials()),
             terminal,
             Duration.ofSeconds(3))) {
-      return Optional.of(one.admin().status().answeredBy());
+      return Optional.of(one.masters.status().answeredBy());
     } catch (AshlarException e) {
       return Optional.empty(); // a master that refuses these credentials is not ours either
     }
@@ -146,7 +137,7 @@ final class Cluster implements AutoCloseable {
                 "--cluster=" + settings.cluster(),
                 "--credentials=" + Objects.toString(settings.credentials(), "")));
     line.addAll(List.of(arguments));
-    int exitCode = command.run(new Invocation(Program.parse(command, line), terminal));
+    int exitCode = masters.run(command, new Invocation(Program.parse(command, line), terminal));
     if (exitCode != 0) {
       throw new FailedException(
           "'ashlar %s %s' exited with %d: see its output above"
@@ -155,16 +146,14 @@ final class Cluster implements AutoCloseable {
   }
 
   void beginMaintenance(String server, Duration duration) throws IOException {
-    var _ =
-        admin()
-            .administer(
-                "server-maintenance", List.of(server, Long.toString(duration.toMillis()), "force"));
+    masters.administer(
+        "server-maintenance", List.of(server, Long.toString(duration.toMillis()), "force"));
   }
 
   /** Without maintenance, the same request would end a drain. */
   void endMaintenance(String server) throws IOException {
     if (server(server).filter(known -> known.maintenanceLeftMs() > 0).isPresent()) {
-      var _ = admin().administer("server-resume", List.of(server));
+      masters.administer("server-resume", List.of(server));
     }
   }
 
@@ -186,9 +175,9 @@ final class Cluster implements AutoCloseable {
   }
 
   /** Gives up early if the service keeps failing. */
-  static void awaitService(String name, String failure, Calls.Call<Boolean, IOException> condition)
+  void awaitService(String name, String failure, Calls.Call<Boolean, IOException> condition)
       throws IOException, InterruptedException {
-    Unit unit = new Unit(name);
+    Unit unit = new Unit(host, name);
     long tolerated = unit.restarts() + 1;
     if (!await(START_TIMEOUT, () -> condition.run() || unit.restarts() > tolerated)) {
       throw new FailedException(failure + " see 'journalctl -u " + name + "' and 'ashlar doctor'");
@@ -218,8 +207,8 @@ final class Cluster implements AutoCloseable {
       if (!known.contains(disk.path().toString())
           && DiskHome.exists(disk.path())) { // it may have been removed earlier
         var _ =
-            Calls.orNull(
-                () -> admin().administer("disk-resume", List.of(server + ":" + disk.path())),
+            Calls.attempt(
+                () -> masters.administer("disk-resume", List.of(server + ":" + disk.path())),
                 ErrorCode.NOT_FOUND);
       }
     }
@@ -233,7 +222,7 @@ final class Cluster implements AutoCloseable {
                 >= paths.size());
     warnOfSharedFileSystems(paths);
     String present = status().policy();
-    MonitorReply.Ssds ssds = admin().ssds();
+    MonitorReply.Ssds ssds = masters.ssds();
     Predicate<Inventory.Disk> isHard = disk -> !ssds.contains(disk.id());
     String chosen =
         PolicyChoice.after(present, disksPerHost(isHard.and(isNew.negate())), disksPerHost(isHard));
@@ -243,12 +232,12 @@ final class Cluster implements AutoCloseable {
   }
 
   void requireDeviceClasses() throws IOException {
-    FeatureLevel.require(fs.featureLevel(), FeatureLevel.DEVICE_CLASSES, "--ssd");
+    FeatureLevel.require(masters.featureLevel(), FeatureLevel.DEVICE_CLASSES, "--ssd");
   }
 
   private void warnOfSharedFileSystems(Set<String> newPaths) throws UsageException, IOException {
     Map<Object, Path> byDevice = new HashMap<>();
-    for (DiskDir disk : Host.requireServer(terminal).disks()) {
+    for (DiskDir disk : host.requireServer(terminal).disks()) {
       Path other =
           Files.isDirectory(disk.path())
               ? byDevice.putIfAbsent(Files.getAttribute(disk.path(), "unix:dev"), disk.path())
@@ -264,7 +253,7 @@ final class Cluster implements AutoCloseable {
   }
 
   private Collection<Integer> disksPerHost(Predicate<Inventory.Disk> counted) throws IOException {
-    return admin().inventory().disks().stream()
+    return masters.inventory().disks().stream()
         .filter(counted.and(disk -> disk.mode().matches("active|maintenance")))
         .collect(Collectors.groupingBy(Inventory.Disk::server, Collectors.summingInt(_ -> 1)))
         .values();
@@ -280,15 +269,15 @@ final class Cluster implements AutoCloseable {
         await(
             SETTLE_TIMEOUT,
             () -> {
-              HealthReport.Tolerance now = admin().health().tolerance();
+              HealthReport.Tolerance now = masters.health().tolerance();
               return now.disks() >= parity
                   && (parity == 0
                       || hosts < PolicyChoice.REDUNDANT_HOSTS
                       || Math.min(now.hosts(), now.masters()) > 0);
             });
-    HealthReport.Tolerance tolerance = admin().health().tolerance();
+    HealthReport.Tolerance tolerance = masters.health().tolerance();
     int spareHosts = Math.min(tolerance.hosts(), tolerance.masters());
-    MasterReply.Space space = fs.statfs();
+    MasterReply.Space space = masters.space();
     terminal
         .out()
         .printf(
@@ -303,6 +292,6 @@ final class Cluster implements AutoCloseable {
 
   @Override
   public void close() {
-    fs.close();
+    masters.close();
   }
 }

@@ -8,16 +8,13 @@ import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.linux.Programs;
-import dev.ashlar.maintenance.BackgroundBackup;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Inventory;
-import dev.ashlar.protocol.message.RecoveryRequest;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,13 +22,19 @@ import org.apache.commons.cli.Option;
 
 /** {@code ashlar cluster}: stops and starts all hosts in order, through SSH. */
 public final class ClusterCommand extends CompoundCommand {
-  /** The hosts that were stopped, one to a line, because a stopped cluster cannot name them. */
-  private static final Path STOPPED = Host.PENDING.resolve("stopped-hosts");
-
   private static final String SSH = "ssh -o BatchMode=yes -o ConnectTimeout=10";
   private static final int SSH_FAILED = 255;
 
+  private final Host host;
+
+  /** The hosts that were stopped, one to a line, because a stopped cluster cannot name them. */
+  private final Path stoppedHosts;
+
   public ClusterCommand() {
+    this(Host.LOCAL);
+  }
+
+  ClusterCommand(Host host) {
     super(
         "cluster",
         "stop or start the whole cluster in order",
@@ -43,6 +46,8 @@ public final class ClusterCommand extends CompoundCommand {
         "ashlar cluster start",
         "ashlar cluster host-stopping",
         "ashlar cluster host-started");
+    this.host = host;
+    stoppedHosts = host.pending.resolve("stopped-hosts");
   }
 
   @Override
@@ -54,29 +59,29 @@ public final class ClusterCommand extends CompoundCommand {
         Action.of(
             "stop",
             "stop mounts, mappings and gateways, back up the metadata, and stop the servers",
-            ClusterCommand::stop,
+            this::stop,
             ssh,
             Plan.DRY_RUN),
         Action.of(
             "start",
             "start the servers, wait for them, and start what a boot would start",
-            ClusterCommand::start,
+            this::start,
             ssh,
             Plan.DRY_RUN),
         Action.of(
             "host-stopping",
             "for systemd: keep this host's servers running while other hosts shut down their clients",
-            ShutdownGate::close),
+            new ShutdownGate(host)::close),
         Action.of(
             "host-started",
             "for systemd: end the maintenance that this host's shutdown has begun",
-            ShutdownGate::open));
+            new ShutdownGate(host)::open));
   }
 
-  private static void stop(Invocation in) throws UsageException, IOException, InterruptedException {
-    try (Closeable _ = Host.lock();
-        Cluster cluster = Cluster.open(in.terminal())) {
-      List<String> stopped = Host.lines(STOPPED); // by a run that was interrupted
+  private void stop(Invocation in) throws UsageException, IOException, InterruptedException {
+    try (Closeable _ = host.lock();
+        Cluster cluster = Cluster.open(host, in.terminal())) {
+      List<String> stopped = Host.lines(stoppedHosts); // by a run that was interrupted
       List<Inventory.Server> servers = serversOrNone(cluster, !stopped.isEmpty());
       List<String> hosts =
           servers.isEmpty()
@@ -90,7 +95,7 @@ public final class ClusterCommand extends CompoundCommand {
       plan.add(
           "Stop the mounts, mappings and gateways on " + String.join(", ", hosts),
           () -> {
-            Host.write(STOPPED, String.join("\n", hosts));
+            host.write(stoppedHosts, String.join("\n", hosts));
             try {
               systemctl(in, hosts, "stop", Host.CLIENTS_UNIT);
             } catch (FailedException e) {
@@ -105,8 +110,8 @@ public final class ClusterCommand extends CompoundCommand {
         plan.add(
             "Put the servers into maintenance, so that a late one causes no rebuild",
             () -> {
-              for (String host : hosts) {
-                cluster.beginMaintenance(host, Duration.ofDays(30));
+              for (String name : hosts) {
+                cluster.beginMaintenance(name, Duration.ofDays(30));
               }
             });
       }
@@ -134,35 +139,29 @@ public final class ClusterCommand extends CompoundCommand {
   /** A stop must also work when the cluster is too full or too degraded for a backup. */
   private static void backUp(Cluster cluster) {
     try {
-      var _ =
-          BackgroundBackup.take(
-              cluster.admin(),
-              new SecureRandom().nextLong(),
-              RecoveryRequest.PinBackup.DEFAULT,
-              cluster::warn);
+      cluster.masters().backUp(cluster::warn);
     } catch (IOException e) {
       cluster.warn("There is no new backup: " + Program.explain(e));
     }
   }
 
   /** After a boot, the servers run by themselves, so then this works on any host. */
-  private static void start(Invocation in)
-      throws UsageException, IOException, InterruptedException {
-    try (Closeable _ = Host.lock();
-        Cluster cluster = Cluster.open(in.terminal())) {
+  private void start(Invocation in) throws UsageException, IOException, InterruptedException {
+    try (Closeable _ = host.lock();
+        Cluster cluster = Cluster.open(host, in.terminal())) {
       List<String> hosts =
-          Files.exists(STOPPED)
-              ? Host.lines(STOPPED)
+          Files.exists(stoppedHosts)
+              ? Host.lines(stoppedHosts)
               : cluster.servers().stream().map(Inventory.Server::name).toList();
       List<String> started = new ArrayList<>();
       Plan plan = new Plan();
       plan.add(
           "Start the servers on " + String.join(", ", hosts),
           () -> {
-            for (String host : hosts) {
+            for (String name : hosts) {
               try {
-                systemctl(in, List.of(host), "start", Host.MASTER_UNIT, Host.SERVER_UNIT);
-                started.add(host);
+                systemctl(in, List.of(name), "start", Host.MASTER_UNIT, Host.SERVER_UNIT);
+                started.add(name);
               } catch (FailedException e) {
                 cluster.warn(Program.explain(e));
               }
@@ -171,69 +170,69 @@ public final class ClusterCommand extends CompoundCommand {
       plan.add(
           "Wait for them, and end the maintenance",
           () -> {
-            Cluster.awaitService(
+            cluster.awaitService(
                 Host.SERVER_UNIT,
                 "Not all servers are up:",
                 () ->
                     cluster.servers().stream()
                         .allMatch(server ->
                             server.state().equals("up") || !started.contains(server.name())));
-            for (String host : hosts) {
-              cluster.endMaintenance(host);
+            for (String name : hosts) {
+              cluster.endMaintenance(name);
             }
           });
       plan.add(
           "Start the mounts, mappings and gateways",
           () -> {
-            for (String host : started) {
+            for (String name : started) {
               // The target alone would not wait for its members.
               List<String> start = new ArrayList<>(List.of("start"));
               systemctl(
                       in,
-                      host,
+                      name,
                       List.of("list-dependencies", "--plain", "--full", Host.CLIENTS_UNIT))
                   .lines()
                   .filter(line -> !line.startsWith("   "))
                   .map(String::strip)
                   .forEach(start::add);
-              var _ = systemctl(in, host, start);
+              var _ = systemctl(in, name, start);
             }
             if (started.size() < hosts.size()) {
               throw new FailedException(
                   "The cluster runs, but without the hosts that could not be reached. Their data will be rebuilt unless they return soon");
             }
-            Files.deleteIfExists(STOPPED);
+            host.machine.delete(stoppedHosts);
             cluster.describe();
           });
       plan.execute(in);
     }
   }
 
-  private static void systemctl(Invocation in, List<String> hosts, String... arguments)
+  private void systemctl(Invocation in, List<String> hosts, String... arguments)
       throws UsageException, IOException, InterruptedException {
-    for (String host : hosts) {
-      var _ = systemctl(in, host, List.of(arguments));
+    for (String name : hosts) {
+      var _ = systemctl(in, name, List.of(arguments));
     }
   }
 
-  private static String systemctl(Invocation in, String host, List<String> arguments)
+  private String systemctl(Invocation in, String name, List<String> arguments)
       throws UsageException, IOException, InterruptedException {
-    boolean remote = !host.equals(Host.requireServer(in.terminal()).name());
+    boolean remote = !name.equals(host.requireServer(in.terminal()).name());
     List<String> command = new ArrayList<>();
     if (remote) {
       command.addAll(List.of(in.text("ssh", SSH).strip().split("\\s+", -1)));
-      command.add(Invitation.checkName(host));
+      command.add(Invitation.checkName(name));
     }
     command.add("systemctl");
     // The remote shell parses the words again.
     arguments.forEach(word -> command.add(remote ? word.replaceAll("[^\\w.@-]", "\\\\$0") : word));
-    Programs.Result result = Programs.run(command);
+    Programs.Result result = host.machine.run(command);
     if (result.exitCode() != 0) {
       throw new FailedException(
           "'%s' failed on %s (%s)%s"
               .formatted(
                   String.join(" ", command),
-                  host,
+                  name,
                   result.errors(),
                   result.exitCode() == SSH_FAILED ? ": make that command work, or see --ssh" : ""));
     }

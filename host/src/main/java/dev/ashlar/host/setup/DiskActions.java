@@ -27,37 +27,44 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar disk add} and {@code replace}, which change the disks of this host's server. */
 public final class DiskActions {
-  public static final List<Action> ALL =
-      List.of(
-          Action.of(
-              "add [NEW]...",
-              "format and mount blank devices, or take directories, and serve them on this host",
-              in -> change(in, null, in.operands()),
-              ServerSetup.SSD,
-              Plan.DRY_RUN),
-          Action.of(
-              "replace DISK NEW",
-              "add NEW in the same class, drain a disk of this host if it still works, and remove and unmount it",
-              in -> change(in, in.operands().getFirst(), in.operands().subList(1, 2)),
-              Plan.DRY_RUN));
+  public static final List<Action> ALL = new DiskActions(Host.LOCAL).actions();
+
+  private final Host host;
 
   /**
    * The operand, path and class of the disk that is being replaced, whose names vanish on the way.
    */
-  private static final Path REPLACED = Host.PENDING.resolve("replaced-disk");
+  private final Path replacedDisk;
 
-  private DiskActions() {}
+  DiskActions(Host host) {
+    this.host = host;
+    replacedDisk = host.pending.resolve("replaced-disk");
+  }
 
-  private static void change(Invocation in, @Nullable String replaced, List<String> added)
+  List<Action> actions() {
+    return List.of(
+        Action.of(
+            "add [NEW]...",
+            "format and mount blank devices, or take directories, and serve them on this host",
+            in -> change(in, null, in.operands()),
+            ServerSetup.SSD,
+            Plan.DRY_RUN),
+        Action.of(
+            "replace DISK NEW",
+            "add NEW in the same class, drain a disk of this host if it still works, and remove and unmount it",
+            in -> change(in, in.operands().getFirst(), in.operands().subList(1, 2)),
+            Plan.DRY_RUN));
+  }
+
+  private void change(Invocation in, @Nullable String replaced, List<String> added)
       throws UsageException, IOException, InterruptedException {
-
-    List<DiskDir> sources = ServerSetup.withSsds(in, "NEW", new ArrayList<>(added));
+    List<DiskDir> sources = ServerSetup.withSsds(host, in, "NEW", new ArrayList<>(added));
     if (sources.isEmpty()) {
       throw new UsageException("Name at least one disk, as NEW or with --ssd");
     }
-    try (Closeable _ = Host.lock();
-        Cluster cluster = Cluster.open(in.terminal())) {
-      ChunkServerConfig server = Host.requireServer(in.terminal());
+    try (Closeable _ = host.lock();
+        Cluster cluster = Cluster.open(host, in.terminal())) {
+      ChunkServerConfig server = host.requireServer(in.terminal());
       if (cluster.server(server.name()).filter(known -> known.state().equals("up")).isEmpty()
           && replaced == null) {
         throw new FailedException("This host's chunk server is not running: see 'ashlar doctor'");
@@ -70,13 +77,16 @@ public final class DiskActions {
         sources.replaceAll(disk -> disk.withSsd(ssd));
       }
       Plan plan = new Plan();
-      Path credentials = Cluster.settings().credentials();
+      Path credentials = Cluster.settings(host).credentials();
       String ca = credentials == null ? "" : Files.readString(credentials.resolve(PemFiles.CA));
       List<DiskDir> disks =
           new Storage(
-                  plan, Storage.label(ca, server.name()), Host.requiresEncryption(in.terminal()))
+                  host,
+                  plan,
+                  Storage.label(ca, server.name()),
+                  host.requiresEncryption(in.terminal()))
               .addDisks(sources, server.disks());
-      MasterConfig master = Host.master(in.terminal());
+      MasterConfig master = host.master(in.terminal());
       if (master != null) {
         Storage.requireApart(master.dir(), disks);
       }
@@ -84,8 +94,8 @@ public final class DiskActions {
           "Add " + Plural.of(disks.size(), "disk") + " to the running chunk server",
           () -> {
             configure(in.terminal(), disks);
-            Host.run("systemctl", "reload-or-restart", Host.SERVER_UNIT);
-            cluster.admit(server.name(), disks, replaced == null && Host.isMarked(Host.ETC));
+            host.run("systemctl", "reload-or-restart", Host.SERVER_UNIT);
+            cluster.admit(server.name(), disks, replaced == null && Host.isMarked(host.etc));
           });
       if (replaced != null) {
         retire(plan, cluster, server, replaced, disks.getFirst());
@@ -103,10 +113,10 @@ public final class DiskActions {
   }
 
   /** Adds the disks that the chunk server's file lacks. */
-  static void configure(Terminal terminal, List<DiskDir> disks) throws UsageException, IOException {
-    List<Path> present = Host.requireServer(terminal).disks().stream().map(DiskDir::path).toList();
-    Host.edit(
-        Host.SERVER_CONFIG,
+  void configure(Terminal terminal, List<DiskDir> disks) throws UsageException, IOException {
+    List<Path> present = host.requireServer(terminal).disks().stream().map(DiskDir::path).toList();
+    host.edit(
+        host.serverConfig,
         _ -> false,
         disks.stream()
             .filter(disk -> !present.contains(disk.path()))
@@ -115,12 +125,12 @@ public final class DiskActions {
   }
 
   /** Finds a configured disk by its id, its path or its device. */
-  private static DiskDir find(Cluster cluster, ChunkServerConfig server, String text)
+  private DiskDir find(Cluster cluster, ChunkServerConfig server, String text)
       throws IOException, InterruptedException {
-    List<String> note = Files.exists(REPLACED) ? Files.readAllLines(REPLACED) : List.of();
+    List<String> note = Files.exists(replacedDisk) ? Files.readAllLines(replacedDisk) : List.of();
     if (note.size() >= 2 && note.subList(0, 2).contains(text)) {
       Path path = Path.of(note.get(1));
-      Path current = text.startsWith("/") ? Storage.mountPointOf(Path.of(text)) : null;
+      Path current = text.startsWith("/") ? Storage.mountPointOf(host, Path.of(text)) : null;
       if (current != null && !current.equals(path)) {
         // Device names change with a reboot or a swap.
         throw new FailedException(
@@ -137,7 +147,7 @@ public final class DiskActions {
     if (local.startsWith("/")) {
       paths.add(
           Objects.requireNonNullElse(
-              Storage.mountPointOf(Path.of(local)), Path.of(local).normalize()));
+              Storage.mountPointOf(host, Path.of(local)), Path.of(local).normalize()));
     } else if (text.length() >= 4) {
       cluster.disksOf(server.name()).stream()
           .filter(disk -> disk.id().startsWith(text))
@@ -156,7 +166,7 @@ public final class DiskActions {
     return found.getFirst();
   }
 
-  private static void retire(
+  private void retire(
       Plan plan, Cluster cluster, ChunkServerConfig server, String replaced, DiskDir successor)
       throws IOException, InterruptedException {
     DiskDir old = find(cluster, server, replaced);
@@ -165,9 +175,9 @@ public final class DiskActions {
       throw new FailedException(
           "A disk cannot replace itself: name a blank device or another directory");
     }
-    if (server.disks().contains(old) && !Host.lines(Host.SERVER_CONFIG).contains(line)) {
+    if (server.disks().contains(old) && !Host.lines(host.serverConfig).contains(line)) {
       throw new FailedException(
-          Host.SERVER_CONFIG
+          host.serverConfig
               + " has no line '"
               + line(old)
               + "': give the disk a line of its own in this form");
@@ -175,7 +185,7 @@ public final class DiskActions {
     plan.add(
         "Move or rebuild the data of " + old.path() + ", and remove that disk",
         () -> {
-          Host.write(REPLACED, replaced + "\n" + old.path() + (old.ssd() ? "\nssd" : ""));
+          host.write(replacedDisk, replaced + "\n" + old.path() + (old.ssd() ? "\nssd" : ""));
           for (Inventory.Disk disk : cluster.disksOf(server.name())) {
             if (disk.path().equals(old.path().toString())
                 && !disk.id().isEmpty()
@@ -191,12 +201,13 @@ public final class DiskActions {
         "Unmount it, and take it out of the configuration",
         () -> {
           Storage.release(
+              host,
               old.path(),
               () -> {
-                Host.edit(Host.SERVER_CONFIG, line::equals);
-                Host.run("systemctl", "reload", Host.SERVER_UNIT);
+                host.edit(host.serverConfig, line::equals);
+                host.run("systemctl", "reload", Host.SERVER_UNIT);
               });
-          Files.delete(REPLACED);
+          host.machine.delete(replacedDisk);
         });
   }
 

@@ -8,7 +8,6 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
-import dev.ashlar.linux.Libc;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -35,12 +34,13 @@ public final class DoctorCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    Host host = Host.LOCAL;
     in.operands(0, 0, "no operand");
-    if (!Libc.isRoot() && Files.exists(Host.SERVER_CONFIG)) {
+    if (!host.machine.isSuperuser() && Files.exists(host.serverConfig)) {
       throw new FailedException(
           "Only root can check a server's files, so run this command as root");
     }
-    List<HostChecks.Finding> findings = new HostChecks(in.terminal()).run();
+    List<HostChecks.Finding> findings = new HostChecks(host, in.terminal()).run();
     PrintStream out = in.terminal().out();
     if (in.has("json")) {
       out.println(Json.pretty(findings));

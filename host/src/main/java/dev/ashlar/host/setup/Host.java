@@ -12,10 +12,8 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.host.server.MasterCommand;
 import dev.ashlar.host.server.ServerArguments;
-import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.linux.Programs;
 import dev.ashlar.master.server.MasterConfig;
 import java.io.Closeable;
 import java.io.IOException;
@@ -25,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -32,19 +31,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The files, users and services of this host, where the Debian package expects them. */
 final class Host {
-  static final Path ETC = HostDefaults.SYSTEM_DIRECTORY;
-  static final Path STATE = Path.of("/var/lib/ashlar");
-  static final Path CA = ETC.resolve("ca");
-  static final Path CREDENTIALS = ETC.resolve("credentials");
-  static final Path MASTER_CONFIG = ETC.resolve("master.conf");
-  static final Path SERVER_CONFIG = ETC.resolve("chunk-server.conf");
-  static final Path ENVIRONMENT = ETC.resolve("environment");
+  static final Host LOCAL = new Host(new LinuxMachine());
 
   /** Marks a configuration directory whose CA and credentials are ours to replace and delete. */
   static final String MARKER = "setup";
-
-  /** Holds the notes with which interrupted commands, and the next boot, finish their work. */
-  static final Path PENDING = ETC.resolve("pending");
 
   static final String USER = "ashlar";
   static final String MASTER_UNIT = "ashlar-master.service";
@@ -56,19 +46,55 @@ final class Host {
 
   private static final int LOCK_MODE = 0600;
 
-  private Host() {}
+  final Machine machine;
+  final Path etc;
+  final Path ca;
+  final Path credentials;
+  final Path masterConfig;
+  final Path serverConfig;
+
+  /** Holds the notes with which interrupted commands, and the next boot, finish their work. */
+  final Path pending;
+
+  final Path knownMasters;
+  final Path fstab;
+
+  Host(Machine machine) {
+    this.machine = machine;
+    etc = path(HostDefaults.SYSTEM_DIRECTORY.toString());
+    ca = etc.resolve("ca");
+    credentials = etc.resolve("credentials");
+    masterConfig = etc.resolve("master.conf");
+    serverConfig = etc.resolve("chunk-server.conf");
+    pending = etc.resolve("pending");
+    knownMasters = path(HostDefaults.KNOWN_MASTERS.toString());
+    fstab = path("/etc/fstab");
+  }
+
+  /** Resolves an absolute path against the machine's root directory. */
+  Path path(String absolute) {
+    return machine.root().resolve(absolute.substring(1));
+  }
+
+  boolean hasSystemd() {
+    return Files.isDirectory(path("/run/systemd/system"));
+  }
+
+  /** Creates a private directory in memory, for secrets. */
+  Path temporaryDirectory() throws IOException {
+    return Files.createTempDirectory(path("/run"), "ashlar");
+  }
 
   /** Checks that this process may change the host, and keeps other such commands out. */
-  static Closeable lock() throws IOException, InterruptedException {
-    if (!Libc.isRoot()) {
+  Closeable lock() throws IOException, InterruptedException {
+    if (!machine.isSuperuser()) {
       throw new FailedException("This command changes the host, so run it as root");
     }
-    if (!Files.isDirectory(Path.of("/run/systemd/system"))
-        || !succeeds("systemctl", "cat", MASTER_UNIT)) {
+    if (!hasSystemd() || !succeeds("systemctl", "cat", MASTER_UNIT)) {
       throw new FailedException(
           "This command needs systemd and Ashlar's Debian package. Without them, see 'ashlar up', or set the host up by hand");
     }
-    Path file = Path.of("/run/ashlar-setup.lock");
+    Path file = path("/run/ashlar-setup.lock");
     FileChannel channel =
         FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
     Libc.chmod(file, LOCK_MODE);
@@ -79,7 +105,7 @@ final class Host {
     return channel;
   }
 
-  static void mark(Path directory) throws IOException {
+  void mark(Path directory) throws IOException {
     makeDirectory(directory, 0755);
     write(
         directory.resolve(MARKER),
@@ -107,20 +133,25 @@ final class Host {
     }
   }
 
-  static String name() throws IOException {
-    return Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
+  String name() throws IOException {
+    return Files.readString(path("/proc/sys/kernel/hostname")).strip();
   }
 
-  static void run(String... command) throws IOException, InterruptedException {
-    var _ = Programs.output(command);
+  void run(String... command) throws IOException, InterruptedException {
+    var _ = output(command);
   }
 
-  static boolean succeeds(String... command) throws IOException, InterruptedException {
-    return Programs.run(List.of(command)).exitCode() == 0;
+  /** Returns the output of a program that must succeed. */
+  String output(String... command) throws IOException, InterruptedException {
+    return machine.run(List.of(command)).checked(command[0]);
+  }
+
+  boolean succeeds(String... command) throws IOException, InterruptedException {
+    return machine.run(List.of(command)).exitCode() == 0;
   }
 
   /** Whether the services' user passes a check of test(1), such as -w. */
-  static boolean isAllowed(String test, Path path) throws IOException, InterruptedException {
+  boolean isAllowed(String test, Path path) throws IOException, InterruptedException {
     return succeeds(
         "setpriv",
         "--reuid=" + USER,
@@ -131,60 +162,60 @@ final class Host {
         path.toString());
   }
 
-  static void giveToService(Path path) throws IOException, InterruptedException {
+  void giveToService(Path path) throws IOException, InterruptedException {
     run("chown", "-h", USER + ":", path.toString());
   }
 
-  /** The settings of this host's master, or null if it has none. */
-  static @Nullable MasterConfig master(Terminal terminal) throws UsageException, IOException {
-    return Files.exists(MASTER_CONFIG)
-        ? MasterCommand.config(arguments(new MasterCommand(), MASTER_CONFIG, terminal))
+  /** The settings of this host's master without its credentials, or null if it has no master. */
+  @Nullable MasterConfig master(Terminal terminal) throws UsageException, IOException {
+    return readMaster(terminal, "--credentials=");
+  }
+
+  /** Like {@link #master}, but also loads the credentials, as the master does. */
+  @Nullable MasterConfig checkedMaster(Terminal terminal) throws UsageException, IOException {
+    return readMaster(terminal);
+  }
+
+  private @Nullable MasterConfig readMaster(Terminal terminal, String... flags)
+      throws UsageException, IOException {
+    return Files.exists(masterConfig)
+        ? MasterCommand.config(arguments(new MasterCommand(), masterConfig, terminal, flags))
         : null;
   }
 
   /** The settings of this host's chunk server, or null if it has none. */
-  static @Nullable ChunkServerConfig server(Terminal terminal) throws UsageException, IOException {
-    return Files.exists(SERVER_CONFIG)
-        ? ChunkServerCommand.config(arguments(new ChunkServerCommand(), SERVER_CONFIG, terminal))
+  @Nullable ChunkServerConfig server(Terminal terminal) throws UsageException, IOException {
+    return Files.exists(serverConfig)
+        ? ChunkServerCommand.config(
+            arguments(new ChunkServerCommand(), serverConfig, terminal), machine.root())
         : null;
   }
 
-  static ChunkServerConfig requireServer(Terminal terminal) throws UsageException, IOException {
+  ChunkServerConfig requireServer(Terminal terminal) throws UsageException, IOException {
     ChunkServerConfig server = server(terminal);
     if (server == null) {
       throw new FailedException(
-          "This host has no " + SERVER_CONFIG + ": run 'ashlar init' or 'ashlar join' first");
+          "This host has no " + serverConfig + ": run 'ashlar init' or 'ashlar join' first");
     }
     return server;
   }
 
-  static boolean requiresEncryption(Terminal terminal) throws UsageException, IOException {
-    return Files.exists(SERVER_CONFIG)
-        && arguments(new ChunkServerCommand(), SERVER_CONFIG, terminal).on("require-encryption");
+  boolean requiresEncryption(Terminal terminal) throws UsageException, IOException {
+    return Files.exists(serverConfig)
+        && arguments(new ChunkServerCommand(), serverConfig, terminal).on("require-encryption");
   }
 
-  private static ServerArguments arguments(CliCommand command, Path file, Terminal terminal)
+  private static ServerArguments arguments(
+      CliCommand command, Path file, Terminal terminal, String... flags)
       throws UsageException, IOException {
-    Invocation in = new Invocation(Program.parse(command, List.of("--config=" + file)), terminal);
+    List<String> line = Stream.concat(Stream.of("--config=" + file), Stream.of(flags)).toList();
+    Invocation in = new Invocation(Program.parse(command, line), terminal);
     return ServerArguments.of(in, command.options());
   }
 
-  /** Replaces a file durably. It never has more rights than {@code mode}. */
-  static void write(Path file, byte[] content, int mode) throws IOException {
-    Path target = Files.exists(file) ? file.toRealPath() : file;
-    Path fresh =
-        Files.createTempFile(Objects.requireNonNull(target.getParent()), ".ashlar", ".new");
-    try {
-      Libc.chmod(Files.write(fresh, content), mode);
-      AtomicFile.install(fresh, target);
-    } finally {
-      Files.deleteIfExists(fresh);
-    }
-  }
-
-  static void write(Path file, String text) throws IOException {
+  void write(Path file, String text) throws IOException {
     makeDirectory(Objects.requireNonNull(file.getParent()), 0755);
-    write(file, text.getBytes(StandardCharsets.UTF_8), 0644);
+    machine.write(file, text.getBytes(StandardCharsets.UTF_8), 0644);
   }
 
   static void makeDirectory(Path directory, int mode) throws IOException {
@@ -201,15 +232,21 @@ final class Host {
   }
 
   /** Drops some lines of a file and appends others. The rest stays, and so does the mode. */
-  static void edit(Path file, Predicate<String> dropped, String... added) throws IOException {
+  void edit(Path file, Predicate<String> dropped, String... added) throws IOException {
     StringBuilder text = new StringBuilder();
     lines(file).stream().filter(dropped.negate()).forEach(line -> text.append(line).append('\n'));
     Stream.of(added).forEach(line -> text.append(asBytes(line)).append('\n'));
-    int mode = Files.exists(file) ? (int) Files.getAttribute(file, "unix:mode") & 0777 : 0644;
-    Object owner = Files.exists(file) ? Files.getAttribute(file, "unix:uid") : 0;
-    Object group = Files.exists(file) ? Files.getAttribute(file, "unix:gid") : 0;
-    write(file, text.toString().getBytes(StandardCharsets.ISO_8859_1), mode);
-    Libc.chown(file, (int) owner, (int) group);
+    byte[] content = text.toString().getBytes(StandardCharsets.ISO_8859_1);
+    if (Files.exists(file)) {
+      Map<String, Object> old = Files.readAttributes(file, "unix:mode,uid,gid");
+      machine.write(file, content, (int) Objects.requireNonNull(old.get("mode")) & 0777);
+      Libc.chown(
+          file,
+          (int) Objects.requireNonNull(old.get("uid")),
+          (int) Objects.requireNonNull(old.get("gid")));
+    } else {
+      machine.write(file, content, 0644);
+    }
   }
 
   /** Converts text to the form of {@link #lines}. */

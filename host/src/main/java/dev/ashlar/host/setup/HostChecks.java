@@ -11,9 +11,6 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.host.config.Addresses;
 import dev.ashlar.host.config.Setting;
-import dev.ashlar.linux.Encryption;
-import dev.ashlar.linux.Libc;
-import dev.ashlar.linux.Programs;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -47,6 +44,7 @@ final class HostChecks {
   /** The components are the JSON fields. */
   record Finding(String check, boolean ok, String problem, String remedy) {}
 
+  private final Host host;
   private final Terminal terminal;
   private final List<Finding> findings = new ArrayList<>();
   private final Set<String> addresses = new TreeSet<>();
@@ -55,7 +53,8 @@ final class HostChecks {
   private @Nullable ChunkServerConfig server;
   private @Nullable HostDefaults client;
 
-  HostChecks(Terminal terminal) {
+  HostChecks(Host host, Terminal terminal) {
+    this.host = host;
     this.terminal = terminal;
   }
 
@@ -66,7 +65,7 @@ final class HostChecks {
         this::readConfiguration);
     check(
         "credentials",
-        "Renew them with 'ashlar security renew " + Host.CA + " DIR', or invite this host again",
+        "Renew them with 'ashlar security renew " + host.ca + " DIR', or invite this host again",
         this::checkCredentials);
     check("clock", "Install a time service, such as systemd-timesyncd or chrony", this::checkClock);
     if (client == null && server == null && master == null) {
@@ -115,16 +114,16 @@ final class HostChecks {
 
   private void readConfiguration() throws UsageException, IOException {
     client = HostDefaults.load(terminal);
-    server = Host.server(terminal);
-    master = Host.master(terminal);
+    server = host.server(terminal);
+    master = host.checkedMaster(terminal);
     if (client == null && (server != null || master != null)) {
       problem(
           "There is no "
-              + Host.ETC.resolve(HostDefaults.FILE)
+              + host.etc.resolve(HostDefaults.FILE)
               + ", so commands need flags, and a shutdown does not wait for other hosts",
           "Write the lines cluster=HOST:PORT,... and credentials=DIR into it");
     }
-    if (master != null && Host.isMarked(Host.ETC) && !OwnAddress.isLocal(master.clientAddress())) {
+    if (master != null && Host.isMarked(host.etc) && !OwnAddress.isLocal(master.clientAddress())) {
       problem(
           "This host no longer has the address " + Quorum.hostOf(master.clientAddress()),
           "Restore it. Or, if two other masters are up, run 'ashlar leave --force' and join again with the same name and disks");
@@ -133,13 +132,14 @@ final class HostChecks {
 
   private void checkCredentials() throws IOException, InterruptedException {
     Set<Path> directories = new TreeSet<>();
-    for (IdentityRole role : Libc.isRoot() ? IdentityRole.values() : new IdentityRole[0]) {
-      Path directory = Host.CREDENTIALS.resolve(role.label());
+    for (IdentityRole role :
+        host.machine.isSuperuser() ? IdentityRole.values() : new IdentityRole[0]) {
+      Path directory = host.credentials.resolve(role.label());
       if (Files.exists(directory)) {
         directories.add(directory);
         if (role != IdentityRole.ADMIN
-            && Host.succeeds("id", Host.USER)
-            && !Host.isAllowed("-r", directory.resolve(PemFiles.KEY))) {
+            && host.succeeds("id", Host.USER)
+            && !host.isAllowed("-r", directory.resolve(PemFiles.KEY))) {
           problem(
               "The services cannot read " + directory,
               "Run 'chown -R " + Host.USER + ": " + directory + "'");
@@ -153,16 +153,17 @@ final class HostChecks {
       if (credentials.identity().expires().isBefore(Instant.now().plus(RENEWAL_NOTICE))) {
         problem(
             directory + " expires at " + credentials.identity().expires(),
-            "Run 'ashlar security renew " + Host.CA + " " + directory + "'");
+            "Run 'ashlar security renew " + host.ca + " " + directory + "'");
       }
     }
   }
 
   /** A container has no clock of its own. The leader compares the servers' clocks. */
   private void checkClock() throws IOException, InterruptedException {
-    if (Files.isDirectory(Path.of("/run/systemd/system"))
-        && !Host.succeeds("systemd-detect-virt", "--container")
-        && Programs.run(List.of("timedatectl", "show", "--value", "--property=NTPSynchronized"))
+    if (host.hasSystemd()
+        && !host.succeeds("systemd-detect-virt", "--container")
+        && host.machine
+            .run(List.of("timedatectl", "show", "--value", "--property=NTPSynchronized"))
             .output()
             .equals("no")) {
       throw new FailedException("The clock is not synchronized");
@@ -170,9 +171,9 @@ final class HostChecks {
   }
 
   private void checkReadiness() throws UsageException, IOException {
-    var _ = Invitation.checkName(Host.name());
+    var _ = Invitation.checkName(host.name());
     for (int port : List.of(Host.MASTER_PORT, Host.RAFT_PORT, Host.SERVER_PORT)) {
-      OwnAddress.requireFree(OwnAddress.detect(List.of()), port);
+      host.machine.requireFree(OwnAddress.detect(List.of()), port);
     }
   }
 
@@ -181,13 +182,13 @@ final class HostChecks {
       if ((unit.equals(Host.MASTER_UNIT) ? master : server) == null) {
         continue;
       }
-      Unit service = new Unit(unit);
+      Unit service = new Unit(host, unit);
       String pid = service.property("MainPID");
       if (service.restarts() > 0 && isNew(Long.parseLong(pid))) {
         problem(
             unit + " has just failed; " + service.lastError(),
             "Remove the cause; systemd restarts it by itself");
-      } else if (!Host.succeeds("systemctl", "is-enabled", unit) || pid.equals("0")) {
+      } else if (!host.succeeds("systemctl", "is-enabled", unit) || pid.equals("0")) {
         problem(
             unit + (pid.equals("0") ? " is not running" : " does not start at boot"),
             "Run 'systemctl enable --now "
@@ -224,7 +225,7 @@ final class HostChecks {
     for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
       if (DiskHome.exists(disk.path())) {
         checkDirectory(disk.path(), "ext4|xfs|btrfs");
-      } else if (Storage.isMounted(disk.path())) {
+      } else if (host.machine.isMounted(disk.path())) {
         problem(
             disk.path() + " is mounted, but holds no disk",
             "See its state in 'ashlar disk list', and 'dmesg' for errors of the device");
@@ -237,7 +238,7 @@ final class HostChecks {
                 + disk.path()
                 + " NEW'");
       }
-      for (String line : Host.lines(Storage.FSTAB)) {
+      for (String line : Host.lines(host.fstab)) {
         if (Storage.hasField(line, 1, disk.path().toString())
             && !line.matches(".*\\b(nofail|noauto)\\b.*")) {
           problem(
@@ -245,7 +246,7 @@ final class HostChecks {
               "Add the options nofail,x-systemd.before="
                   + Host.SERVER_UNIT
                   + " to its line in "
-                  + Storage.FSTAB);
+                  + host.fstab);
         }
       }
     }
@@ -253,7 +254,7 @@ final class HostChecks {
 
   private void checkDirectory(Path directory, String types)
       throws UsageException, IOException, InterruptedException {
-    if (!Host.isAllowed("-w", directory)) {
+    if (!host.isAllowed("-w", directory)) {
       problem(
           "The services cannot write to " + directory,
           "Mount its disk for writing, and run 'chown -R " + Host.USER + ": " + directory + "'");
@@ -268,7 +269,7 @@ final class HostChecks {
           directory + " has only " + Sizes.human(store.getUsableSpace()) + " free",
           "Delete data, or add a disk with 'ashlar disk add'");
     }
-    if (Host.requiresEncryption(terminal) && !Encryption.covers(directory)) {
+    if (host.requiresEncryption(terminal) && !host.machine.isEncrypted(directory)) {
       problem(directory + " is not encrypted", "Unlock and mount its device");
     }
   }
@@ -276,7 +277,7 @@ final class HostChecks {
   private void checkCluster() throws IOException {
     HostDefaults settings = Objects.requireNonNull(client);
     addresses.addAll(settings.masters());
-    try (Cluster cluster = new Cluster(settings, terminal, TIMEOUT.multipliedBy(6))) {
+    try (Cluster cluster = new Cluster(host, settings, terminal, TIMEOUT.multipliedBy(6))) {
       ClusterStatus status = cluster.status();
       addresses.clear();
       for (ClusterStatus.Master member : status.masters()) {
@@ -295,7 +296,7 @@ final class HostChecks {
             "Invite it again, or add them to cluster= in " + HostDefaults.FILE);
       }
       cluster.servers().forEach(known -> addresses.add(known.address()));
-      FeatureReply.Features features = cluster.admin().features();
+      FeatureReply.Features features = cluster.masters().features();
       if (features.supported() != FeatureLevel.LATEST) {
         problem(
             "This host and the leading master have different releases",
@@ -305,7 +306,7 @@ final class HostChecks {
             "The features of this release are off", "Run 'ashlar upgrade' once all servers run it");
       }
       cluster
-          .admin()
+          .masters()
           .health()
           .reasons()
           .forEach(reason -> problem(reason.code() + ": " + reason.message(), reason.remedy()));

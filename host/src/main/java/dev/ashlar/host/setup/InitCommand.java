@@ -7,7 +7,6 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.security.PemFiles;
 import java.io.Closeable;
 import java.io.IOException;
@@ -18,7 +17,13 @@ import org.apache.commons.cli.Options;
 
 /** {@code ashlar init}: founds a cluster on this host. */
 public final class InitCommand extends DescribedCommand {
+  private final Host host;
+
   public InitCommand() {
+    this(Host.LOCAL);
+  }
+
+  InitCommand(Host host) {
     super(
         "init --disk DISK... [--ssd DISK]... [--encrypt] [--dry-run]",
         "create a cluster on this host",
@@ -29,6 +34,7 @@ public final class InitCommand extends DescribedCommand {
         """,
         "ashlar init --disk /dev/sdb --disk /dev/sdc --ssd /dev/nvme0n1",
         "ashlar init --disk /dev/sdb --master-disk /dev/nvme0n1 --encrypt --dry-run");
+    this.host = host;
   }
 
   @Override
@@ -42,23 +48,23 @@ public final class InitCommand extends DescribedCommand {
   @Override
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     in.operands(0, 0, "no operand; give --disk for each disk");
-    try (Closeable _ = Host.lock()) {
-      ChunkServerConfig server = Host.server(in.terminal());
+    try (Closeable _ = host.lock()) {
+      ChunkServerConfig server = host.server(in.terminal());
       String name =
-          Invitation.checkName(in.text("name", server == null ? Host.name() : server.name()));
-      new ServerSetup(in, invitation(name)).run();
+          Invitation.checkName(in.text("name", server == null ? host.name() : server.name()));
+      new ServerSetup(host, in, invitation(name)).run();
     }
     return ExitCode.GOOD;
   }
 
   /** The first host invites itself, with a new CA or that of an interrupted run. */
-  private static Invitation invitation(String name) throws IOException {
-    if (Files.exists(Host.CA.resolve(PemFiles.CA))) {
-      return Invitation.of(name, List.of(), false, Host.CA);
+  private Invitation invitation(String name) throws IOException {
+    if (Files.exists(host.ca.resolve(PemFiles.CA))) {
+      return Invitation.of(name, List.of(), false, host.ca);
     }
-    Path temporary = Files.createTempDirectory(Path.of("/run"), "ashlar");
+    Path temporary = host.temporaryDirectory();
     try {
-      var _ = CertificateAuthority.create(temporary);
+      host.machine.createCa(temporary);
       return Invitation.of(name, List.of(), false, temporary);
     } finally {
       LocalFiles.delete(temporary);

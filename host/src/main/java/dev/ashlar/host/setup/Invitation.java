@@ -122,12 +122,12 @@ record Invitation(String name, List<String> peers, boolean encrypted, Map<String
   }
 
   /** Writes the files. The CA's certificate comes last, and so marks a complete directory. */
-  void unpack(Path directory) throws IOException {
+  void unpack(Host host, Path directory) throws IOException {
     Host.makeDirectory(directory, 0700);
     for (String file : FILES.reversed()) {
       String text = files.get(file);
       if (text != null) {
-        Host.write(directory.resolve(file), text.getBytes(StandardCharsets.UTF_8), 0600);
+        host.machine.write(directory.resolve(file), text.getBytes(StandardCharsets.UTF_8), 0600);
       }
     }
   }

@@ -38,26 +38,22 @@ public final class InviteCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
+    Host host = Host.LOCAL;
     String name = Invitation.checkName(in.operands(1, 1, "the NAME of the new host").getFirst());
-    if (!Files.isReadable(Host.CA.resolve(CertificateAuthority.KEY_FILE))) {
+    if (!Files.isReadable(host.ca.resolve(CertificateAuthority.KEY_FILE))) {
       throw new FailedException(
           "Cannot read the CA in "
-              + Host.CA
+              + host.ca
               + ": run this command as root on a server of the cluster");
     }
-    Path temporary = Files.createTempDirectory(Path.of("/run"), "ashlar");
-    try (Cluster cluster = Cluster.open(in.terminal())) {
+    Path temporary = host.temporaryDirectory();
+    try (Cluster cluster = Cluster.open(host, in.terminal())) {
       if (in.has("client")) {
         if (cluster.server(name).isPresent()) {
           throw new FailedException(name + " is the name of a server: give the client another one");
         }
-        var _ =
-            CertificateAuthority.open(Host.CA)
-                .issue(
-                    PeerIdentity.of(name, IdentityRole.CLIENT),
-                    List.of(),
-                    CertificateAuthority.DEFAULT_CA_VALIDITY,
-                    temporary);
+        host.machine.issue(
+            host.ca, PeerIdentity.of(name, IdentityRole.CLIENT), List.of(), temporary);
       }
       List<String> peers =
           cluster.status().masters().stream()
@@ -70,8 +66,8 @@ public final class InviteCommand extends DescribedCommand {
               Invitation.of(
                       name,
                       peers,
-                      Host.requiresEncryption(in.terminal()),
-                      in.has("client") ? temporary : Host.CA)
+                      host.requiresEncryption(in.terminal()),
+                      in.has("client") ? temporary : host.ca)
                   .encode());
     } finally {
       LocalFiles.delete(temporary);

@@ -13,7 +13,13 @@ import org.apache.commons.cli.Options;
 
 /** {@code ashlar join}: makes this host a server or a client, as its invitation says. */
 public final class JoinCommand extends DescribedCommand {
+  private final Host host;
+
   public JoinCommand() {
+    this(Host.LOCAL);
+  }
+
+  JoinCommand(Host host) {
     super(
         "join FILE|- [--disk DISK]... [--ssd DISK]... [--dry-run]",
         "add this host to a cluster",
@@ -24,6 +30,7 @@ public final class JoinCommand extends DescribedCommand {
         After an interruption, run the command again.
         """,
         "ashlar join invitation.txt --disk /dev/sdb --disk /dev/sdc");
+    this.host = host;
   }
 
   @Override
@@ -40,11 +47,11 @@ public final class JoinCommand extends DescribedCommand {
       invitation = Invitation.read(opened == null ? in.terminal().in() : opened);
     }
     if (!invitation.isForServer()) {
-      ClientSetup.run(in, invitation);
+      ClientSetup.run(host, in, invitation);
       return ExitCode.GOOD;
     }
-    try (Closeable _ = Host.lock()) {
-      new ServerSetup(in, invitation).run();
+    try (Closeable _ = host.lock()) {
+      new ServerSetup(host, in, invitation).run();
     }
     return ExitCode.GOOD;
   }

@@ -10,8 +10,6 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.host.admin.SecurityCommand;
-import dev.ashlar.linux.Libc;
-import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
@@ -27,7 +25,13 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar leave}: takes a host out of its cluster. It erases no data disk. */
 public final class LeaveCommand extends DescribedCommand {
+  private final Host host;
+
   public LeaveCommand() {
+    this(Host.LOCAL);
+  }
+
+  LeaveCommand(Host host) {
     super(
         "leave [NAME] [--force] [--dry-run]",
         "retire this host, or a dead one",
@@ -38,6 +42,7 @@ public final class LeaveCommand extends DescribedCommand {
         """,
         "ashlar leave",
         "ashlar leave host3");
+    this.host = host;
   }
 
   @Override
@@ -55,29 +60,30 @@ public final class LeaveCommand extends DescribedCommand {
     List<String> operands = in.operands(0, 1, "at most one NAME");
     Plan plan = new Plan();
     if (operands.isEmpty()
-        && !Files.exists(Host.MASTER_CONFIG)
-        && !Files.exists(Host.SERVER_CONFIG)) {
-      Path directory = Libc.isRoot() ? Host.ETC : HostDefaults.userDirectory(in.terminal());
+        && !Files.exists(host.masterConfig)
+        && !Files.exists(host.serverConfig)) {
+      Path directory =
+          host.machine.isSuperuser() ? host.etc : HostDefaults.userDirectory(in.terminal());
       stopClients(plan, directory);
       forget(plan, directory);
       plan.execute(in);
       return ExitCode.GOOD;
     }
-    try (Closeable _ = Host.lock()) {
-      ChunkServerConfig server = Host.server(in.terminal());
+    try (Closeable _ = host.lock()) {
+      ChunkServerConfig server = host.server(in.terminal());
       boolean local = operands.isEmpty() || (server != null && operands.contains(server.name()));
       if (!local && in.has("force")) {
         throw new UsageException("--force applies only to this host");
       }
       // The chunk server's file is deleted once the cluster has let the host go.
       try (Cluster cluster =
-          in.has("force") || (local && server == null) ? null : Cluster.open(in.terminal())) {
+          in.has("force") || (local && server == null) ? null : Cluster.open(host, in.terminal())) {
         if (cluster != null) {
           retire(
               plan, cluster, local && server != null ? server.name() : operands.getFirst(), local);
         }
         if (local) {
-          cleanUp(plan, server, Host.master(in.terminal()), cluster != null);
+          cleanUp(plan, server, host.master(in.terminal()), cluster != null);
         }
         plan.execute(in);
       }
@@ -85,8 +91,7 @@ public final class LeaveCommand extends DescribedCommand {
     return ExitCode.GOOD;
   }
 
-  private static void retire(Plan plan, Cluster cluster, String name, boolean local)
-      throws IOException {
+  private void retire(Plan plan, Cluster cluster, String name, boolean local) throws IOException {
     Quorum quorum = new Quorum(cluster);
     Optional<Inventory.Server> server = cluster.server(name);
     String address = server.map(Inventory.Server::address).orElse("");
@@ -132,14 +137,14 @@ public final class LeaveCommand extends DescribedCommand {
   /**
    * @param retired whether the cluster has let the master go, so that its directory is useless
    */
-  private static void cleanUp(
+  private void cleanUp(
       Plan plan, @Nullable ChunkServerConfig server, @Nullable MasterConfig master, boolean retired)
       throws IOException {
-    stopClients(plan, Host.ETC);
+    stopClients(plan, host.etc);
     plan.add(
         "Stop and disable the services, and unmount the disks",
         () -> {
-          Host.run(
+          host.run(
               "systemctl",
               "disable",
               "--now",
@@ -148,41 +153,41 @@ public final class LeaveCommand extends DescribedCommand {
               Host.SERVER_UNIT,
               Host.MASTER_UNIT);
           for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
-            Storage.release(disk.path(), () -> {});
+            Storage.release(host, disk.path(), () -> {});
           }
-          Files.deleteIfExists(Host.SERVER_CONFIG);
+          host.machine.delete(host.serverConfig);
           if (master != null && retired) {
-            LocalFiles.delete(master.dir());
+            host.machine.delete(master.dir());
           }
           if (master != null) {
-            Storage.release(master.dir().resolve("..").normalize(), () -> {});
+            Storage.release(host, master.dir().resolve("..").normalize(), () -> {});
           }
-          Files.deleteIfExists(HostDefaults.KNOWN_MASTERS);
-          Files.deleteIfExists(Host.MASTER_CONFIG);
+          Files.deleteIfExists(host.knownMasters);
+          host.machine.delete(host.masterConfig);
         });
-    forget(plan, Host.ETC);
+    forget(plan, host.etc);
   }
 
-  private static void stopClients(Plan plan, Path directory) throws IOException {
+  private void stopClients(Plan plan, Path directory) throws IOException {
     if (!Host.isMarked(directory)) {
       throw new FailedException(
           "Neither 'ashlar init' nor 'join' has written "
               + directory
               + ". Retire a server that was set up by hand from another host, or with 'ashlar server drain' and 'ashlar masters remove'");
     }
-    if (Libc.isRoot() && Files.isDirectory(Path.of("/run/systemd/system"))) {
+    if (host.machine.isSuperuser() && host.hasSystemd()) {
       plan.add(
           "Stop this host's mounts, mappings and gateways"
-              + (Host.lines(Storage.FSTAB).stream().anyMatch(LeaveCommand::usesCluster)
-                  ? "; please delete their lines in " + Storage.FSTAB
+              + (Host.lines(host.fstab).stream().anyMatch(LeaveCommand::usesCluster)
+                  ? "; please delete their lines in " + host.fstab
                   : ""),
           () -> {
-            if (Host.succeeds("systemctl", "cat", Host.CLIENTS_UNIT)
-                && !Host.succeeds("systemctl", "stop", Host.CLIENTS_UNIT)) {
+            if (host.succeeds("systemctl", "cat", Host.CLIENTS_UNIT)
+                && !host.succeeds("systemctl", "stop", Host.CLIENTS_UNIT)) {
               throw new FailedException(
                   "A program still uses the cluster: 'journalctl -u ashlar-unmount' names it");
             }
-            var _ = Host.succeeds("systemctl", "disable", "ashlar-volume@.service");
+            var _ = host.succeeds("systemctl", "disable", "ashlar-volume@.service");
           });
     }
   }
@@ -192,16 +197,16 @@ public final class LeaveCommand extends DescribedCommand {
         || fstabLine.strip().startsWith("/run/ashlar-volumes/");
   }
 
-  private static void forget(Plan plan, Path directory) {
+  private void forget(Plan plan, Path directory) {
     plan.add(
         "Delete the configuration and the credentials in " + directory,
         () -> {
           for (IdentityRole role : IdentityRole.values()) {
-            LocalFiles.delete(directory.resolve("credentials").resolve(role.label()));
+            host.machine.delete(directory.resolve("credentials").resolve(role.label()));
           }
           for (String name :
               List.of("environment", "ca", "pending", HostDefaults.FILE, Host.MARKER)) {
-            LocalFiles.delete(directory.resolve(name));
+            host.machine.delete(directory.resolve(name));
           }
         });
   }

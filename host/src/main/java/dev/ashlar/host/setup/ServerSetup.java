@@ -14,7 +14,6 @@ import dev.ashlar.host.config.ValueSyntax;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.server.MasterConfig;
-import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -51,6 +50,7 @@ final class ServerSetup {
               "an SSD, as a blank device or a directory: it stores journals and the policies that end in @ssd")
           .get();
 
+  private final Host host;
   private final Invocation in;
   private final Invitation invitation;
   private final String name;
@@ -61,15 +61,16 @@ final class ServerSetup {
   private final String address;
   private final Plan plan = new Plan();
 
-  ServerSetup(Invocation in, Invitation invitation) throws UsageException, IOException {
+  ServerSetup(Host host, Invocation in, Invitation invitation) throws UsageException, IOException {
+    this.host = host;
     this.in = in;
     this.invitation = invitation;
     name = invitation.name();
     founder = invitation.peers().isEmpty();
-    master = Host.master(in.terminal());
-    server = Host.server(in.terminal());
+    master = host.master(in.terminal());
+    server = host.server(in.terminal());
     encrypted =
-        invitation.encrypted() || in.has("encrypt") || Host.requiresEncryption(in.terminal());
+        invitation.encrypted() || in.has("encrypt") || host.requiresEncryption(in.terminal());
     address =
         in.has("address")
             ? OwnAddress.bracketed(in.text("address", ""))
@@ -106,18 +107,18 @@ final class ServerSetup {
   }
 
   /** The disks in {@code texts}, and then those of --ssd, which are appended to the list. */
-  static List<DiskDir> withSsds(Invocation in, String where, List<String> texts)
+  static List<DiskDir> withSsds(Host host, Invocation in, String where, List<String> texts)
       throws UsageException, IOException {
-    List<DiskDir> disks = new ArrayList<>(disks(in, where, texts));
+    List<DiskDir> disks = new ArrayList<>(disks(host, in, where, texts));
     texts.addAll(in.has("ssd") ? List.of(in.line().getOptionValues("ssd")) : List.of());
-    disks(in, "--ssd", texts).stream()
+    disks(host, in, "--ssd", texts).stream()
         .skip(disks.size())
         .forEachOrdered(disk -> disks.add(disk.withSsd(true)));
     return disks;
   }
 
   /** Parses disks, and refuses two names for one device. */
-  static List<DiskDir> disks(Invocation in, String where, List<String> texts)
+  static List<DiskDir> disks(Host host, Invocation in, String where, List<String> texts)
       throws UsageException, IOException {
     List<DiskDir> disks =
         new PathSyntax(in.terminal()::variable)
@@ -131,9 +132,7 @@ final class ServerSetup {
       }
       if (Files.exists(path)
           && !seen.add(
-              Storage.isBlockDevice(path)
-                  ? Files.getAttribute(path, "unix:rdev")
-                  : path.toRealPath())) {
+              host.machine.isBlockDevice(path) ? host.machine.deviceId(path) : path.toRealPath())) {
         throw new UsageException(where + ": " + path + " is named twice");
       }
     }
@@ -148,32 +147,37 @@ final class ServerSetup {
     }
     List<String> texts =
         new ArrayList<>(in.has("disk") ? List.of(in.line().getOptionValues("disk")) : List.of());
-    List<DiskDir> sources = withSsds(in, "--disk", texts);
+    List<DiskDir> sources = withSsds(host, in, "--disk", texts);
     Path masterSource = null;
     if (in.has("master-disk")) {
       texts.add(in.text("master-disk", ""));
-      masterSource = disks(in, "--master-disk", texts).getLast().path();
+      masterSource = disks(host, in, "--master-disk", texts).getLast().path();
     }
     checkEarlierSetup();
     if (master == null) {
-      OwnAddress.requireFree(address, Host.MASTER_PORT);
-      OwnAddress.requireFree(address, Host.RAFT_PORT);
+      host.machine.requireFree(address, Host.MASTER_PORT);
+      host.machine.requireFree(address, Host.RAFT_PORT);
     }
     if (server == null) {
-      OwnAddress.requireFree(address, Host.SERVER_PORT);
+      host.machine.requireFree(address, Host.SERVER_PORT);
     }
     if (!founder) {
       checkCluster();
     }
-    if (master != null && masterSource != null && !Storage.holds(masterSource, master.dir())) {
+    if (master != null
+        && masterSource != null
+        && !Storage.holds(host, masterSource, master.dir())) {
       dropMaster(master.dir());
     }
 
     plan.add(
-        "Write the CA and the credentials of " + name + " to " + Host.ETC, this::writeCredentials);
+        "Write the CA and the credentials of " + name + " to " + host.etc, this::writeCredentials);
     Storage storage =
         new Storage(
-            plan, Storage.label(invitation.files().getOrDefault(PemFiles.CA, ""), name), encrypted);
+            host,
+            plan,
+            Storage.label(invitation.files().getOrDefault(PemFiles.CA, ""), name),
+            encrypted);
     List<DiskDir> configured = server == null ? List.of() : server.disks();
     List<DiskDir> disks = storage.addDisks(sources, configured);
     for (DiskDir disk : disks) {
@@ -192,7 +196,7 @@ final class ServerSetup {
         () -> configure(masterName, masterDirectory, disks));
     plan.add(
         "Enable and start their services",
-        () -> Host.run("systemctl", "enable", "--now", Host.MASTER_UNIT, Host.SERVER_UNIT));
+        () -> host.run("systemctl", "enable", "--now", Host.MASTER_UNIT, Host.SERVER_UNIT));
     plan.add(
         founder
             ? "Wait for the cluster to form"
@@ -202,12 +206,12 @@ final class ServerSetup {
   }
 
   private void checkEarlierSetup() throws UsageException, IOException {
-    Host.requireOurs(Host.ETC);
+    Host.requireOurs(host.etc);
     boolean foundedHere = master == null || master.peers().getFirst().name().equals(master.name());
     boolean isClient =
-        !Files.exists(Host.CA)
-            && Files.exists(Host.CREDENTIALS.resolve(IdentityRole.CLIENT.label()));
-    if (isClient || !invitation.fits(Host.CA) || (founder && !foundedHere)) {
+        !Files.exists(host.ca)
+            && Files.exists(host.credentials.resolve(IdentityRole.CLIENT.label()));
+    if (isClient || !invitation.fits(host.ca) || (founder && !foundedHere)) {
       throw new FailedException("This host already belongs to a cluster: run 'ashlar leave' first");
     }
     if (server != null && !server.name().equals(name)) {
@@ -222,7 +226,7 @@ final class ServerSetup {
               + master.clientAddress()
               + ": leave out --address, or run 'ashlar leave' first");
     }
-    if (server != null && encrypted && !Host.requiresEncryption(in.terminal())) {
+    if (server != null && encrypted && !host.requiresEncryption(in.terminal())) {
       throw new FailedException(
           "This host was set up without encryption: run 'ashlar leave', and erase its disks first");
     }
@@ -230,7 +234,7 @@ final class ServerSetup {
 
   /** The others answer without this master, so a new one can take its place. */
   private void dropMaster(Path directory) throws IOException, InterruptedException {
-    if (founder || Host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)) {
+    if (founder || host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)) {
       throw new FailedException(
           "This host's master is in "
               + directory
@@ -242,24 +246,22 @@ final class ServerSetup {
     plan.add(
         "Give up the master in " + directory,
         () -> {
-          Host.run("systemctl", "stop", Host.MASTER_UNIT);
-          Storage.release(directory.resolve("..").normalize(), () -> {});
-          Files.delete(Host.MASTER_CONFIG);
+          host.run("systemctl", "stop", Host.MASTER_UNIT);
+          Storage.release(host, directory.resolve("..").normalize(), () -> {});
+          host.machine.delete(host.masterConfig);
         });
   }
 
   /** Checks with temporary credentials that the cluster answers, and that the name is free. */
   private void checkCluster() throws IOException {
-    Path temporary = Files.createTempDirectory(Path.of("/run"), "ashlar");
+    Path temporary = host.temporaryDirectory();
     try {
-      invitation.unpack(temporary);
+      invitation.unpack(host, temporary);
       Path admin = temporary.resolve("admin");
-      var _ =
-          CertificateAuthority.open(temporary)
-              .issue(PeerIdentity.of(name, IdentityRole.ADMIN), admin);
+      host.machine.issue(temporary, PeerIdentity.of(name, IdentityRole.ADMIN), List.of(), admin);
       try (Cluster cluster =
           new Cluster(
-              new HostDefaults(invitation.masters(), admin), in.terminal(), FIRST_CONTACT)) {
+              host, new HostDefaults(invitation.masters(), admin), in.terminal(), FIRST_CONTACT)) {
         if (in.has("ssd")) {
           cluster.requireDeviceClasses();
         }
@@ -279,27 +281,20 @@ final class ServerSetup {
     }
   }
 
-  /** The certificates last as long as the CA, so that nobody has to renew them. */
   private void writeCredentials() throws IOException, InterruptedException {
-    Host.mark(Host.ETC);
-    invitation.unpack(Host.CA);
-    Host.makeDirectory(Host.CREDENTIALS, 0755);
-    CertificateAuthority ca = CertificateAuthority.open(Host.CA);
+    host.mark(host.etc);
+    invitation.unpack(host, host.ca);
+    Host.makeDirectory(host.credentials, 0755);
     List<String> hosts =
         Stream.of(name, address.replaceAll("[\\[\\]]", ""))
-            .filter(host -> !host.contains("_"))
+            .filter(text -> !text.contains("_"))
             .distinct()
             .toList();
     for (IdentityRole role : IdentityRole.values()) {
-      Path directory = Host.CREDENTIALS.resolve(role.label());
-      var _ =
-          ca.issue(
-              PeerIdentity.of(name, role),
-              hosts,
-              CertificateAuthority.DEFAULT_CA_VALIDITY,
-              directory);
+      Path directory = host.credentials.resolve(role.label());
+      host.machine.issue(host.ca, PeerIdentity.of(name, role), hosts, directory);
       if (role != IdentityRole.ADMIN) {
-        Host.run("chown", "-R", "-h", Host.USER + ":", directory.toString());
+        host.run("chown", "-R", "-h", Host.USER + ":", directory.toString());
       }
     }
   }
@@ -310,8 +305,8 @@ final class ServerSetup {
     String raft = address + ":" + Host.RAFT_PORT;
     List<String> masters = founder ? List.of(client) : invitation.masters();
     if (master == null) {
-      Host.write(
-          Host.MASTER_CONFIG,
+      host.write(
+          host.masterConfig,
           configFile(
               "master",
               HttpOption.MASTER_PORT,
@@ -330,19 +325,19 @@ final class ServerSetup {
                   : "join=true"));
     }
     if (server == null) {
-      Host.write(
-          Host.SERVER_CONFIG,
+      host.write(
+          host.serverConfig,
           configFile(
               "chunk-server",
               HttpOption.CHUNK_SERVER_PORT,
               "name=" + name,
               "listen=" + address + ":" + Host.SERVER_PORT,
               "masters=" + String.join(",", masters),
-              "masters-file=" + HostDefaults.KNOWN_MASTERS,
+              "masters-file=" + host.knownMasters,
               disks.stream().map(DiskActions::line).collect(Collectors.joining("\n"))));
     }
-    DiskActions.configure(in.terminal(), disks);
-    ClientSetup.configure(Host.ETC, masters, IdentityRole.ADMIN);
+    new DiskActions(host).configure(in.terminal(), disks);
+    ClientSetup.configure(host, host.etc, masters, IdentityRole.ADMIN);
   }
 
   private String configFile(String command, int httpPort, String... lines) {
@@ -355,24 +350,24 @@ final class ServerSetup {
     """
         .formatted(
             command,
-            Host.CREDENTIALS.resolve(command),
+            host.credentials.resolve(command),
             encrypted,
             httpPort,
             String.join("\n", lines));
   }
 
   private void enter(List<DiskDir> disks) throws UsageException, IOException, InterruptedException {
-    try (Cluster cluster = Cluster.open(in.terminal())) {
-      Cluster.awaitService(
+    try (Cluster cluster = Cluster.open(host, in.terminal())) {
+      cluster.awaitService(
           Host.MASTER_UNIT,
           "The master has not started:",
           () -> cluster.masterAt(address + ":" + Host.MASTER_PORT).isPresent());
       // If the directory is ever lost, the master must not found a second cluster.
-      Host.edit(Host.MASTER_CONFIG, "join=true"::equals, "join=true");
+      host.edit(host.masterConfig, "join=true"::equals, "join=true");
       cluster.endMaintenance(name); // that of a reinstalled host
       cluster.admit(name, disks, true);
       new Quorum(cluster).complete();
-      DiskActions.forgetUnconfigured(cluster, Host.requireServer(in.terminal()));
+      DiskActions.forgetUnconfigured(cluster, host.requireServer(in.terminal()));
       cluster.describe();
       if (cluster.servers().size() < PolicyChoice.REDUNDANT_HOSTS
           && cluster.status().masters().size() == 1) {

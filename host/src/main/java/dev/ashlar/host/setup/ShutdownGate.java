@@ -4,13 +4,11 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
@@ -22,9 +20,9 @@ import java.util.List;
  * It goes on at once if the cluster can do without the hosts that are away. Otherwise it waits
  * until all are away.
  */
-final class ShutdownGate {
+record ShutdownGate(Host host) {
   /** Exists while the maintenance is this class's, and not the operator's. */
-  private static final Path MARKER = Host.PENDING.resolve("maintenance-for-shutdown");
+  private static final String MARKER = "maintenance-for-shutdown";
 
   /** No longer than the masters wait for a silent server anyway. */
   private static final Duration MAINTENANCE = Duration.ofMinutes(10);
@@ -32,16 +30,15 @@ final class ShutdownGate {
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(20);
   private static final Duration MAX_WAIT = Duration.ofMinutes(3);
 
-  private ShutdownGate() {}
-
-  static void close(Invocation in) throws UsageException, IOException, InterruptedException {
-    if (!Programs.run(List.of("systemctl", "is-system-running")).output().equals("stopping")) {
+  void close(Invocation in) throws UsageException, IOException, InterruptedException {
+    if (!host.machine.run(List.of("systemctl", "is-system-running")).output().equals("stopping")) {
       return;
     }
-    String name = Host.requireServer(in.terminal()).name();
-    try (Cluster cluster = new Cluster(Cluster.settings(), in.terminal(), MASTER_DEADLINE)) {
+    String name = host.requireServer(in.terminal()).name();
+    try (Cluster cluster =
+        new Cluster(host, Cluster.settings(host), in.terminal(), MASTER_DEADLINE)) {
       if (cluster.server(name).filter(server -> server.maintenanceLeftMs() == 0).isPresent()) {
-        Host.write(MARKER, "");
+        host.write(host.pending.resolve(MARKER), "");
         cluster.beginMaintenance(name, MAINTENANCE);
       }
       try {
@@ -67,12 +64,12 @@ final class ShutdownGate {
     }
   }
 
-  static void open(Invocation in) throws UsageException, IOException, InterruptedException {
-    if (!Files.exists(MARKER)) {
+  void open(Invocation in) throws UsageException, IOException, InterruptedException {
+    if (!Files.exists(host.pending.resolve(MARKER))) {
       return;
     }
-    String name = Host.requireServer(in.terminal()).name();
-    try (Cluster cluster = Cluster.open(in.terminal())) {
+    String name = host.requireServer(in.terminal()).name();
+    try (Cluster cluster = Cluster.open(host, in.terminal())) {
       if (Cluster.await(
               MAINTENANCE,
               () -> cluster.server(name).filter(server -> server.state().equals("up")).isPresent())
@@ -83,6 +80,6 @@ final class ShutdownGate {
         cluster.endMaintenance(name);
       }
     }
-    Files.delete(MARKER);
+    host.machine.delete(host.pending.resolve(MARKER));
   }
 }

@@ -7,17 +7,10 @@ import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.linux.Encryption;
-import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
-import dev.ashlar.linux.MountEntry;
-import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
-import java.io.EOFException;
 import java.io.IOException;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -41,23 +34,21 @@ import org.jspecify.annotations.Nullable;
  *
  * @param label of the devices that this host has formatted for this cluster
  */
-record Storage(Plan plan, String label, boolean encrypted) {
-  static final Path MOUNT_POINTS = Path.of("/srv/ashlar");
-  static final Path FSTAB = Path.of("/etc/fstab");
-  private static final Path CRYPTTAB = Path.of("/etc/crypttab");
-  private static final Path KEY = Host.ETC.resolve("luks.key");
-  private static final Path MASTER_IMAGE = Path.of("/var/lib/ashlar-master.luks");
+record Storage(Host host, Plan plan, String label, boolean encrypted) {
+  private static final String MOUNT_POINTS = "/srv/ashlar";
+  private static final String STATE = "/var/lib/ashlar";
+  private static final String CRYPTTAB = "/etc/crypttab";
+  private static final String MASTER_IMAGE = "/var/lib/ashlar-master.luks";
   private static final long MAX_IMAGE_BYTES = 32L << 30;
   private static final long MIN_BYTES = 512L << 20;
   private static final Duration UNMOUNT_TIMEOUT = Duration.ofSeconds(30);
   private static final int KEY_BYTES = 64;
-  private static final int PROBE_BYTES = 4 << 20;
 
   /** The subsystem in a LUKS header until it holds a file system. Only then may it be formatted. */
   private static final String UNFORMATTED = "ashlar-unformatted";
 
-  private static final Path GENERATOR =
-      Path.of("/lib/systemd/system-generators/systemd-cryptsetup-generator");
+  private static final String GENERATOR =
+      "/lib/systemd/system-generators/systemd-cryptsetup-generator";
 
   private static final String UNSAFE_TYPES = "tmpfs|ramfs|nfs4?|cifs|fuse\\.ashlar";
   private static final String LUKS = "crypto_LUKS";
@@ -70,8 +61,8 @@ record Storage(Plan plan, String label, boolean encrypted) {
   /**
    * @param cluster any text that identifies the cluster
    */
-  static String label(String cluster, String host) {
-    UUID hash = UUID.nameUUIDFromBytes((cluster + host).getBytes(StandardCharsets.UTF_8));
+  static String label(String cluster, String name) {
+    UUID hash = UUID.nameUUIDFromBytes((cluster + name).getBytes(StandardCharsets.UTF_8));
     return "ashlar-" + hash.toString().substring(0, 8);
   }
 
@@ -94,7 +85,7 @@ record Storage(Plan plan, String label, boolean encrypted) {
                 + " is not empty, and is no disk of Ashlar: choose an empty directory or a blank device");
       }
       DiskDirectory.requireClass(directory, source.ssd());
-      if (mountPointOf(source.path()) != null && !isMounted(directory)) {
+      if (mountPointOf(host, source.path()) != null && !host.machine.isMounted(directory)) {
         plan.add(
             "Check the device class of " + source.path(),
             () -> DiskDirectory.requireClass(directory, source.ssd()));
@@ -130,60 +121,60 @@ record Storage(Plan plan, String label, boolean encrypted) {
   }
 
   private Path addSystemDisk() throws IOException, InterruptedException {
-    if (!encrypted || Encryption.covers(Host.STATE)) {
-      return Host.STATE;
+    Path state = host.path(STATE);
+    Path image = host.path(MASTER_IMAGE);
+    if (!encrypted || host.machine.isEncrypted(state)) {
+      return state;
     }
-    long bytes =
-        Math.min(MAX_IMAGE_BYTES, Files.getFileStore(Host.STATE).getUsableSpace() / 4) & -(1 << 20);
-    boolean exists = Files.exists(MASTER_IMAGE) && !signatures(MASTER_IMAGE).isEmpty();
+    long bytes = Math.min(MAX_IMAGE_BYTES, host.machine.usableBytes(state) / 4) & -(1 << 20);
+    boolean exists = Files.exists(image) && !signatures(host, image).isEmpty();
     if (!exists && bytes < MIN_BYTES) {
       throw new FailedException(
-          "The file system of "
-              + Host.STATE
-              + " has under 2 GiB free: make room, or use --master-disk");
+          "The file system of " + state + " has under 2 GiB free: make room, or use --master-disk");
     }
     if (!exists) {
       plan.add(
-          "Create " + MASTER_IMAGE + " of " + Sizes.human(bytes) + " for the master",
+          "Create " + image + " of " + Sizes.human(bytes) + " for the master",
           () -> {
-            Host.write(MASTER_IMAGE, new byte[0], 0600);
-            Host.run("fallocate", "--length", Long.toString(bytes), MASTER_IMAGE.toString());
+            host.machine.write(image, new byte[0], 0600);
+            host.run("fallocate", "--length", Long.toString(bytes), image.toString());
           });
     }
     return addDevice(
-        MASTER_IMAGE, exists ? signatures(MASTER_IMAGE) : List.of(), Host.MASTER_UNIT, List.of());
+        image, exists ? signatures(host, image) : List.of(), Host.MASTER_UNIT, List.of());
   }
 
   private Path add(Path source, String unit, List<DiskDir> configured)
       throws IOException, InterruptedException {
-    if (isBlockDevice(source)) {
-      List<Signature> found = signatures(source);
+    if (host.machine.isBlockDevice(source)) {
+      List<Signature> found = signatures(host, source);
       if (found.stream().noneMatch(signature -> signature.label.equals(label))) {
-        requireUnused(source);
+        host.machine.requireUnused(source, MIN_BYTES);
       }
       return addDevice(source, found, unit, configured);
     }
     if (Files.exists(source)
         ? !Files.isDirectory(source)
-        : source.startsWith("/dev") || !Files.isDirectory(source.resolve("..").normalize())) {
+        : source.startsWith(host.path("/dev"))
+            || !Files.isDirectory(source.resolve("..").normalize())) {
       throw new FailedException(
           source + " is neither a block device nor a directory: check the name with 'lsblk'");
     }
-    if (encrypted && !Encryption.covers(source)) {
+    if (encrypted && !host.machine.isEncrypted(source)) {
       throw new FailedException(
           source + " is not encrypted: name a blank device, or a directory on LUKS");
     }
 
     Path real = resolve(source);
-    if (Stream.of("/usr", "/boot", "/etc").anyMatch(real::startsWith)
-        || !Host.isAllowed("-x", source.resolve("..").normalize())) {
+    if (Stream.of("/usr", "/boot", "/etc").map(host::path).anyMatch(real::startsWith)
+        || !host.isAllowed("-x", source.resolve("..").normalize())) {
       throw new FailedException(
           "The service's user cannot use "
               + source
               + ": choose a directory such as /srv/ashlar/disk1");
     }
     String type =
-        Files.getFileStore(Files.exists(real) ? real : real.resolve("..").normalize()).type();
+        host.machine.fileSystemType(Files.exists(real) ? real : real.resolve("..").normalize());
     if (type.matches(UNSAFE_TYPES)) {
       throw new FailedException(
           source
@@ -195,7 +186,7 @@ record Storage(Plan plan, String label, boolean encrypted) {
         "Give the directory " + source + " to the user " + Host.USER,
         () -> {
           Host.makeDirectory(real, 0750);
-          Host.giveToService(real);
+          host.giveToService(real);
         });
     return source;
   }
@@ -216,44 +207,10 @@ record Storage(Plan plan, String label, boolean encrypted) {
     return real;
   }
 
-  static boolean isBlockDevice(Path path) throws IOException {
-    return Files.exists(path) && ((int) Files.getAttribute(path, "unix:mode") & 0170000) == 0060000;
-  }
-
-  private static void requireUnused(Path device) throws IOException {
-    try {
-      Libc.close(Libc.open(device, Libc.O_RDWR | Libc.O_EXCL | Libc.O_CLOEXEC, 0));
-    } catch (Errno e) {
-      throw new FailedException(
-          device
-              + " is in use or cannot be written ("
-              + Libc.describe(e)
-              + "): check it with 'lsblk'",
-          e);
-    }
-    try (FileChannel channel = FileChannel.open(device)) {
-      long size = channel.size();
-      if (size < MIN_BYTES) {
-        throw new FailedException(
-            device + " is too small: a disk needs at least " + Sizes.human(MIN_BYTES));
-      }
-      // wipefs also finds no signature if it cannot read them.
-      for (long offset : new long[] {0, size - PROBE_BYTES}) {
-        if (Channels.newInputStream(channel.position(offset)).readNBytes(PROBE_BYTES).length
-            < PROBE_BYTES) {
-          throw new EOFException();
-        }
-      }
-    } catch (FailedException e) {
-      throw e;
-    } catch (IOException e) {
-      throw new FailedException(device + " cannot be read, so it may hold data: see 'dmesg'", e);
-    }
-  }
-
   /** All file systems, partition tables and other known headers on a device. */
-  private static List<Signature> signatures(Path device) throws IOException, InterruptedException {
-    return Programs.output(
+  private static List<Signature> signatures(Host host, Path device)
+      throws IOException, InterruptedException {
+    return host.output(
             "wipefs",
             "--no-act",
             "--parsable",
@@ -268,20 +225,23 @@ record Storage(Plan plan, String label, boolean encrypted) {
   }
 
   /** The mount point of a device that has been prepared, or else null. */
-  static @Nullable Path mountPointOf(Path device) throws IOException, InterruptedException {
-    List<Signature> found = isBlockDevice(device) ? signatures(device) : List.of();
+  static @Nullable Path mountPointOf(Host host, Path device)
+      throws IOException, InterruptedException {
+    List<Signature> found =
+        host.machine.isBlockDevice(device) ? signatures(host, device) : List.of();
     return found.size() == 1 && found.getFirst().label.startsWith("ashlar-")
-        ? mountPoint(found.getFirst().uuid)
+        ? mountPoint(host, found.getFirst().uuid)
         : null;
   }
 
   /** Whether a directory lies on a device that has been prepared, or in another directory. */
-  static boolean holds(Path source, Path directory) throws IOException, InterruptedException {
-    return directory.startsWith(Objects.requireNonNullElse(mountPointOf(source), source));
+  static boolean holds(Host host, Path source, Path directory)
+      throws IOException, InterruptedException {
+    return directory.startsWith(Objects.requireNonNullElse(mountPointOf(host, source), source));
   }
 
-  private static Path mountPoint(String uuid) {
-    return MOUNT_POINTS.resolve(uuid.substring(0, 8));
+  private static Path mountPoint(Host host, String uuid) {
+    return host.path(MOUNT_POINTS).resolve(uuid.substring(0, 8));
   }
 
   /** The name of the decrypted device. It has no dash, which systemd would escape. */
@@ -309,32 +269,35 @@ record Storage(Plan plan, String label, boolean encrypted) {
                   found.stream().map(Signature::type).collect(Collectors.joining(" and "))));
     }
     if (encrypted
-        && !(Files.exists(GENERATOR) && Host.succeeds("sh", "-c", "command -v cryptsetup"))) {
+        && !(Files.exists(host.path(GENERATOR))
+            && host.succeeds("sh", "-c", "command -v cryptsetup"))) {
       throw new FailedException(
           "Encryption needs the package cryptsetup, and from Debian 13 on also systemd-cryptsetup: install them");
     }
     if (encrypted
-        && !Files.exists(KEY)
-        && Host.lines(CRYPTTAB).stream().anyMatch(line -> hasField(line, 2, KEY.toString()))) {
+        && !Files.exists(key())
+        && Host.lines(host.path(CRYPTTAB)).stream()
+            .anyMatch(line -> hasField(line, 2, key().toString()))) {
       throw new FailedException(
-          KEY + " is missing, so this host's disks cannot be unlocked: restore it from its backup");
+          key()
+              + " is missing, so this host's disks cannot be unlocked: restore it from its backup");
     }
     String uuid = found.isEmpty() ? UUID.randomUUID().toString() : found.getFirst().uuid;
-    Path point = mountPoint(uuid);
+    Path point = mountPoint(host, uuid);
     if (encrypted
         && !found.isEmpty()
-        && !Host.succeeds(
-            "cryptsetup", "open", "--test-passphrase", "--key-file=" + KEY, device.toString())) {
+        && !host.succeeds(
+            "cryptsetup", "open", "--test-passphrase", "--key-file=" + key(), device.toString())) {
       throw new FailedException(
           "%s does not unlock %s: restore the key from its backup, or erase the device with 'wipefs --all %2$s'"
-              .formatted(KEY, device));
+              .formatted(key(), device));
     }
     if (configured.stream().anyMatch(disk -> disk.path().equals(point))) {
       return point; // in service, so nothing may be formatted again
     }
     if (found.isEmpty()) {
       plan.add(
-          "Format " + device + (encrypted ? " with LUKS, whose key is " + KEY : " with ext4"),
+          "Format " + device + (encrypted ? " with LUKS, whose key is " + key() : " with ext4"),
           () -> format(device, uuid));
     }
     plan.add(
@@ -343,18 +306,22 @@ record Storage(Plan plan, String label, boolean encrypted) {
     return point;
   }
 
+  private Path key() {
+    return host.etc.resolve("luks.key");
+  }
+
   private void format(Path device, String uuid) throws IOException, InterruptedException {
     if (!encrypted) {
       makeFileSystem(device, uuid);
       return;
     }
-    if (!Files.exists(KEY)) {
+    if (!Files.exists(key())) {
       byte[] key = new byte[KEY_BYTES];
       new SecureRandom().nextBytes(key);
-      Host.write(KEY, key, 0400);
+      host.machine.write(key(), key, 0400);
     }
     // A random key needs no slow key derivation.
-    Host.run(
+    host.run(
         "cryptsetup",
         "luksFormat",
         "--batch-mode",
@@ -364,31 +331,31 @@ record Storage(Plan plan, String label, boolean encrypted) {
         "--label=" + label,
         "--subsystem=" + UNFORMATTED,
         "--uuid=" + uuid,
-        "--key-file=" + KEY,
+        "--key-file=" + key(),
         device.toString());
   }
 
   private void makeFileSystem(Path device, String uuid) throws IOException, InterruptedException {
-    Host.run(
+    host.run(
         "mkfs.ext4", "-q", "-m", "0", "-i", "262144", "-L", label, "-U", uuid, device.toString());
   }
 
   /** Unlocks a device as the boot will, and returns the decrypted one. */
   private String unlock(Path device, String uuid) throws IOException, InterruptedException {
-    Path point = mountPoint(uuid);
-    String source = device.equals(MASTER_IMAGE) ? device.toString() : "UUID=" + uuid;
-    Host.edit(
-        CRYPTTAB,
+    Path point = mountPoint(host, uuid);
+    String source = device.equals(host.path(MASTER_IMAGE)) ? device.toString() : "UUID=" + uuid;
+    host.edit(
+        host.path(CRYPTTAB),
         line -> hasField(line, 0, mapping(point)),
-        String.join(" ", mapping(point), source, KEY.toString(), "luks,headless," + OPTIONAL));
-    Host.run("systemctl", "daemon-reload");
-    Host.run("systemctl", "start", unlockUnit(point));
-    Path decrypted = Path.of("/dev/mapper", mapping(point));
-    if (Programs.output("cryptsetup", "luksDump", device.toString()).contains(UNFORMATTED)) {
-      if (signatures(decrypted).isEmpty()) {
+        String.join(" ", mapping(point), source, key().toString(), "luks,headless," + OPTIONAL));
+    host.run("systemctl", "daemon-reload");
+    host.run("systemctl", "start", unlockUnit(point));
+    Path decrypted = host.path("/dev/mapper/" + mapping(point));
+    if (host.output("cryptsetup", "luksDump", device.toString()).contains(UNFORMATTED)) {
+      if (signatures(host, decrypted).isEmpty()) {
         makeFileSystem(decrypted, UUID.randomUUID().toString());
       }
-      Host.run("cryptsetup", "config", "--label=" + label, "--subsystem=", device.toString());
+      host.run("cryptsetup", "config", "--label=" + label, "--subsystem=", device.toString());
     }
     return decrypted.toString();
   }
@@ -396,14 +363,14 @@ record Storage(Plan plan, String label, boolean encrypted) {
   private void mount(String source, Path device, Path point, String unit)
       throws IOException, InterruptedException {
     Host.makeDirectory(point, 0755);
-    Host.edit(
-        FSTAB,
+    host.edit(
+        host.fstab,
         line -> hasField(line, 1, point.toString()),
         "%s %s ext4 noatime,nosuid,nodev,%s,x-systemd.before=%s 0 0"
             .formatted(source, point, OPTIONAL, unit));
-    Host.run("systemctl", "daemon-reload");
-    if (!isMounted(point)) {
-      Host.run(
+    host.run("systemctl", "daemon-reload");
+    if (!host.machine.isMounted(point)) {
+      host.run(
           "mount",
           "--options-source=fstab",
           "--options-source-force",
@@ -412,12 +379,8 @@ record Storage(Plan plan, String label, boolean encrypted) {
           encrypted ? source : device.toString(),
           point.toString());
     }
-    Host.giveToService(point);
+    host.giveToService(point);
     Libc.chmod(point, 0750);
-  }
-
-  static boolean isMounted(Path point) throws IOException {
-    return MountEntry.all().stream().anyMatch(mount -> mount.point().equals(point.toString()));
   }
 
   static boolean hasField(String line, int index, String value) {
@@ -430,29 +393,29 @@ record Storage(Plan plan, String label, boolean encrypted) {
    *
    * @param stopUsing runs once the boot no longer mounts the device
    */
-  static void release(Path point, Plan.Work stopUsing)
+  static void release(Host host, Path point, Plan.Work stopUsing)
       throws UsageException, IOException, InterruptedException {
-    if (!MOUNT_POINTS.equals(point.getParent())
+    if (!host.path(MOUNT_POINTS).equals(point.getParent())
         || !point.getFileName().toString().matches("\\p{XDigit}{8}")) {
       stopUsing.run();
       return;
     }
-    boolean encrypted = Files.exists(Path.of("/dev/mapper", mapping(point)));
-    if (Files.exists(CRYPTTAB)) {
-      Host.edit(CRYPTTAB, line -> hasField(line, 0, mapping(point)));
+    boolean encrypted = Files.exists(host.path("/dev/mapper/" + mapping(point)));
+    if (Files.exists(host.path(CRYPTTAB))) {
+      host.edit(host.path(CRYPTTAB), line -> hasField(line, 0, mapping(point)));
     }
-    Host.edit(FSTAB, line -> hasField(line, 1, point.toString()));
+    host.edit(host.fstab, line -> hasField(line, 1, point.toString()));
     stopUsing.run();
     Deadline deadline = new Deadline(RealWorld.INSTANCE, UNMOUNT_TIMEOUT);
-    while (isMounted(point) && !Host.succeeds("umount", point.toString())) {
+    while (host.machine.isMounted(point) && !host.succeeds("umount", point.toString())) {
       if (!deadline.pause()) {
-        Host.run("umount", "--lazy", point.toString()); // a failing disk may hang
+        host.run("umount", "--lazy", point.toString()); // a failing disk may hang
       }
     }
     if (encrypted) {
-      Host.run("systemctl", "stop", unlockUnit(point));
+      host.run("systemctl", "stop", unlockUnit(point));
     }
-    Host.run("systemctl", "daemon-reload");
+    host.run("systemctl", "daemon-reload");
     Files.deleteIfExists(point);
   }
 }

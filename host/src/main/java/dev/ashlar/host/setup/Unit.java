@@ -1,11 +1,10 @@
 package dev.ashlar.host.setup;
 
-import dev.ashlar.linux.Programs;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 
 /** What systemd knows about one of this host's services. */
-record Unit(String name) {
+record Unit(Host host, String name) {
   String property(String property) throws IOException {
     return output("systemctl", "show", "--value", "--property=" + property, name);
   }
@@ -32,9 +31,9 @@ record Unit(String name) {
         .orElse("see 'journalctl -u " + name + "'");
   }
 
-  private static String output(String... command) throws IOException {
+  private String output(String... command) throws IOException {
     try {
-      return Programs.output(command);
+      return host.output(command);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("Interrupted while " + command[0] + " ran");

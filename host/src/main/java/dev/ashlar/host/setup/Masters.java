@@ -1,0 +1,42 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorReply;
+import java.io.IOException;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** The requests that the set-up commands send to a cluster. */
+interface Masters extends AutoCloseable {
+  ClusterStatus status() throws IOException;
+
+  Inventory inventory() throws IOException;
+
+  FeatureReply.Features features() throws IOException;
+
+  int featureLevel() throws IOException;
+
+  HealthReport health() throws IOException;
+
+  MonitorReply.Ssds ssds() throws IOException;
+
+  MasterReply.Space space() throws IOException;
+
+  void administer(String action, List<String> arguments) throws IOException;
+
+  void backUp(Consumer<String> warnings) throws IOException;
+
+  /** Runs a command of the command line, and returns its exit code. */
+  int run(CliCommand command, Invocation in)
+      throws UsageException, IOException, InterruptedException;
+
+  @Override
+  void close();
+}

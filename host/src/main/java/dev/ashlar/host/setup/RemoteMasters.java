@@ -1,0 +1,94 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.maintenance.BackgroundBackup;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.security.Credentials;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** The masters of a real cluster, reached through the client. */
+record RemoteMasters(AshlarFileSystem fs) implements Masters {
+  static Masters connect(HostDefaults settings, Duration deadline) throws IOException {
+    // The client tries the neighboring ports of a single address, unless it is listed twice.
+    List<String> masters =
+        Stream.concat(settings.masters().stream(), settings.masters().stream().limit(1)).toList();
+    return new RemoteMasters(
+        AshlarFileSystem.connect(
+            ClientConfig.of(masters).withMasterDeadline(deadline),
+            settings.credentials() == null ? null : Credentials.load(settings.credentials())));
+  }
+
+  @Override
+  public ClusterStatus status() throws IOException {
+    return fs.admin().status();
+  }
+
+  @Override
+  public Inventory inventory() throws IOException {
+    return fs.admin().inventory();
+  }
+
+  @Override
+  public FeatureReply.Features features() throws IOException {
+    return fs.admin().features();
+  }
+
+  @Override
+  public int featureLevel() throws IOException {
+    return fs.featureLevel();
+  }
+
+  @Override
+  public HealthReport health() throws IOException {
+    return fs.admin().health();
+  }
+
+  @Override
+  public MonitorReply.Ssds ssds() throws IOException {
+    return fs.admin().ssds();
+  }
+
+  @Override
+  public MasterReply.Space space() throws IOException {
+    return fs.statfs();
+  }
+
+  @Override
+  public void administer(String action, List<String> arguments) throws IOException {
+    var _ = fs.admin().administer(action, arguments);
+  }
+
+  @Override
+  public void backUp(Consumer<String> warnings) throws IOException {
+    var _ =
+        BackgroundBackup.take(
+            fs.admin(), new SecureRandom().nextLong(), RecoveryRequest.PinBackup.DEFAULT, warnings);
+  }
+
+  @Override
+  public int run(CliCommand command, Invocation in)
+      throws UsageException, IOException, InterruptedException {
+    return command.run(in);
+  }
+
+  @Override
+  public void close() {
+    fs.close();
+  }
+}
