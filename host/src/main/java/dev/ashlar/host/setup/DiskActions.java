@@ -100,7 +100,14 @@ public final class DiskActions {
       if (replaced != null) {
         retire(plan, cluster, server, replaced, disks.getFirst());
       }
-      plan.add("Wait for the cluster to settle", cluster::describe);
+      plan.add(
+          "Wait for the cluster to settle",
+          () -> {
+            cluster.describe();
+            if (replaced != null) {
+              host.machine.delete(replacedDisk); // last, because a repeated run needs it
+            }
+          });
       plan.execute(in);
     }
   }
@@ -199,16 +206,14 @@ public final class DiskActions {
         });
     plan.add(
         "Unmount it, and take it out of the configuration",
-        () -> {
-          Storage.release(
-              host,
-              old.path(),
-              () -> {
-                host.edit(host.serverConfig, line::equals);
-                host.run("systemctl", "reload", Host.SERVER_UNIT);
-              });
-          host.machine.delete(replacedDisk);
-        });
+        () ->
+            Storage.release(
+                host,
+                old.path(),
+                () -> {
+                  host.edit(host.serverConfig, line::equals);
+                  host.run("systemctl", "reload", Host.SERVER_UNIT);
+                }));
   }
 
   /** Removes the disks that a dead host of the same name had. The leader refuses a loss of data. */

@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
@@ -75,7 +76,8 @@ public final class LeaveCommand extends DescribedCommand {
       if (!local && in.has("force")) {
         throw new UsageException("--force applies only to this host");
       }
-      // The chunk server's file is deleted once the cluster has let the host go.
+      // The chunk server's file is deleted once the cluster has let the host go, and the master's
+      // directory is gone. Without that file, a repeated run has nothing to ask the cluster.
       try (Cluster cluster =
           in.has("force") || (local && server == null) ? null : Cluster.open(host, in.terminal())) {
         if (cluster != null) {
@@ -94,14 +96,22 @@ public final class LeaveCommand extends DescribedCommand {
   private void retire(Plan plan, Cluster cluster, String name, boolean local) throws IOException {
     Quorum quorum = new Quorum(cluster);
     Optional<Inventory.Server> server = cluster.server(name);
-    String address = server.map(Inventory.Server::address).orElse("");
+    // A line "NAME ADDRESS" for each host that the cluster may forget before it is fully retired.
+    Path leaving = host.pending.resolve("leaving-hosts");
+    Predicate<String> isNote = line -> Storage.hasField(line, 0, name);
+    Optional<String> noted =
+        Host.lines(leaving).stream()
+            .filter(isNote)
+            .findAny()
+            .map(line -> line.substring(name.length()).strip());
+    String address = server.map(Inventory.Server::address).or(() -> noted).orElse("");
     boolean takenOver =
         cluster.servers().stream()
             .anyMatch(other ->
                 !other.name().equals(name)
                     && Quorum.hostOf(other.address()).equals(Quorum.hostOf(address)));
     Optional<ClusterStatus.Master> master = quorum.memberOn(name, takenOver ? "" : address);
-    if (server.isEmpty() && master.isEmpty() && !local) {
+    if (server.isEmpty() && master.isEmpty() && noted.isEmpty() && !local) {
       throw new FailedException(
           "No host is named "
               + name
@@ -111,6 +121,14 @@ public final class LeaveCommand extends DescribedCommand {
       throw new FailedException(
           name
               + " is the last host, and has the only copy of all data. To give that up, add --force");
+    }
+    if (!local) {
+      plan.add(
+          "Note that " + name + " is leaving",
+          () -> {
+            Host.makeDirectory(host.pending, 0755);
+            host.edit(leaving, isNote, name + " " + address);
+          });
     }
     if (server.isPresent() && server.get().state().equals("up")) {
       plan.add(
@@ -127,7 +145,10 @@ public final class LeaveCommand extends DescribedCommand {
     if (!local) {
       plan.add(
           "Revoke the credentials of " + name,
-          () -> cluster.run(new SecurityCommand(), "revoke", name));
+          () -> {
+            cluster.run(new SecurityCommand(), "revoke", name);
+            host.edit(leaving, isNote);
+          });
     }
     if (server.isPresent() && server.get().state().equals("up")) {
       plan.add("Remove the server " + name, () -> cluster.run("server", "remove", name));
@@ -155,10 +176,10 @@ public final class LeaveCommand extends DescribedCommand {
           for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
             Storage.release(host, disk.path(), () -> {});
           }
-          host.machine.delete(host.serverConfig);
           if (master != null && retired) {
             host.machine.delete(master.dir());
           }
+          host.machine.delete(host.serverConfig);
           if (master != null) {
             Storage.release(host, master.dir().resolve("..").normalize(), () -> {});
           }

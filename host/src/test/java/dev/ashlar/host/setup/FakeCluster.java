@@ -1,0 +1,236 @@
+package dev.ashlar.host.setup;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorReply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/**
+ * A connection to a model of a cluster, whose state is in the {@link FakeMachine#facts}:
+ *
+ * <pre>
+ * master HOST     the name of the host's master
+ * member NAME     the host of a master that votes
+ * server HOST     active or drained
+ * disk HOST PATH  active, drained or removed
+ * maintenance HOST, revoked HOST, policy, backup
+ * </pre>
+ *
+ * Host hN has the address 127.0.0.N, to which nothing is sent. An unsafe request fails the test.
+ *
+ * @param addresses of the masters that the client knows
+ */
+record FakeCluster(FakeMachine machine, List<String> addresses) implements Masters {
+  static String address(String host, int port) {
+    return "127.0.0." + host.substring(1) + ":" + port;
+  }
+
+  static String diskId(String host, String path) {
+    return "%08x".formatted((host + path).hashCode());
+  }
+
+  private Map<String, String> facts() {
+    return machine.facts;
+  }
+
+  private String answeringMaster() throws AshlarException {
+    machine.countQuery();
+    for (Map.Entry<String, String> master : machine.all("master").entrySet()) {
+      if (machine.runs(master.getKey(), Host.MASTER_UNIT)
+          && addresses.contains(address(master.getKey(), Host.MASTER_PORT))) {
+        return master.getValue();
+      }
+    }
+    throw new AshlarException(ErrorCode.UNAVAILABLE, "No master answers");
+  }
+
+  private boolean runs(String member) {
+    String host = facts().get("member " + member);
+    return member.equals(facts().get("master " + host)) && machine.runs(host, Host.MASTER_UNIT);
+  }
+
+  private void requireLeader() throws AshlarException {
+    answeringMaster();
+    Map<String, String> members = machine.all("member");
+    if (2 * members.keySet().stream().filter(this::runs).count() <= members.size()) {
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "There is no leader");
+    }
+  }
+
+  @Override
+  public ClusterStatus status() throws AshlarException {
+    List<ClusterStatus.Master> masters = new ArrayList<>();
+    machine
+        .all("member")
+        .forEach((name, host) ->
+            masters.add(
+                new ClusterStatus.Master(
+                    name,
+                    address(host, Host.MASTER_PORT),
+                    address(host, Host.RAFT_PORT),
+                    false,
+                    runs(name),
+                    0)));
+    return new ClusterStatus(
+        1,
+        facts().get("policy"),
+        answeringMaster(),
+        "",
+        1,
+        masters,
+        List.of(),
+        List.of(),
+        List.of(),
+        null,
+        null,
+        0,
+        0,
+        0);
+  }
+
+  @Override
+  public Inventory inventory() throws AshlarException {
+    requireLeader();
+    List<Inventory.Server> servers = new ArrayList<>();
+    List<Inventory.Disk> disks = new ArrayList<>();
+    machine
+        .all("server")
+        .forEach((host, mode) -> {
+          String state = machine.runs(host, Host.SERVER_UNIT) ? "up" : "down";
+          long maintenanceMs = facts().containsKey("maintenance " + host) ? 1 : 0;
+          Inventory.Drain drain =
+              mode.equals("drained") ? new Inventory.Drain(true, 0, 0, "") : null;
+          servers.add(
+              new Inventory.Server(
+                  host,
+                  address(host, Host.SERVER_PORT),
+                  host,
+                  state,
+                  mode,
+                  0,
+                  0,
+                  0,
+                  maintenanceMs,
+                  drain));
+          machine
+              .all("disk " + host)
+              .forEach((path, use) ->
+                  disks.add(
+                      new Inventory.Disk(
+                          diskId(host, path), host, path, state, use, 0, 0, 0, "", null)));
+        });
+    return new Inventory(servers, disks, new Inventory.Movement(0, 0));
+  }
+
+  @Override
+  public FeatureReply.Features features() throws AshlarException {
+    requireLeader();
+    return new FeatureReply.Features(FeatureLevel.LATEST, FeatureLevel.LATEST, false, 0);
+  }
+
+  @Override
+  public int featureLevel() throws AshlarException {
+    return features().level();
+  }
+
+  @Override
+  public HealthReport health() throws AshlarException {
+    requireLeader();
+    return new HealthReport(List.of(), new HealthReport.Tolerance(2, 1, 1, 1));
+  }
+
+  @Override
+  public MonitorReply.Ssds ssds() {
+    return MonitorReply.Ssds.NONE;
+  }
+
+  @Override
+  public MasterReply.Space space() {
+    return new MasterReply.Space(0, 0, 0, 0, 0, facts().get("policy"));
+  }
+
+  private void change(String key, String value) throws AshlarException {
+    requireLeader();
+    machine.effect(key + " = " + value);
+    facts().compute(key, (_, _) -> value);
+  }
+
+  @Override
+  public void administer(String action, List<String> arguments) throws AshlarException {
+    switch (action) {
+      case "server-maintenance" -> change("maintenance " + arguments.getFirst(), "");
+      case "server-resume" -> change("maintenance " + arguments.getFirst(), null);
+      case "disk-resume" -> change("disk " + arguments.getFirst().replace(':', ' '), "active");
+      default -> throw new AssertionError("Not modelled: " + action);
+    }
+  }
+
+  @Override
+  public void backUp(Consumer<String> warnings) throws AshlarException {
+    change("backup", "");
+  }
+
+  @Override
+  public int run(CliCommand command, Invocation in) throws AshlarException {
+    List<String> words = in.operands();
+    String operand = words.get(1);
+    switch (command.name() + " " + words.getFirst()) {
+      case "policy default" -> change("policy", operand);
+      case "security revoke" -> change("revoked " + operand, "");
+      case "disk drain" -> change(disk(operand), "drained");
+      case "disk remove" -> {
+        assertEquals("drained", facts().get(disk(operand)));
+        change(disk(operand), "removed");
+      }
+      case "server drain" -> change("server " + operand, "drained");
+      case "server remove" -> {
+        assertTrue(
+            !machine.runs(operand, Host.SERVER_UNIT)
+                || facts().get("server " + operand).equals("drained"));
+        change("server " + operand, null);
+        facts().keySet().removeIf(key -> key.startsWith("disk " + operand));
+      }
+      case "masters add" -> addMember(operand);
+      case "masters remove" -> change("member " + operand, null);
+      case "masters replace" -> {
+        addMember(words.get(2));
+        if (facts().get("member " + operand).equals(facts().get("member " + words.get(2)))) {
+          facts().remove("member " + operand); // at one address, this is a single change
+        } else {
+          change("member " + operand, null);
+        }
+      }
+      default -> throw new AssertionError("Not modelled: " + command.name() + " " + words);
+    }
+    return 0;
+  }
+
+  private void addMember(String name) throws AshlarException {
+    assertNull(facts().get("member " + name), "already a member");
+    change("member " + name, name.split("-", 2)[0]);
+  }
+
+  private String disk(String id) throws AshlarException {
+    Inventory.Disk disk =
+        inventory().disks().stream().filter(d -> d.id().equals(id)).findAny().orElseThrow();
+    return "disk " + disk.server() + " " + disk.path();
+  }
+
+  @Override
+  public void close() {}
+}

@@ -1,0 +1,391 @@
+package dev.ashlar.host.setup;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.linux.Programs;
+import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.pki.CertificateAuthority;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.protocol.security.PemFiles;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.channels.Channels;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * A model of the host h1 in a temporary directory. It starts no program and opens no socket, and
+ * can kill the running command before any of its effects. An unsafe effect fails the test.
+ */
+final class FakeMachine implements Machine {
+  static final String NAME = "h1";
+
+  /** Ends a command as a signal would: no catch clause sees it. */
+  static final class Killed extends Error {
+    private static final long serialVersionUID = 1;
+
+    Killed(String effect) {
+      super(effect);
+    }
+  }
+
+  /**
+   * All state that is not in files, also that of the {@link FakeCluster}.
+   *
+   * <pre>
+   * signature DEVICE   TYPE,UUID,LABEL
+   * subsystem DEVICE   of a LUKS header
+   * mount POINT        the device
+   * unmounted DEVICE   the names of the files on it
+   * running HOST UNIT, enabled UNIT
+   * </pre>
+   */
+  final Map<String, String> facts = new TreeMap<>();
+
+  final Host host;
+  final Terminal terminal;
+  private final Path root;
+  private int effectsLeft = -1;
+  private int queries;
+  private int authorities;
+
+  FakeMachine(Path root) throws IOException {
+    this.root = root;
+    host = new Host(this);
+    for (String directory :
+        List.of(
+            "/run/systemd/system",
+            "/var/lib/ashlar",
+            "/dev/mapper",
+            "/srv",
+            "/lib/systemd/system-generators/systemd-cryptsetup-generator")) {
+      Files.createDirectories(host.path(directory));
+    }
+    for (String device : List.of("sdb", "sdc", "sdd")) {
+      Files.createFile(host.path("/dev/" + device));
+    }
+    host.write(host.path("/proc/sys/kernel/hostname"), NAME);
+    host.write(host.fstab, "/dev/sda1 / ext4 defaults 0 1\n");
+    OutputStream nowhere = OutputStream.nullOutputStream();
+    PrintStream steps =
+        new PrintStream(nowhere) {
+          @Override
+          public void println(String line) {
+            if (line.matches("\\d+\\. .*")) {
+              effect("step " + line);
+            }
+          }
+        };
+    terminal =
+        new Terminal(
+            InputStream.nullInputStream(),
+            steps,
+            Channels.newChannel(nowhere),
+            new PrintStream(nowhere),
+            false,
+            false,
+            Map.of());
+  }
+
+  /** Lets the next command have so many effects, and then kills it. */
+  void killAfter(int effects) {
+    effectsLeft = effects;
+  }
+
+  void effect(String description) {
+    queries = 0;
+    if (effectsLeft-- == 0) {
+      throw new Killed(description);
+    }
+  }
+
+  /** The model changes only through effects, so a command that keeps asking would wait in vain. */
+  void countQuery() {
+    assertTrue(++queries < 100, "The command waits for a state that never comes");
+  }
+
+  /** The facts of one kind, by the rest of their keys. */
+  Map<String, String> all(String kind) {
+    Map<String, String> found = new TreeMap<>();
+    facts.forEach((key, value) -> {
+      if (key.startsWith(kind + " ")) {
+        found.put(key.substring(kind.length() + 1), value);
+      }
+    });
+    return found;
+  }
+
+  boolean runs(String name, String unit) {
+    return facts.containsKey("running " + name + " " + unit);
+  }
+
+  @Override
+  public Programs.Result run(List<String> command) throws IOException {
+    String last = command.getLast();
+    switch (command.getFirst()) {
+      case "setpriv", "sh" -> {}
+      case "wipefs" -> {
+        return output(facts.getOrDefault("signature " + last, ""));
+      }
+      case "systemctl" -> {
+        return systemctl(NAME, command.subList(1, command.size()));
+      }
+      case "ssh" -> {
+        int at = command.indexOf("systemctl");
+        return systemctl(command.get(at - 1), command.subList(at + 1, command.size()));
+      }
+      case "cryptsetup" -> {
+        return cryptsetup(command);
+      }
+      case "chown", "fallocate" -> effect(command.toString());
+      case "mkfs.ext4" ->
+          format(
+              last,
+              "ext4",
+              command.get(command.indexOf("-U") + 1),
+              command.get(command.indexOf("-L") + 1));
+      case "mount" -> mount(command.get(command.size() - 2), last);
+      case "umount" -> unmount(last);
+      default -> throw new AssertionError("Not modelled: " + command);
+    }
+    return output("");
+  }
+
+  private static Programs.Result output(String text) {
+    return new Programs.Result(0, text, "");
+  }
+
+  private static Programs.Result verdict(boolean success) {
+    return new Programs.Result(success ? 0 : 1, "", "");
+  }
+
+  private void format(String device, String type, String uuid, String label) {
+    effect("format " + device);
+    assertTrue(Files.exists(Path.of(device)), device);
+    assertNull(
+        facts.put("signature " + device, String.join(",", type, uuid, label)), "formatted twice");
+  }
+
+  private Programs.Result cryptsetup(List<String> command) {
+    String device = command.getLast();
+    switch (command.get(1)) {
+      case "luksFormat" -> {
+        format(device, "crypto_LUKS", option(command, "uuid"), option(command, "label"));
+        facts.put("subsystem " + device, option(command, "subsystem"));
+      }
+      case "config" -> {
+        effect(command.toString());
+        facts.put("subsystem " + device, option(command, "subsystem"));
+      }
+      case "luksDump" -> {
+        return output(facts.get("subsystem " + device));
+      }
+      case "open" -> {
+        return verdict(Files.exists(Path.of(option(command, "key-file"))));
+      }
+      default -> throw new AssertionError("Not modelled: " + command);
+    }
+    return output("");
+  }
+
+  private static String option(List<String> command, String name) {
+    return command.stream()
+        .filter(word -> word.startsWith("--" + name + "="))
+        .findAny()
+        .orElseThrow()
+        .split("=", 2)[1];
+  }
+
+  private void mount(String device, String point) throws IOException {
+    effect("mount " + point);
+    assertTrue(facts.getOrDefault("signature " + device, "").startsWith("ext4"), "no file system");
+    assertTrue(Files.readString(host.fstab).contains(point), "not in fstab");
+    assertNull(facts.put("mount " + point, device), "mounted twice");
+  }
+
+  private void unmount(String point) throws IOException {
+    effect("umount " + point);
+    try (Stream<Path> entries = Files.list(Path.of(point))) {
+      List<Path> files = entries.toList();
+      facts.put(
+          "unmounted " + facts.remove("mount " + point),
+          files.stream().map(Path::getFileName).toList().toString());
+      for (Path file : files) {
+        LocalFiles.delete(file);
+      }
+    }
+  }
+
+  private Programs.Result systemctl(String name, List<String> words) throws IOException {
+    String verb = words.getFirst();
+    switch (verb) {
+      case "--version", "cat" -> {}
+      case "show" -> {
+        return output("0");
+      }
+      case "is-active" -> {
+        return verdict(runs(name, words.getLast()));
+      }
+      case "list-dependencies" -> {
+        return output(Host.CLIENTS_UNIT);
+      }
+      case "daemon-reload" -> effect(verb);
+      default -> {
+        for (String unit : words.subList(1, words.size())) {
+          if (!unit.equals("--now")) {
+            effect(verb + " " + unit + " on " + name);
+            control(name, verb, unit);
+          }
+        }
+      }
+    }
+    return output("");
+  }
+
+  private void control(String name, String verb, String unit) throws IOException {
+    boolean starts = List.of("start", "enable", "reload", "reload-or-restart").contains(verb);
+    assertTrue(starts || verb.matches("stop|disable"), verb);
+    facts.compute("running " + name + " " + unit, (_, _) -> starts ? "" : null);
+    if (verb.matches("enable|disable")) {
+      facts.compute("enabled " + unit, (_, _) -> starts ? "" : null);
+    }
+    if (unit.startsWith("systemd-cryptsetup@")) {
+      String mapping = unit.split("[@.]", -1)[1];
+      Path decrypted = host.path("/dev/mapper/" + mapping);
+      if (starts) {
+        assertTrue(
+            Files.readString(host.path("/etc/crypttab")).contains(mapping), "not in crypttab");
+        Files.writeString(decrypted, "");
+      } else {
+        assertFalse(all("mount").containsValue(decrypted.toString()), "still mounted");
+        Files.delete(decrypted);
+      }
+    } else if (starts && name.equals(NAME)) {
+      try {
+        startServer(unit);
+      } catch (UsageException e) {
+        throw new AssertionError(unit + " cannot read its configuration", e);
+      }
+    }
+  }
+
+  private void startServer(String unit) throws UsageException, IOException {
+    if (unit.equals(Host.MASTER_UNIT)) {
+      MasterConfig master = host.master(terminal);
+      Files.writeString(Files.createDirectories(master.dir()).resolve("secrets"), "");
+      facts.put("master " + NAME, master.name());
+      if (!master.join()) {
+        facts.put("member " + master.name(), NAME);
+        facts.putIfAbsent("policy", master.policy());
+      }
+    } else if (unit.equals(Host.SERVER_UNIT)) {
+      facts.putIfAbsent("server " + NAME, "active");
+      for (DiskDir disk : host.requireServer(terminal).disks()) {
+        if (facts.putIfAbsent("disk " + NAME + " " + disk.path(), "active") == null) {
+          assertTrue(isMounted(disk.path()) || !disk.path().startsWith(host.path("/srv/ashlar")));
+          Files.writeString(disk.path().resolve("disk.identity"), "");
+        }
+      }
+    }
+  }
+
+  @Override
+  public void write(Path file, byte[] content, int mode) throws IOException {
+    assertTrue(file.startsWith(root), file::toString);
+    effect("write " + file);
+    Files.deleteIfExists(file);
+    Files.setAttribute(Files.write(file, content), "unix:mode", mode);
+  }
+
+  @Override
+  public void delete(Path path) throws IOException {
+    assertTrue(path.startsWith(root), path::toString);
+    effect("delete " + path);
+    LocalFiles.delete(path);
+  }
+
+  @Override
+  public void createCa(Path directory) throws IOException {
+    Files.writeString(directory.resolve(CertificateAuthority.KEY_FILE), "key");
+    Files.writeString(directory.resolve(PemFiles.CA), "CA " + ++authorities);
+  }
+
+  @Override
+  public void issue(Path ca, PeerIdentity holder, List<String> hostNames, Path directory)
+      throws IOException {
+    effect("issue " + directory);
+    assertTrue(Files.exists(ca.resolve(CertificateAuthority.KEY_FILE)), "the CA has no key");
+    Files.writeString(
+        Files.createDirectories(directory).resolve(PemFiles.CA),
+        Files.readString(ca.resolve(PemFiles.CA)));
+  }
+
+  @Override
+  public Object deviceId(Path device) {
+    return device;
+  }
+
+  @Override
+  public Path root() {
+    return root;
+  }
+
+  @Override
+  public Masters connect(HostDefaults settings, Duration deadline) {
+    return new FakeCluster(this, settings.masters());
+  }
+
+  @Override
+  public boolean isSuperuser() {
+    return true;
+  }
+
+  @Override
+  public boolean isBlockDevice(Path path) {
+    return path.startsWith(host.path("/dev")) && Files.isRegularFile(path);
+  }
+
+  @Override
+  public void requireUnused(Path device, long minBytes) {
+    assertFalse(all("mount").containsValue(device.toString()), "in use");
+  }
+
+  @Override
+  public void requireFree(String address, int port) {
+    assertFalse(runs(NAME, port == Host.SERVER_PORT ? Host.SERVER_UNIT : Host.MASTER_UNIT));
+  }
+
+  @Override
+  public boolean isMounted(Path point) {
+    return facts.containsKey("mount " + point);
+  }
+
+  @Override
+  public boolean isEncrypted(Path path) {
+    return false;
+  }
+
+  @Override
+  public String fileSystemType(Path path) {
+    return "ext4";
+  }
+
+  @Override
+  public long usableBytes(Path path) {
+    return 100L << 30;
+  }
+}

@@ -1,0 +1,293 @@
+package dev.ashlar.host.setup;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.command.DiskCommand;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.protocol.security.PemFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Kills each set-up command before every step, and before every effect within a step. The repeated
+ * command must succeed, and leave the host and the cluster as an uninterrupted run does.
+ */
+@Tag("extended")
+class InterruptedPlansTest {
+  private Path root;
+  private Path saved;
+  private FakeMachine machine;
+  private Host host;
+
+  @BeforeEach
+  void createHost(@TempDir Path directory) throws IOException {
+    root = Files.createDirectory(directory.toRealPath().resolve("root"));
+    saved = root.resolveSibling("saved");
+    machine = new FakeMachine(root);
+    host = machine.host;
+  }
+
+  @Test
+  void init() throws Exception {
+    interruptEverywhere(
+        "init --address 127.0.0.1 --disk /dev/sdb --disk /srv/disk --master-disk /dev/sdc");
+    assertEquals(List.of("h1"), voters());
+    assertEquals("mirror-2", machine.facts.get("policy"));
+    assertEquals(2, machine.all("disk h1").size());
+    assertEquals(2, machine.all("mount").size());
+    assertTrue(host.master(machine.terminal).join(), "it must never found a second cluster");
+  }
+
+  @Test
+  void initWithEncryption() throws Exception {
+    interruptEverywhere("init --address 127.0.0.1 --disk /dev/sdb --encrypt");
+    assertTrue(host.requiresEncryption(machine.terminal));
+    assertEquals(2, Host.lines(host.path("/etc/crypttab")).size());
+    assertEquals(List.of("", ""), List.copyOf(machine.all("subsystem").values()));
+    assertTrue(machine.isMounted(host.master(machine.terminal).dir().getParent()));
+  }
+
+  @Test
+  void joinAsTheThirdHost() throws Exception {
+    interruptEverywhere(invite(false));
+    assertEquals(List.of("h1", "h2", "h3"), voters());
+    assertEquals("mirror-3", machine.facts.get("policy"));
+  }
+
+  @Test
+  void joinWithANewDeviceForTheMaster() throws Exception {
+    String join = invite(false);
+    run(join);
+    host.run("systemctl", "stop", Host.MASTER_UNIT);
+    interruptEverywhere(join + " --master-disk /dev/sdd");
+    assertEquals("h1", machine.facts.get("member " + host.master(machine.terminal).name()));
+    assertEquals(List.of("h1", "h2", "h3"), voters());
+    assertEquals(2, machine.all("mount").size());
+  }
+
+  @Test
+  void diskAdd() throws Exception {
+    joinFourHosts(false);
+    interruptEverywhere("disk add /dev/sdc --ssd /dev/sdd");
+    assertEquals(3, machine.all("disk h1").size());
+    assertTrue(host.requireServer(machine.terminal).disks().getLast().ssd());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void diskReplace(boolean encrypted) throws Exception {
+    joinFourHosts(encrypted);
+    Path old = host.requireServer(machine.terminal).disks().getFirst().path();
+    interruptEverywhere(
+        "disk replace "
+            + (encrypted ? "/dev/sdb" : FakeCluster.diskId("h1", old.toString()))
+            + " /dev/sdc");
+    assertEquals("removed", machine.facts.get("disk h1 " + old));
+    assertEquals(List.of("[disk.identity]"), List.copyOf(machine.all("unmounted").values()));
+    assertEquals(1, host.requireServer(machine.terminal).disks().size());
+    assertFalse(Files.readString(host.fstab).contains(old.toString()));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void leave(boolean encrypted) throws Exception {
+    joinFourHosts(encrypted);
+    interruptEverywhere("leave");
+    assertEquals(List.of("h2", "h3", "h4"), voters());
+    assertEquals(Set.of("h2", "h3", "h4"), machine.all("server").keySet());
+    assertEquals(Map.of(), machine.all("mount"));
+    assertEquals(Map.of(), machine.all("running h1"));
+    assertEquals(1, Host.lines(host.fstab).size());
+    assertEquals(
+        List.of(),
+        state().stream()
+            .filter(line -> line.matches(".*(secrets|\\.pem|\\.conf|\\[h1-).*"))
+            .toList());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"h3", "h4"}) // a member and a spare
+  void leaveOfADeadHost(String dead) throws Exception {
+    joinFourHosts(false);
+    machine.facts.keySet().removeIf(key -> key.startsWith("running " + dead));
+    interruptEverywhere("leave " + dead);
+    assertEquals(Set.of(dead), machine.all("revoked").keySet());
+    assertEquals(List.copyOf(machine.all("server").keySet()), voters());
+    assertFalse(voters().contains(dead));
+  }
+
+  @Test
+  void leaveOfAnotherRunningHost() throws Exception {
+    joinFourHosts(false);
+    interruptEverywhere("leave h3");
+    assertEquals(Set.of("h3"), machine.all("revoked").keySet());
+    assertEquals(List.of("h1", "h2", "h4"), voters());
+    assertEquals(Set.of("h1", "h2", "h4"), machine.all("server").keySet());
+  }
+
+  @Test
+  void clusterStopAndStart() throws Exception {
+    joinFourHosts(false);
+    interruptEverywhere("cluster stop");
+    assertEquals(Map.of(), machine.all("running"));
+    assertEquals(4, machine.all("maintenance").size());
+    assertTrue(machine.facts.containsKey("backup"));
+
+    interruptEverywhere("cluster start");
+    assertEquals(4 * 3, machine.all("running").size());
+    assertEquals(Map.of(), machine.all("maintenance"));
+  }
+
+  /** Leaves the state of a complete run. */
+  private void interruptEverywhere(String command) throws Exception {
+    Map<String, String> facts = Map.copyOf(machine.facts);
+    copy(root, saved);
+    run(command);
+    List<String> expected = state();
+    for (int effects = 0; ; effects++) {
+      copy(saved, root);
+      machine.facts.clear();
+      machine.facts.putAll(facts);
+      machine.killAfter(effects);
+      try {
+        run(command);
+        machine.killAfter(-1);
+        assertTrue(effects > 0);
+        return;
+      } catch (FakeMachine.Killed killed) {
+        String when = "killed before: " + killed.getMessage();
+        assertDoesNotThrow(() -> run(command), when);
+        List<String> actual = state();
+        assertEquals(difference(expected, actual), difference(actual, expected), when);
+      }
+    }
+  }
+
+  private static List<String> difference(List<String> lines, List<String> others) {
+    List<String> rest = new ArrayList<>(lines);
+    others.forEach(rest::remove);
+    return rest;
+  }
+
+  /** Runs a command line whose absolute paths are those of the modelled host. */
+  private void run(String line) throws Exception {
+    List<String> words =
+        Stream.of(line.split(" ", -1))
+            .map(word -> word.startsWith("/") ? host.path(word).toString() : word)
+            .toList();
+    CliCommand command =
+        switch (words.getFirst()) {
+          case "init" -> new InitCommand(host);
+          case "join" -> new JoinCommand(host);
+          case "leave" -> new LeaveCommand(host);
+          case "cluster" -> new ClusterCommand(host);
+          default -> new DiskCommand(new DiskActions(host).actions());
+        };
+    assertEquals(
+        0,
+        command.run(
+            new Invocation(
+                Program.parse(command, words.subList(1, words.size())), machine.terminal)));
+  }
+
+  /** Models a cluster of h2 and h3, and returns the command with which h1 joins it. */
+  private String invite(boolean encrypted) throws IOException {
+    addHost("h2");
+    addHost("h3");
+    machine.facts.putAll(Map.of("member h2-0000", "h2", "policy", "mirror-2"));
+    Path ca = Files.createDirectory(root.resolveSibling("ca"));
+    machine.createCa(ca);
+    String peer =
+        "h2-0000="
+            + FakeCluster.address("h2", Host.RAFT_PORT)
+            + "/"
+            + FakeCluster.address("h2", Host.MASTER_PORT);
+    host.write(
+        host.path("/invitation"), Invitation.of("h1", List.of(peer), encrypted, ca).encode());
+    return "join /invitation --address 127.0.0.1 --disk /dev/sdb";
+  }
+
+  /** Makes h1 one of the three members of a cluster, in which h4 has a spare master. */
+  private void joinFourHosts(boolean encrypted) throws Exception {
+    run(invite(encrypted));
+    addHost("h4");
+  }
+
+  private void addHost(String name) {
+    machine.facts.putAll(
+        Map.of(
+            "master " + name,
+            name + "-0000",
+            "server " + name,
+            "active",
+            "disk " + name + " /data",
+            "active"));
+    for (String unit : List.of(Host.MASTER_UNIT, Host.SERVER_UNIT, Host.CLIENTS_UNIT)) {
+      machine.facts.put("running " + name + " " + unit, "");
+    }
+  }
+
+  private List<String> voters() {
+    return List.copyOf(machine.all("member").values());
+  }
+
+  /** The facts, the files and their lines, without the names and keys that are chosen at random. */
+  private List<String> state() throws IOException {
+    List<String> lines = new ArrayList<>();
+    machine.facts.forEach((key, value) -> lines.add(key + " = " + value));
+    Path ca = host.ca.resolve(PemFiles.CA);
+    for (Path file : tree(root)) {
+      lines.add("%s %o".formatted(file, (int) Files.getAttribute(file, "unix:mode")));
+      if (file.endsWith(PemFiles.CA)) {
+        assertEquals(Host.lines(ca), Host.lines(file), "a second CA");
+      } else if (Files.isRegularFile(file) && !file.endsWith("luks.key")) {
+        Host.lines(file).forEach(line -> lines.add(file + ": " + line));
+      }
+    }
+    String text = String.join("\n", lines);
+    for (Map.Entry<String, String> device : machine.all("signature").entrySet()) {
+      String uuid = device.getValue().split(",", -1)[1];
+      String name =
+          device.getKey().contains("mapper") ? "<decrypted>" : "<" + device.getKey() + ">";
+      text = text.replace(uuid, name).replace(uuid.substring(0, 8), name);
+    }
+    return text.replace(root.toString(), "")
+        .replaceAll("\\b(h1|ashlar)-\\p{XDigit}{4,8}\\b", "$1-?")
+        .lines()
+        .sorted()
+        .toList();
+  }
+
+  private static List<Path> tree(Path top) throws IOException {
+    try (Stream<Path> files = Files.walk(top)) {
+      return files.toList();
+    }
+  }
+
+  private static void copy(Path from, Path to) throws IOException {
+    LocalFiles.delete(to);
+    for (Path file : tree(from)) {
+      Files.copy(file, to.resolve(from.relativize(file)), COPY_ATTRIBUTES, NOFOLLOW_LINKS);
+    }
+  }
+}
