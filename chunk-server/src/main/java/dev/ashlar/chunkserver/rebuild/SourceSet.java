@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * The sources of one rebuild: as many as needed are in use, and the rest are spares. A source is
+ * The sources of one rebuild: as many as needed are in use, and the rest are unused. A source is
  * used only after its slice checksums were verified against the committed root. A source that fails
  * is replaced for the rest of the rebuild. Not thread-safe.
  */
@@ -22,7 +22,7 @@ final class SourceSet {
   private final Peers peers;
   private final BoundedWait wait;
   private final Consumer<BadBlock> bad;
-  private final Deque<Integer> spares = new ArrayDeque<>();
+  private final Deque<Integer> unused = new ArrayDeque<>();
   private final List<Source> inUse = new ArrayList<>();
   private final List<Source> verified = new ArrayList<>();
   private final List<String> failures = new ArrayList<>();
@@ -36,7 +36,7 @@ final class SourceSet {
     this.plan = plan;
     this.peers = peers;
     this.bad = bad;
-    spares.addAll(plan.candidates());
+    unused.addAll(plan.candidates());
   }
 
   /** Fetches and verifies the checksums of as many sources as are needed, in parallel. */
@@ -45,7 +45,7 @@ final class SourceSet {
     while (inUse.size() < plan.needed()) {
       List<Asked> requests = new ArrayList<>();
       for (int n = inUse.size(); n < plan.needed(); n++) {
-        int i = takeSpare();
+        int i = takeUnused();
         requests.add(new Asked(i, requestChecksums(i)));
       }
       for (Asked a : requests) {
@@ -63,14 +63,14 @@ final class SourceSet {
   }
 
   /**
-   * Replaces a failed source with a spare.
+   * Replaces a failed source with an unused one.
    *
-   * @throws AshlarException if no spare is left; the message lists every failure
+   * @throws AshlarException if no unused source is left; the message lists every failure
    */
   void replace(int slot, AshlarException cause) throws AshlarException {
     recordFailure(inUse.get(slot).index(), cause);
     while (true) {
-      int i = takeSpare();
+      int i = takeUnused();
       try {
         inUse.set(slot, use(i, requestChecksums(i)));
         return;
@@ -80,7 +80,7 @@ final class SourceSet {
     }
   }
 
-  /** Whether a source failed when no spare was left. */
+  /** Whether a source failed when no unused one was left. */
   boolean exhausted() {
     return exhausted;
   }
@@ -133,8 +133,8 @@ final class SourceSet {
     return new Source(i, info.crcs());
   }
 
-  private int takeSpare() throws AshlarException {
-    Integer i = spares.poll();
+  private int takeUnused() throws AshlarException {
+    Integer i = unused.poll();
     if (i == null) {
       exhausted = true;
       throw new AshlarException(

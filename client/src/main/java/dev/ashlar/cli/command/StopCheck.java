@@ -43,7 +43,7 @@ final class StopCheck {
 
   private static int run(Invocation in) throws UsageException, IOException, InterruptedException {
     try (Connection connection = Connection.open(in);
-        MasterPoll poll = new MasterPoll(in)) {
+        FollowerLag poll = new FollowerLag(in)) {
       AshlarFileSystem fs = connection.fs();
       ClusterStatus status = RiskCommand.leaderStatus(fs);
       Set<String> addresses = addresses(in, status, fs.admin().activity().servers());

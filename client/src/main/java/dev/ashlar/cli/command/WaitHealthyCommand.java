@@ -56,7 +56,7 @@ public final class WaitHealthyCommand extends DescribedCommand {
         timeout.compareTo(MASTER_DEADLINE) < 0 && !timeout.isZero() ? timeout : MASTER_DEADLINE;
     long start = System.nanoTime();
     try (Connection connection = Connection.open(in, masterDeadline);
-        MasterPoll masters = in.has("data-only") ? null : new MasterPoll(in)) {
+        FollowerLag masters = in.has("data-only") ? null : new FollowerLag(in)) {
       long deadline = start + timeout.toNanos();
       Bar bar = new Bar(in.terminal());
       while (true) {
@@ -77,7 +77,7 @@ public final class WaitHealthyCommand extends DescribedCommand {
     }
   }
 
-  private static String poll(Connection connection, @Nullable MasterPoll masters, long start)
+  private static String poll(Connection connection, @Nullable FollowerLag masters, long start)
       throws IOException {
     long elapsedMs = (System.nanoTime() - start) / 1_000_000; // taken before the request
     try {

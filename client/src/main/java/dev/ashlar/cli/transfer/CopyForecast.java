@@ -97,12 +97,12 @@ final class CopyForecast {
       return;
     }
     // Sources that share a target would count twice in one sum.
-    for (List<String> group :
+    for (List<String> summed :
         targets.mayCollide() ? sources.stream().map(List::of).toList() : List.of(sources)) {
       try {
-        new CopyForecast(files, replace, false, affected).requireRoom(group, operands, affected);
+        new CopyForecast(files, replace, false, affected).requireRoom(summed, operands, affected);
       } catch (AshlarException perhaps) {
-        new CopyForecast(files, replace, true, above).requireRoom(group, operands, affected);
+        new CopyForecast(files, replace, true, above).requireRoom(summed, operands, affected);
       }
     }
   }

@@ -276,7 +276,7 @@ final class Cluster implements AutoCloseable {
                       || Math.min(now.hosts(), now.masters()) > 0);
             });
     HealthReport.Tolerance tolerance = masters.health().tolerance();
-    int spareHosts = Math.min(tolerance.hosts(), tolerance.masters());
+    int toleratedHosts = Math.min(tolerance.hosts(), tolerance.masters());
     MasterReply.Space space = masters.space();
     terminal
         .out()
@@ -287,7 +287,7 @@ final class Cluster implements AutoCloseable {
             Sizes.human(space.usableBytes()),
             space.policy(),
             Plural.of(tolerance.disks(), "disk"),
-            spareHosts == 0 ? "but no host" : "or " + Plural.of(spareHosts, "host"));
+            toleratedHosts == 0 ? "but no host" : "or " + Plural.of(toleratedHosts, "host"));
   }
 
   @Override

@@ -13,12 +13,12 @@ import java.util.regex.Pattern;
 
 /**
  * Decides which masters vote. Every host runs a master, but only three are members, and the others
- * wait as spares. Two members would stop at any failure, so the second waits for the third.
+ * wait as standbys. Two members would stop at any failure, so the second waits for the third.
  */
 record Quorum(Cluster cluster) {
   private static final int MEMBERS = PolicyChoice.REDUNDANT_HOSTS;
 
-  private record Spare(String name, Inventory.Server server) {
+  private record Standby(String name, Inventory.Server server) {
     String address(int port) {
       return hostOf(server.address()) + ":" + port;
     }
@@ -33,26 +33,27 @@ record Quorum(Cluster cluster) {
     return address.substring(0, Math.max(0, address.lastIndexOf(':')));
   }
 
-  /** Replaces the lost masters of reinstalled hosts, and then adds spares if that makes three. */
+  /** Replaces the lost masters of reinstalled hosts, and then adds standbys if that makes three. */
   void complete() throws UsageException, IOException, InterruptedException {
-    List<Spare> unused = new ArrayList<>();
-    for (Spare spare : spares()) {
-      Optional<ClusterStatus.Master> lost = memberOn(spare.server.name(), spare.server.address());
+    List<Standby> unused = new ArrayList<>();
+    for (Standby standby : standbys()) {
+      Optional<ClusterStatus.Master> lost =
+          memberOn(standby.server.name(), standby.server.address());
       if (lost.isPresent()) {
-        replace(lost.get(), spare);
+        replace(lost.get(), standby);
       } else {
-        unused.add(spare);
+        unused.add(standby);
       }
     }
     int missing = MEMBERS - cluster.status().masters().size();
     for (int i = 0; i < missing && missing <= unused.size(); i++) {
-      Spare spare = unused.get(i);
+      Standby standby = unused.get(i);
       cluster.run(
           "masters",
           "add",
-          spare.name,
-          spare.address(Host.RAFT_PORT),
-          spare.address(Host.MASTER_PORT));
+          standby.name,
+          standby.address(Host.RAFT_PORT),
+          standby.address(Host.MASTER_PORT));
     }
   }
 
@@ -68,43 +69,43 @@ record Quorum(Cluster cluster) {
         .findAny();
   }
 
-  /** Hands a member's vote to a spare, or else removes it. */
+  /** Hands a member's vote to a standby, or else removes it. */
   void retire(ClusterStatus.Master master)
       throws UsageException, IOException, InterruptedException {
-    List<Spare> spares = spares();
-    // An earlier attempt may have added a spare already.
-    if (spares.isEmpty() || cluster.status().masters().size() == MEMBERS + 1) {
+    List<Standby> standbys = standbys();
+    // An earlier attempt may have added a standby already.
+    if (standbys.isEmpty() || cluster.status().masters().size() == MEMBERS + 1) {
       cluster.run("masters", "remove", master.name());
       if (cluster.status().masters().size() < MEMBERS) {
         cluster.warn("Until another host joins, the cluster stops if any master fails");
       }
     } else {
-      replace(master, spares.getFirst());
+      replace(master, standbys.getFirst());
     }
   }
 
-  private void replace(ClusterStatus.Master old, Spare spare)
+  private void replace(ClusterStatus.Master old, Standby standby)
       throws UsageException, IOException, InterruptedException {
     cluster.run(
         "masters",
         "replace",
         old.name(),
-        spare.name,
-        spare.address(Host.RAFT_PORT),
-        spare.address(Host.MASTER_PORT));
+        standby.name,
+        standby.address(Host.RAFT_PORT),
+        standby.address(Host.MASTER_PORT));
   }
 
-  private List<Spare> spares() throws IOException {
+  private List<Standby> standbys() throws IOException {
     List<ClusterStatus.Master> members = cluster.status().masters();
-    List<Spare> spares = new ArrayList<>();
+    List<Standby> standbys = new ArrayList<>();
     for (Inventory.Server server : cluster.servers()) {
       if (server.state().equals("up") && server.drain() == null) {
         cluster
             .masterAt(hostOf(server.address()) + ":" + Host.MASTER_PORT)
             .filter(name -> members.stream().noneMatch(member -> member.name().equals(name)))
-            .ifPresent(name -> spares.add(new Spare(name, server)));
+            .ifPresent(name -> standbys.add(new Standby(name, server)));
       }
     }
-    return spares;
+    return standbys;
   }
 }

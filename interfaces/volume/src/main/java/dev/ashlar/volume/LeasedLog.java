@@ -159,7 +159,10 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
     change(current -> append(current, offset, source, /* mayGrow= */ true));
   }
 
-  /** A group that may still grow is uploaded in parts. A complete one takes fewer requests. */
+  /**
+   * The data of a commit that may still grow is uploaded in parts. Complete data takes fewer
+   * requests.
+   */
   private void append(FileHandle target, long offset, ByteBuffer source, boolean mayGrow)
       throws AshlarException {
     appendLock.lock();

@@ -78,7 +78,7 @@ final class Maintenance {
     lastWriteNs = world.nanoTime();
   }
 
-  /** Postpones the automatic flush, which would split a group of writes into two commits. */
+  /** Postpones the automatic flush, which would split concurrent writes into two commits. */
   void noteFlush(long startNs) {
     lastFlushNs = startNs;
   }

@@ -26,7 +26,7 @@ record SnapshotSavings(Catalog catalog, PinnedLog volume, List<MasterReply.Entry
     return bytes.get();
   }
 
-  /** The garbage of the volume that the cleaner spares only because of this snapshot. */
+  /** The garbage of the volume that the cleaner keeps only because of this snapshot. */
   private long releasedGarbage(MasterReply.Entry snapshot) throws AshlarException {
     long others =
         snapshots.stream()

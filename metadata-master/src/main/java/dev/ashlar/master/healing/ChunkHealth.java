@@ -60,7 +60,7 @@ public record ChunkHealth(
       rebuildable |= hasSources && canRebuild(row, g, i, last) ? bit : 0;
       urgent |=
           last && !Chunks.has(available, i) && !g.absentForMaintenance(g.group.target(i)) ? bit : 0;
-      // Keeping a lost disk preserves nothing. If it returns, see ReportDiff#spare.
+      // Keeping a lost disk preserves nothing. If it returns, see ReportDiff#misplaced.
       boolean onlyOnReplacement =
           Chunks.has(row.onReplacement(), i)
               && !onMember(row, g, i)

@@ -180,9 +180,9 @@ final class GroupPlan {
   }
 
   /**
-   * Replacements are dropped one at a time, because a chunk may be able to spare either but not
-   * both. A lost one is dropped even if it holds the only copy of some blocks, provided that other
-   * chunks can then be rebuilt; if it returns, those copies are kept and used.
+   * Replacements are dropped one at a time, because a chunk may be able to do without either but
+   * not both. A lost one is dropped even if it holds the only copy of some blocks, provided that
+   * other chunks can then be rebuilt; if it returns, those copies are kept and used.
    */
   private boolean mayDrop(int slot) {
     if (health.counts.replaced()[slot] == 0) {

@@ -340,10 +340,10 @@ public final class HealingPlanner {
     }
   }
 
-  private void enqueue(RebuildTask task, int spare, long sinceNs) {
+  private void enqueue(RebuildTask task, int margin, long sinceNs) {
     boolean background = task.purpose().background();
     (background ? backlog : backgroundBacklog).remove(task.block());
-    (background ? backgroundBacklog : backlog).add(task, spare, sinceNs);
+    (background ? backgroundBacklog : backlog).add(task, margin, sinceNs);
   }
 
   /** Recomputes a queued task from the current state. Returns null if it is no longer needed. */

@@ -24,11 +24,11 @@ final class RebuildQueue {
   private final Map<Long, NavigableMap<Rank, RebuildTask>> queues = new HashMap<>();
   private final Map<BlockKey, Place> places = new HashMap<>();
 
-  private record Rank(Purpose purpose, int spare, long sinceNs, BlockKey block)
+  private record Rank(Purpose purpose, int margin, long sinceNs, BlockKey block)
       implements Comparable<Rank> {
     private static final Comparator<Rank> ORDER =
         Comparator.comparing(Rank::purpose)
-            .thenComparingInt(Rank::spare)
+            .thenComparingInt(Rank::margin)
             .thenComparingLong(Rank::sinceNs)
             .thenComparing(Rank::block);
 
@@ -49,12 +49,12 @@ final class RebuildQueue {
   }
 
   /**
-   * @param spare how many more blocks the chunk can lose
+   * @param margin how many more blocks the chunk can lose
    * @param sinceNs when the block's group began to need healing
    */
-  void add(RebuildTask task, int spare, long sinceNs) {
+  void add(RebuildTask task, int margin, long sinceNs) {
     remove(task.block());
-    Place place = new Place(task.disk(), new Rank(task.purpose(), spare, sinceNs, task.block()));
+    Place place = new Place(task.disk(), new Rank(task.purpose(), margin, sinceNs, task.block()));
     places.put(task.block(), place);
     queues.computeIfAbsent(place.disk, d -> new TreeMap<>()).put(place.rank, task);
     if (places.size() > limit) {

@@ -10,7 +10,7 @@ import dev.ashlar.protocol.Plural;
 public record Stall(Reason reason, long blocks, String detail) {
   /** The obstacle, and how to remove it. */
   public enum Reason {
-    NO_SPARE_DISK(
+    NO_REPLACEMENT_DISK(
         "every disk in service already holds a block of the same chunks",
         "Bring the missing servers back, replace the failed disks, or add disks"),
     NO_SPACE("no suitable disk has enough free space", "Add disks or delete files"),

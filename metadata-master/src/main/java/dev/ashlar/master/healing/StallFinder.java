@@ -46,9 +46,9 @@ final class StallFinder {
     if (g.replacing(index) || !target.gone() && !Chunks.has(tally.urgent, index)) {
       return Stall.Reason.TARGET_UNAVAILABLE;
     }
-    return placement.of(g.policy).hasSpareDisk(g.group)
+    return placement.of(g.policy).hasReplacementDisk(g.group)
         ? Stall.Reason.NO_SPACE
-        : Stall.Reason.NO_SPARE_DISK;
+        : Stall.Reason.NO_REPLACEMENT_DISK;
   }
 
   private void add(Stall.Reason reason, long blocks, String detail) {

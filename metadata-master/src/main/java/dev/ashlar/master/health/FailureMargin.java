@@ -25,19 +25,19 @@ final class FailureMargin {
    * @param sources the disk of each readable block of the chunk
    */
   void add(BlockCopies chunk, List<Long> sources) {
-    int spare = sources.size() - chunk.required();
+    int margin = sources.size() - chunk.required();
     Map<String, Integer> blocks = new HashMap<>();
     sources.forEach(disk -> blocks.merge(unitOfDisk.apply(disk), 1, Integer::sum));
     int units = 0;
     int lost = 0;
     for (int count : blocks.values().stream().sorted(Comparator.reverseOrder()).toList()) {
       lost += count;
-      units += lost <= spare ? 1 : 0;
+      units += lost <= margin ? 1 : 0;
     }
     tolerated = Math.min(tolerated, units);
-    if (spare >= 0 && chunk.policy().m() > 0) {
+    if (margin >= 0 && chunk.policy().m() > 0) {
       blocks.forEach((unit, count) -> {
-        if (count > spare) {
+        if (count > margin) {
           indispensable.add(unit);
         }
       });

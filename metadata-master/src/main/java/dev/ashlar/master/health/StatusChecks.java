@@ -85,7 +85,7 @@ public final class StatusChecks {
   }
 
   /** Returns how many more masters may fail without loss of the majority. */
-  public static int spareMasters(ClusterStatus status) {
+  public static int masterMargin(ClusterStatus status) {
     long reachable = status.masters().stream().filter(Master::reachable).count();
     return (int) Math.max(0, reachable - (status.masters().size() / 2 + 1));
   }

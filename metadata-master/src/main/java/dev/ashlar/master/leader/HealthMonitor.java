@@ -206,7 +206,7 @@ public final class HealthMonitor {
         reasons, () -> metadata.read(txn -> SpaceHolders.describe(new Tables(txn))));
     return new HealthReport(
         condense(reasons),
-        tolerance.figures(StatusChecks.spareMasters(current)),
+        tolerance.figures(StatusChecks.masterMargin(current)),
         capacity.provisioning());
   }
 

@@ -409,7 +409,7 @@ public final class Placement {
   }
 
   /** Whether a disk outside the group is in service, with or without free space. */
-  public boolean hasSpareDisk(GroupRow group) {
+  public boolean hasReplacementDisk(GroupRow group) {
     return topology.disks().keySet().stream()
         .anyMatch(d ->
             !group.has(d) && view.disk(d).health().readable() && !topology.lifecycle().draining(d));

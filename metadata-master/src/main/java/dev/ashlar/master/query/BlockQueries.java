@@ -82,7 +82,7 @@ public final class BlockQueries {
    *     they must be verified before they are marked missing
    * @param found blocks with the right checksum that are recorded as missing
    * @param wrong sealed blocks whose checksum differs from the committed one
-   * @param spare valid blocks on a disk that has left their slot, of chunks without redundancy.
+   * @param misplaced valid blocks on a disk that has left their slot, of chunks without redundancy.
    *     They must be kept; see {@link ClusterView#misplacedCopy}
    */
   public record ReportDiff(
@@ -90,7 +90,7 @@ public final class BlockQueries {
       List<BlockKey> absent,
       List<BlockKey> found,
       List<BlockKey> wrong,
-      List<BlockKey> spare) {}
+      List<BlockKey> misplaced) {}
 
   /** Whether a committed chunk needs this sealed block on this disk. */
   public boolean isNeeded(DiskBlock b) {

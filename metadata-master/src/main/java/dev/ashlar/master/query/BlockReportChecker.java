@@ -113,7 +113,7 @@ public final class BlockReportChecker {
     if (group.slotOf(disk) != key.index()) {
       GroupHealth health = new GroupHealth(group, Counts.none(policy.width()), view);
       boolean wanted = good && ChunkHealth.of(row, health).wants(health, key.index());
-      (wanted ? j.spare() : j.delete()).add(key);
+      (wanted ? j.misplaced() : j.delete()).add(key);
       return;
     }
     if (!b.sealed()) {

@@ -42,7 +42,7 @@ public final class LmdbStore implements KeyValueStore {
   private static final Logger LOG = LoggerFactory.getLogger(LmdbStore.class);
 
   /** Headroom for the pages that a transaction copies and those that readers still pin. */
-  private static final long SPARE_BYTES = 1L << 30;
+  private static final long HEADROOM_BYTES = 1L << 30;
 
   /** The free space that is always left for the Raft log on the same file system. */
   private static final long LOW_BYTES = 256L << 20;
@@ -242,7 +242,7 @@ public final class LmdbStore implements KeyValueStore {
       s = o.data.stat(txn);
     }
     long used = (s.branchPages + s.leafPages + s.overflowPages) * s.pageSize;
-    if (used > mapSize - Math.max(mapSize / 10, Math.min(mapSize / 2, SPARE_BYTES))) {
+    if (used > mapSize - Math.max(mapSize / 10, Math.min(mapSize / 2, HEADROOM_BYTES))) {
       return "The metadata has "
           + (used >> 20)
           + " MiB, near the limit of "

@@ -65,7 +65,7 @@ final class StatusChecksTest {
             1, policy, "m1", "m1", 1, masters, servers, disks, List.of(), data, rebuild, 0, 0, 0);
     return new HealthReport(
         StatusChecks.reasons(status, this::view, level, ssds::contains, ssdPolicies),
-        new Tolerance(0, 0, 0, StatusChecks.spareMasters(status)));
+        new Tolerance(0, 0, 0, StatusChecks.masterMargin(status)));
   }
 
   private String verdict() {
@@ -149,7 +149,7 @@ final class StatusChecksTest {
   }
 
   @Test
-  void missingMasterUsesUpTheSpare() {
+  void missingMasterUsesUpTheMargin() {
     cluster("up", "up");
     assertEquals(1, report().tolerance().masters());
     followerAnswers = false;

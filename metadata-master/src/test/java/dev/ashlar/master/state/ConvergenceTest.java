@@ -226,7 +226,7 @@ final class ConvergenceTest {
     PlannedCluster c = PlannedCluster.of("rs-3-2", 5, 1);
     c.write(5);
     c.setHost("h1", Health.LOST);
-    assertStalled(Stall.Reason.NO_SPARE_DISK, 5, c);
+    assertStalled(Stall.Reason.NO_REPLACEMENT_DISK, 5, c);
     c.addDisks("tiny", "", 1, 1 << 20);
     assertStalled(Stall.Reason.NO_SPACE, 5, c);
     c.setHost("h2", Health.DOWN);

@@ -134,7 +134,7 @@ final class ReportTest {
     assertEquals(List.of(good), judge(999, entry(good, true)).delete(), "others can spare it");
     view.set(Health.SUSPECT, 103);
     ReportDiff j = judge(999, entry(good, true), entry(noSuch, true));
-    assertEquals(List.of(good), j.spare());
+    assertEquals(List.of(good), j.misplaced());
     assertEquals(List.of(noSuch), j.delete());
     assertEquals(List.of(good), judge(999, bad).delete());
     assertEquals(List.of(good), judge(999, entry(good, false)).delete());

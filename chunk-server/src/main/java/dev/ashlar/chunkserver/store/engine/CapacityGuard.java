@@ -74,7 +74,7 @@ final class CapacityGuard {
   }
 
   /** The part of the reserve beyond one segment, capped at {@code max}. */
-  long spareBytes(long max) {
+  long headroomBytes(long max) {
     return Math.clamp(options.reserveBytes() - options.segmentBytes(), 0, max);
   }
 }

@@ -56,15 +56,15 @@ final class Compactor {
    * The bounds of the free space that must remain during a copy. The requirement shrinks with the
    * bytes left to copy.
    */
-  private static final long MIN_SPARE_BYTES = 16L << 20;
+  private static final long MIN_HEADROOM_BYTES = 16L << 20;
 
-  private static final long MAX_SPARE_BYTES = 64L << 20;
+  private static final long MAX_HEADROOM_BYTES = 64L << 20;
 
   /**
    * The free space that must remain during this disk's time slot. The reserve may be partly gone:
    * btrfs reports its use late, and other programs may write to the file system.
    */
-  private static final long SPARE_IN_TURN_BYTES = 2L << 20;
+  private static final long HEADROOM_IN_TURN_BYTES = 2L << 20;
 
   /** The active segment is closed early to free at least this much. */
   private static final long ROLL_WASTE_BYTES = 4L << 20;
@@ -241,9 +241,11 @@ final class Compactor {
   /** Whether the file system has space for a copy of the segment's live bytes. */
   private boolean fits(Segment s) throws IOException {
     long left = liveBytes(s);
-    long spare =
-        hasTurn() ? SPARE_IN_TURN_BYTES : Math.min(MAX_SPARE_BYTES, MIN_SPARE_BYTES + left);
-    return state.log.usableBytes() > left + writer.capacity.spareBytes(spare);
+    long headroom =
+        hasTurn()
+            ? HEADROOM_IN_TURN_BYTES
+            : Math.min(MAX_HEADROOM_BYTES, MIN_HEADROOM_BYTES + left);
+    return state.log.usableBytes() > left + writer.capacity.headroomBytes(headroom);
   }
 
   /**

@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The main loop of a disk's writer thread. It takes a batch of queued operations, runs them, syncs
- * once for all that must be durable (group commit), and completes them. Between batches and when
- * idle, it reclaims space.
+ * once for all that must be durable, and completes them. Between batches and when idle, it reclaims
+ * space.
  *
  * <p>The loop ends when the queue is drained after shutdown, or on any error other than a rejected
  * operation. It ends immediately when the queue is closed, because the path may hold another disk

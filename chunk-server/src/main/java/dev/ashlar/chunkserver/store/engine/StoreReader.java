@@ -302,8 +302,8 @@ final class StoreReader {
   }
 
   List<BadBlock> verify(List<BlockKey> keys) throws IOException {
-    BlockVerifier spare = verifiers.poll();
-    BlockVerifier verifier = spare == null ? new BlockVerifier(state.log) : spare;
+    BlockVerifier pooled = verifiers.poll();
+    BlockVerifier verifier = pooled == null ? new BlockVerifier(state.log) : pooled;
     List<BadBlock> bad = new ArrayList<>();
     for (BlockKey key : keys) {
       EpochReclaimer<StoreState.Retired>.Pin lease = state.epochs.pinForScrub();

@@ -28,7 +28,7 @@ import java.util.function.LongSupplier;
  */
 final class StoreWriter {
   /** With less free space than this and four times the unpunched bytes, punching is not delayed. */
-  private static final long SPARE_BYTES = 1L << 30;
+  private static final long HEADROOM_BYTES = 1L << 30;
 
   final RecordAppender appender;
   final StoreTransaction transaction;
@@ -240,14 +240,14 @@ final class StoreWriter {
 
   /**
    * Like {@link #reclaim()}, but for a limited time, and at a limited rate while the disk is in use
-   * and has space to spare.
+   * and has ample space.
    */
   boolean reclaim(PunchRate rate, LongSupplier clockNs) throws IOException {
     long startNs = clockNs.getAsLong();
     long backlog = reclaimer.unpunchedBytes();
     long allowance = rate.allowance(startNs, writes + state.epochs.pins(), backlog);
     boolean delayed = allowance < backlog || reclaimer.hasPostponed();
-    return delayed && capacity.full(SPARE_BYTES + 4 * backlog) != null
+    return delayed && capacity.full(HEADROOM_BYTES + 4 * backlog) != null
         ? reclaimer.step(
             Long.MAX_VALUE, _ -> {}, () -> clockNs.getAsLong() - startNs < PunchRate.URGENT_STEP_NS)
         : reclaimer.step(

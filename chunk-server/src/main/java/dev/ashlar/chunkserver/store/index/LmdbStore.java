@@ -321,8 +321,8 @@ public final class LmdbStore implements OrderedStore {
     }
 
     private byte @Nullable [] reading(byte[] key, Reader reader) throws IOException {
-      ByteBuffer spare = keyBuffers.poll();
-      ByteBuffer buffer = spare == null ? ByteBuffer.allocateDirect(MAX_KEY) : spare;
+      ByteBuffer pooled = keyBuffers.poll();
+      ByteBuffer buffer = pooled == null ? ByteBuffer.allocateDirect(MAX_KEY) : pooled;
       use.readLock().lock();
       try {
         if (closed) {

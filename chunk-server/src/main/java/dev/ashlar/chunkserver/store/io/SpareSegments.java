@@ -63,7 +63,7 @@ final class SpareSegments {
 
   /** Renames a spare, and returns its size; 0 if there is none. */
   long take(Path target) {
-    // Newest first: the host of a virtual disk may still cache those zeros, and never write them.
+    // Of equal spares, the newest is taken: its zeros may still be in a write cache.
     Path largest = Collections.max(files.reversed(), Comparator.comparingLong(SpareSegments::size));
     try {
       long size = size(largest);

@@ -205,7 +205,7 @@ public final class PackWriter implements AutoCloseable {
       staged.lease().releasedByCommit();
       close();
     } else if (staged != null) {
-      staged.allocator().addSpares(command.next(), reply.next());
+      staged.allocator().addPreallocated(command.next(), reply.next());
     }
     for (int i = 0; i < committed.size(); i++) {
       committed.get(i).settle(reply.outcomes().get(i).attr(), reply.refusal(i));

@@ -22,9 +22,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Group commit for small files, new or leased. Files that arrive while one pack is written share
- * the chunk and the log entry of the next. Thread-safe; runs one thread until it has been idle for
- * a while.
+ * Batches the commits of small files, new or leased. Files that arrive while one pack is written
+ * share the chunk and the log entry of the next. Thread-safe; runs one thread until it has been
+ * idle for a while.
  */
 public final class SmallFileCommitter {
   /** Beyond this queue length, callers write their files themselves. */

@@ -1,4 +1,4 @@
-/** Group commit: small files share a chunk and a Raft entry. Not public API. */
+/** Batched commits: small files share a chunk and a Raft entry. Not public API. */
 @NullMarked
 package dev.ashlar.client.internal.batch;
 

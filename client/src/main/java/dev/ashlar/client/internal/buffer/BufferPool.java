@@ -27,7 +27,7 @@ public final class BufferPool {
   private final Set<Evictable> evictables = new LinkedHashSet<>();
   private long borrowed;
   private long reserved;
-  private long spare;
+  private long setAsideBytes;
   private long idle;
 
   public BufferPool(long limit) {
@@ -44,8 +44,8 @@ public final class BufferPool {
   }
 
   /** Sets aside memory that only urgent reservations may use. The largest request applies. */
-  public synchronized void spare(long bytes) {
-    spare = Math.max(spare, bytes);
+  public synchronized void setAside(long bytes) {
+    setAsideBytes = Math.max(setAsideBytes, bytes);
   }
 
   /**
@@ -61,7 +61,7 @@ public final class BufferPool {
       Evictable victim;
       synchronized (this) {
         long held = borrowed + reserved;
-        if (held + size + (urgent || held == 0 ? 0 : spare) <= limit) {
+        if (held + size + (urgent || held == 0 ? 0 : setAsideBytes) <= limit) {
           reserved += size;
           return true;
         }

@@ -25,16 +25,16 @@ public final class ChunkPlan {
   /** The least space that is worth repointing one extent. */
   private static final int BYTES_PER_REFERENCE = 256;
 
-  private final Map<String, Group> open = new TreeMap<>();
+  private final Map<String, Bin> open = new TreeMap<>();
 
   /** Takes the next page of candidates and returns the batches that are complete. */
   public List<List<ChunkCandidate>> next(ChunkCandidates page) {
     List<List<ChunkCandidate>> batches = new ArrayList<>();
     for (ChunkCandidate chunk : page.chunks()) {
-      open.computeIfAbsent(chunk.policy(), Group::new).offer(chunk, batches);
+      open.computeIfAbsent(chunk.policy(), Bin::new).offer(chunk, batches);
     }
     if (page.next() == 0) {
-      open.values().forEach(group -> group.drainTo(batches));
+      open.values().forEach(bin -> bin.drainTo(batches));
     }
     return batches;
   }
@@ -49,13 +49,13 @@ public final class ChunkPlan {
         || chunk.storedBytes() - chunk.liveBytes() >= chunk.references() * BYTES_PER_REFERENCE;
   }
 
-  private static final class Group {
+  private static final class Bin {
     private final long maxBytes;
     private final List<ChunkCandidate> chunks = new ArrayList<>();
     private long bytes;
     private long references;
 
-    Group(String policy) {
+    Bin(String policy) {
       this.maxBytes = Math.min(PackWriter.MAX_BYTES, Policy.parse(policy).chunkBytes());
     }
 

@@ -197,8 +197,8 @@ final class Relocator {
   }
 
   /** A narrow chunk has all its parity, so it is better than a wide one that lacks blocks. */
-  private void requireParity(long spareBlocks) throws AshlarException {
-    if (spareBlocks < parityToKeep()) {
+  private void requireParity(long parityBlocks) throws AshlarException {
+    if (parityBlocks < parityToKeep()) {
       throw new AshlarException(
           ErrorCode.UNAVAILABLE, "Too few disks are back to re-encode data as " + policy);
     }

@@ -128,7 +128,8 @@ final class FileEdits {
       }
     }
     unsynced.add(offset, length);
-    // Large journaled fsyncs are a stream too, and the commit that ends the journal waits for them.
+    // Data is uploaded early if it is too large for a journal. So is the data of large journaled
+    // fsyncs, because the commit that ends the journal would otherwise have to upload all of it.
     boolean streams =
         unsynced.exceedsEveryJournal()
             || unsynced.isLarge()

@@ -17,7 +17,9 @@ final class LargeFsyncs {
   private static final int MAX_COMMITS_BETWEEN_TRIALS = 1_024;
   private static final int JOURNALS_PER_SAMPLE = 8;
 
-  /** The journal is avoided once it has lost the time of so many commits. */
+  /**
+   * Fsyncs stop using the journal once it has cost this many commit times more than it has saved.
+   */
   private static final int MAX_LOSS = 2;
 
   /** The saved time that carries over to the next journal, in commits. */
@@ -55,7 +57,8 @@ final class LargeFsyncs {
   void appended(int bytes, long tookNs) {
     records++;
     recordBytes += bytes;
-    save(Math.max(commitNs * 7 / 8 - tookNs, -commitNs / 2)); // one stall must not decide
+    // The loss of one record is capped, so that a single stall cannot turn the journal off.
+    save(Math.max(commitNs * 7 / 8 - tookNs, -commitNs / 2));
   }
 
   /** Charges the large records their share of a journal's commit, at most one commit each. */

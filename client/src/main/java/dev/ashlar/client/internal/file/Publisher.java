@@ -423,7 +423,7 @@ final class Publisher implements AutoCloseable {
     if (commit.target().release()) {
       lease.releasedByCommit();
     }
-    allocator.addSpares(commit.command().next(), reply.next());
+    allocator.addPreallocated(commit.command().next(), reply.next());
   }
 
   private PendingChanges.@Nullable Flush rejectedFlush(

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StreamingWriter implements AutoCloseable {
   /**
-   * Sealed chunks are committed in groups of this size, to bound a commit. They stay invisible
+   * Sealed chunks are committed in batches of this size, to bound a commit. They stay invisible
    * until the file is named.
    */
   private static final int CHUNKS_PER_COMMIT = 256;

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * After a failure bytes may be missing, so every later call fails too. Not thread-safe.
  */
 final class Appender implements AutoCloseable {
-  /** Sealed chunks are committed in groups of this size, so that a commit stays small. */
+  /** Sealed chunks are committed in batches of this size, so that a commit stays small. */
   private static final int CHUNKS_PER_COMMIT = 256;
 
   private final ClientServices services;

@@ -142,7 +142,7 @@ final class PublishedView {
     }
   }
 
-  /** Pins the current version, which spares the next {@link #reader} its request. */
+  /** Pins the current version, which saves the next {@link #reader} its request. */
   void load(ExtentPage.Sender sender) throws AshlarException {
     try (var _ = refreshing.lock(services.config().masterDeadline())) {
       long startNs = services.world().nanoTime();

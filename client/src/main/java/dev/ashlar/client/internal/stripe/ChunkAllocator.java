@@ -24,15 +24,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Allocates new, uncommitted chunks under one write lease. Each commit also allocates spares for
- * the next one, so that an fsync costs one Raft entry. Unused spares are discarded after a few
+ * Allocates new, uncommitted chunks under one write lease. Each commit also preallocates chunks for
+ * the next one, so that an fsync costs one Raft entry. Unused ones are discarded after a few
  * seconds: their locations go stale, and they would hold up the draining of a disk. Thread-safe.
  */
 public final class ChunkAllocator implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ChunkAllocator.class);
-  private static final long SPARE_LIFETIME_NS = 5_000_000_000L;
+  private static final long PREALLOCATION_LIFETIME_NS = 5_000_000_000L;
   private static final long CLEANUP_INTERVAL_MS = 1_000;
-  private static final int MAX_SPARES = 4;
+  private static final int MAX_PREALLOCATED = 4;
   private static final int MAX_PER_COMMAND = 256;
 
   /** How long a writer uses a narrower policy before it tries its own again. */
@@ -46,19 +46,25 @@ public final class ChunkAllocator implements AutoCloseable {
 
   private record Narrowed(Policy wanted, Policy used, long sinceNs) {}
 
-  private record Spare(ChunkPlace place, ExtentCommand.Allocation request, long stagedNs) {}
+  private record Preallocated(ChunkPlace place, ExtentCommand.Allocation request, long stagedNs) {}
 
   private final ClientServices services;
   private final Lease lease;
-  private final ArrayDeque<Spare> spares = new ArrayDeque<>();
+  private final ArrayDeque<Preallocated> preallocated = new ArrayDeque<>();
   private final Set<Integer> discarded = new LinkedHashSet<>();
   private volatile Demand demand = () -> ExtentCommand.Reservation.NONE;
   private int nextSlot;
 
-  /** Spares beyond the need of one commit, for uploads that start while a commit is in progress. */
-  private int extraSpares;
+  /**
+   * Preallocated chunks beyond the need of one commit, for uploads that start while a commit is in
+   * progress.
+   */
+  private int extraPreallocated;
 
-  /** Whether the spares follow the commits, so that a lack of them means overlapping uploads. */
+  /**
+   * Whether the preallocations follow the commits, so that a lack of them means overlapping
+   * uploads.
+   */
   private boolean refilling;
 
   private boolean useReserve;
@@ -110,39 +116,39 @@ public final class ChunkAllocator implements AutoCloseable {
 
   /** A new chunk, whose index is its slot. The caller expects to need {@code expected} in all. */
   ChunkPlace take(Policy policy, int expected) throws AshlarException {
-    ChunkPlace spare = takeSpare(policy);
-    return spare != null
-        ? spare
+    ChunkPlace ready = takePreallocated(policy);
+    return ready != null
+        ? ready
         : allocate(policy, Math.clamp(expected, 1, MAX_PER_COMMAND), new long[0]);
   }
 
-  private synchronized @Nullable ChunkPlace takeSpare(Policy policy) {
-    expireSpares();
-    for (Spare spare = spares.poll(); spare != null; spare = spares.poll()) {
-      if (spare.request().policy().equals(policy.toString())
-          && (useReserve || !spare.request().useReserve())) {
-        return spare.place();
+  private synchronized @Nullable ChunkPlace takePreallocated(Policy policy) {
+    expirePreallocated();
+    for (Preallocated chunk = preallocated.poll(); chunk != null; chunk = preallocated.poll()) {
+      if (chunk.request().policy().equals(policy.toString())
+          && (useReserve || !chunk.request().useReserve())) {
+        return chunk.place();
       }
-      discard(spare.place().index());
+      discard(chunk.place().index());
     }
-    extraSpares = refilling ? 1 : extraSpares;
+    extraPreallocated = refilling ? 1 : extraPreallocated;
     return null;
   }
 
-  /** How many blocks of the next chunk have a disk. Stages that chunk as a spare. */
+  /** How many blocks of the next chunk have a disk. Preallocates that chunk. */
   public long reachableBlocks(Policy policy) throws AshlarException {
     ExtentCommand.Allocation request = request(policy, 1, new long[0]);
     List<ChunkPlace> places = submit(request, new int[0]);
-    addSpares(request, places);
+    addPreallocated(request, places);
     return places.getFirst().blocks().stream().filter(BlockPlace::reachable).count();
   }
 
-  /** Stages {@code count} chunks, returns the first and keeps the others as spares. */
+  /** Stages {@code count} chunks, returns the first and keeps the others for later. */
   ChunkPlace allocate(Policy policy, int count, long[] avoidGroups) throws AshlarException {
     ExtentCommand.Allocation request = request(policy, count, avoidGroups);
     try {
       List<ChunkPlace> places = submit(request, new int[0]);
-      addSpares(request, places.subList(1, places.size()));
+      addPreallocated(request, places.subList(1, places.size()));
       return places.getFirst();
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.TIMEOUT) {
@@ -152,9 +158,10 @@ public final class ChunkAllocator implements AutoCloseable {
     }
   }
 
-  /** The spares to request with a commit of {@code used} chunks. */
+  /** The chunks to preallocate with a commit of {@code used} chunks. */
   public synchronized ExtentCommand.Allocation refill(Policy policy, int used) {
-    int count = Math.min(used == 0 ? 0 : used + extraSpares, MAX_SPARES) - spares.size();
+    int count =
+        Math.min(used == 0 ? 0 : used + extraPreallocated, MAX_PREALLOCATED) - preallocated.size();
     refilling |= count > 0;
     return count > 0
         ? request(effective(policy), count, new long[0])
@@ -163,7 +170,7 @@ public final class ChunkAllocator implements AutoCloseable {
 
   /** Takes over the chunks that were staged together with the file, in the first slots. */
   synchronized void addInitial(Policy policy, List<ChunkPlace> places) {
-    addSpares(request(policy, places.size(), new long[0]), places);
+    addPreallocated(request(policy, places.size(), new long[0]), places);
   }
 
   /** Uses new slots each time, so that a delayed request cannot replace a chunk that is in use. */
@@ -175,8 +182,10 @@ public final class ChunkAllocator implements AutoCloseable {
         policy.toString(), first, count, useReserve, avoidGroups, new long[0]);
   }
 
-  public synchronized void addSpares(ExtentCommand.Allocation request, List<ChunkPlace> places) {
-    places.forEach(place -> spares.add(new Spare(place, request, services.world().nanoTime())));
+  public synchronized void addPreallocated(
+      ExtentCommand.Allocation request, List<ChunkPlace> places) {
+    places.forEach(
+        place -> preallocated.add(new Preallocated(place, request, services.world().nanoTime())));
     startCleanup();
   }
 
@@ -195,17 +204,18 @@ public final class ChunkAllocator implements AutoCloseable {
     upload.chunks().forEach(chunk -> discard(chunk.index()));
   }
 
-  private void expireSpares() {
-    while (!spares.isEmpty()
-        && services.world().nanoTime() - spares.getFirst().stagedNs() > SPARE_LIFETIME_NS) {
-      discard(spares.remove().place().index());
-      extraSpares = 0;
+  private void expirePreallocated() {
+    while (!preallocated.isEmpty()
+        && services.world().nanoTime() - preallocated.getFirst().stagedNs()
+            > PREALLOCATION_LIFETIME_NS) {
+      discard(preallocated.remove().place().index());
+      extraPreallocated = 0;
       refilling = false;
     }
   }
 
   private boolean needsCleanup() {
-    return !closed && !(spares.isEmpty() && discarded.isEmpty());
+    return !closed && !(preallocated.isEmpty() && discarded.isEmpty());
   }
 
   private void startCleanup() {
@@ -240,7 +250,7 @@ public final class ChunkAllocator implements AutoCloseable {
   }
 
   private synchronized int[] slotsToDiscard() {
-    expireSpares();
+    expirePreallocated();
     return discarded.stream()
         .limit(closed ? 0 : MAX_PER_COMMAND)
         .mapToInt(Integer::intValue)

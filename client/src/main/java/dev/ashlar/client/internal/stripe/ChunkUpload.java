@@ -23,7 +23,7 @@ import java.util.stream.IntStream;
 public final class ChunkUpload implements ChunkPlaces {
   private static final int MAX_ATTEMPTS = 3;
 
-  /** One command allocates chunks for at most this many bytes, because spares expire. */
+  /** One command allocates chunks for at most this many bytes, because unused chunks expire. */
   private static final long MAX_ALLOCATION_BYTES = 256 << 20;
 
   /** Produces the stream; called again if the upload starts over. */

@@ -256,18 +256,18 @@ final class ChunkWrite {
    * without that server, dropping it relocates the whole chunk. It then gets more time, doubling
    * with each relocation, and is never dropped once data has been evicted.
    *
-   * @param patienceNs how long a server that can be spared may be silent
+   * @param patienceNs how long a server that the chunk can do without may be silent
    */
   @Nullable BlockStream laggingStream(long nowNs, ToLongFunction<BlockPlace> patienceNs) {
-    boolean spare = liveBlocks() > policy.minimumBlocks();
-    if (!spare && (keep > 0 || !batches.stream().allMatch(StripeBatch::inMemory))) {
+    boolean hasMargin = liveBlocks() > policy.minimumBlocks();
+    if (!hasMargin && (keep > 0 || !batches.stream().allMatch(StripeBatch::inMemory))) {
       return null;
     }
     long relocationNs = RELOCATION_LAG_NS << Math.min(restarts, MAX_DOUBLINGS);
     for (BlockStream stream : streams) {
       if (stream.busy()
           && nowNs - stream.sentAtNs()
-              > (spare ? patienceNs.applyAsLong(stream.place()) : relocationNs)
+              > (hasMargin ? patienceNs.applyAsLong(stream.place()) : relocationNs)
           && isLate(stream, nowNs)) {
         return stream;
       }

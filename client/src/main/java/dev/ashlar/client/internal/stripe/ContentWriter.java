@@ -71,7 +71,7 @@ public final class ContentWriter implements AutoCloseable {
     this.coder = new StripeCoder(policy, services.codes().of(policy));
     this.sender = new ChunkSender(name, services, policy, places);
     this.largestBatch = Math.max(1, pieceBytes(memory / policy.width()) / policy.cellBytes());
-    services.pool().spare(relocationBytes());
+    services.pool().setAside(relocationBytes());
   }
 
   /**

@@ -57,7 +57,7 @@ class PiecePoolTest {
     assertTrue(pool.tryReserve(3, 64 << 10, false));
     assertFalse(pool.tryReserve(2, 64 << 10, false));
     assertEquals(192 << 10, pool.held());
-    pool.spare(32 << 10);
+    pool.setAside(32 << 10);
     assertFalse(pool.tryReserve(3, 16 << 10, false), "memory is set aside for urgent reservations");
     assertTrue(pool.tryReserve(3, 16 << 10, true));
     pool.borrow(64 << 10).release();

@@ -98,20 +98,20 @@ public final class ClusterMetrics {
         .forEach((level, counts) ->
             out.with("level", level.name())
                 .gauges("health_reasons", "Current health reasons by code.", "code", counts));
-    HealthReport.Tolerance spare = health.tolerance();
+    HealthReport.Tolerance tolerance = health.tolerance();
     out.gauges(
         "tolerated_failures",
         "Further failures that leave all data readable.",
         "unit",
         Map.of(
             "disk",
-            spare.disks(),
+            tolerance.disks(),
             "host",
-            spare.hosts(),
+            tolerance.hosts(),
             "domain",
-            spare.domains(),
+            tolerance.domains(),
             "master",
-            spare.masters()));
+            tolerance.masters()));
   }
 
   private void capacity() {

@@ -30,7 +30,7 @@ public record LifecycleDocument(XmlElement root) {
 
   private static final String POLICY = "AshlarPolicy";
   private static final String MIN_SIZE = "AshlarMinimumSize";
-  private static final String SPARES_SMALL_OBJECTS = "all_storage_classes_128K";
+  private static final String SKIPS_SMALL_OBJECTS = "all_storage_classes_128K";
   private static final int MAX_RULES = 1_000;
   private static final int MAX_ID_LENGTH = 255;
   private static final Set<String> REPEATABLE =
@@ -114,7 +114,7 @@ public record LifecycleDocument(XmlElement root) {
         "AbortIncompleteMultipartUpload");
     Filter filter = filter(rule);
     boolean anySize = filter.largerThan() < 0 && filter.smallerThan() == Long.MAX_VALUE;
-    long minBytes = anySize && SPARES_SMALL_OBJECTS.equals(minSize()) ? 128 << 10 : 0;
+    long minBytes = anySize && SKIPS_SMALL_OBJECTS.equals(minSize()) ? 128 << 10 : 0;
     List<Action> current = new ArrayList<>();
     List<Action> old = new ArrayList<>();
     boolean markers = false;

@@ -33,7 +33,7 @@ public record LifecycleRule(
    * An expiration or a transition.
    *
    * @param days -1 if it has a date instead
-   * @param kept the number of the newest old versions that it spares
+   * @param kept the number of the newest old versions that it keeps
    * @param policy empty for an expiration
    */
   public record Action(int days, long dateMs, int kept, long minBytes, String policy) {

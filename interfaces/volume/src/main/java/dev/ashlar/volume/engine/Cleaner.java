@@ -113,8 +113,8 @@ final class Cleaner {
   }
 
   /** Whether the cluster has space for the garbage that optional rewrites produce. */
-  boolean hasSpaceToSpare() throws AshlarException {
-    return policy().hasSpaceToSpare();
+  boolean hasAmpleSpace() throws AshlarException {
+    return policy().hasAmpleSpace();
   }
 
   private CleaningPolicy policy() throws AshlarException {

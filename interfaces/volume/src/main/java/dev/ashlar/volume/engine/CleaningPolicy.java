@@ -51,7 +51,7 @@ final class CleaningPolicy {
     return 2 * freeShare < TARGET_GARBAGE_RATIO;
   }
 
-  boolean hasSpaceToSpare() {
+  boolean hasAmpleSpace() {
     return 2 * freeShareAfterWrites >= TARGET_GARBAGE_RATIO;
   }
 

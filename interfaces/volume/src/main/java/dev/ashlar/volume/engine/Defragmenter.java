@@ -41,7 +41,7 @@ final class Defragmenter {
 
   /** Handles one unit. Returns false if there is none. While space is short, it drops them all. */
   boolean step(FragmentedRanges ranges) throws AshlarException {
-    if (!ranges.isEmpty() && !cleaner.hasSpaceToSpare()) {
+    if (!ranges.isEmpty() && !cleaner.hasAmpleSpace()) {
       ranges.clear();
     }
     OptionalLong next = ranges.take();

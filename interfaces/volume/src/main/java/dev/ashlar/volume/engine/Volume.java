@@ -204,7 +204,7 @@ public final class Volume implements BlockDevice {
 
   /**
    * Declares that the log was cloned at this length. Other clones may share that part even after
-   * the origin has been removed, so defragmentation spares it.
+   * the origin has been removed, so defragmentation skips it.
    */
   public void setClonedLogBytes(long offset) throws AshlarException {
     writable().defragmenter.setClonedEnd(offset / BLOCK_BYTES);

@@ -17,7 +17,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
  */
 public final class WriteThrough implements BlockDevice {
   private final BlockDevice device;
-  private final GroupCommit commits;
+  private final FlushBatcher commits;
 
   /** One element per caller of {@link #change}. */
   private final Queue<Range> changing = new ConcurrentLinkedQueue<>();
@@ -41,7 +41,7 @@ public final class WriteThrough implements BlockDevice {
 
   public WriteThrough(BlockDevice device) {
     this.device = device;
-    commits = new GroupCommit(device::flush, System::nanoTime);
+    commits = new FlushBatcher(device::flush, System::nanoTime);
   }
 
   /** Applies a change that stays within a range, and makes it durable. */

@@ -26,12 +26,12 @@ public final class LogTail {
   private final LongSupplier mappedBlocks;
   private final Runnable onBatchFull;
   private final NavigableMap<Long, Batch> batches = new TreeMap<>();
-  private final Deque<ByteBuffer> spareBuffers = new ArrayDeque<>();
+  private final Deque<ByteBuffer> freeBuffers = new ArrayDeque<>();
   private @Nullable Batch open;
   private long lastFooter = -1;
   private long nextStart;
-  private long groupBlocks;
-  private long lastGroupBlocks;
+  private long commitBlocks;
+  private long lastCommitBlocks;
   private long checkpoint;
   private int batchesSinceCheckpoint;
   private volatile long volumeBytes;
@@ -156,8 +156,9 @@ public final class LogTail {
     return true;
   }
 
+  /** Drops the buffers that are kept for reuse. */
   public void releaseSpareBuffers() {
-    spareBuffers.clear();
+    freeBuffers.clear();
   }
 
   Batch batchWithRoom(int blocks) {
@@ -176,9 +177,8 @@ public final class LogTail {
         || filled + batchBlocks / 2 >= segmentFill) {
       startSegmentFrom(nextStart);
     }
-    ByteBuffer spare = spareBuffers.poll();
-    batch =
-        new Batch(nextStart, spare != null ? spare.clear() : ByteBuffer.allocate(0), batchBlocks);
+    ByteBuffer free = freeBuffers.poll();
+    batch = new Batch(nextStart, free != null ? free.clear() : ByteBuffer.allocate(0), batchBlocks);
     batches.put(batch.start, batch);
     segments.extendThrough(batch.start);
     open = batch;
@@ -187,22 +187,21 @@ public final class LogTail {
 
   /** Notes blocks that a client has appended, as opposed to the cleaner. */
   public void noteWrite(int blocks) {
-    groupBlocks += blocks;
+    commitBlocks += blocks;
   }
 
   /**
-   * Call when a group of batches is about to be committed. After a large group, it ends the segment
-   * early unless another such group fits, because crossing the end takes two commits. Cleaning must
-   * not cause that: it could separate each copy from its checkpoint, and so create garbage without
-   * end.
+   * Call when the batches of a commit are complete. After a large commit, it ends the segment early
+   * unless another such commit fits, because crossing the end takes two commits. Cleaning must not
+   * cause that: it could separate each copy from its checkpoint, and so create garbage without end.
    */
-  void groupEnded() {
-    if (groupBlocks == 0 || open != null) {
+  void commitFormed() {
+    if (commitBlocks == 0 || open != null) {
       return;
     }
-    long blocks = Math.max(groupBlocks, lastGroupBlocks);
-    lastGroupBlocks = groupBlocks;
-    groupBlocks = 0;
+    long blocks = Math.max(commitBlocks, lastCommitBlocks);
+    lastCommitBlocks = commitBlocks;
+    commitBlocks = 0;
     int capacity = Math.min(segmentFill, segments.segmentBlocks());
     long room = capacity - nextStart % segments.segmentBlocks();
     if (blocks > batchBlocks && blocks <= capacity / 2 && blocks + batchBlocks / 2 >= room) {
@@ -245,11 +244,11 @@ public final class LogTail {
   }
 
   /** Drops the batches before {@code position}, which are durable. */
-  void dropBefore(long position, long spareBytes) {
+  void dropBefore(long position, long maxFreeBytes) {
     Map<Long, Batch> durable = batches.headMap(position);
     for (Batch batch : durable.values()) {
-      if ((spareBuffers.size() + 1L) * batchBlocks * BLOCK_BYTES < spareBytes) {
-        spareBuffers.push(batch.bytes);
+      if ((freeBuffers.size() + 1L) * batchBlocks * BLOCK_BYTES < maxFreeBytes) {
+        freeBuffers.push(batch.bytes);
       }
     }
     durable.clear();

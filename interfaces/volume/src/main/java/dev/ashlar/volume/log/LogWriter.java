@@ -29,7 +29,7 @@ public final class LogWriter {
 
   private static final long SPACE_PROBE_INTERVAL_NS = 500_000_000;
 
-  /** The smallest early upload. Each becomes a chunk, so smaller groups wait for their commit. */
+  /** The smallest early upload. Each becomes a chunk, so less data waits for its commit. */
   private static final long MIN_WRITE_AHEAD_BYTES = 3 << 20;
 
   private final LogFile file;
@@ -47,7 +47,7 @@ public final class LogWriter {
 
   private long writtenEnd;
 
-  /** The end of the last group that was uploaded ahead of its commit. */
+  /** The end of the last early upload. */
   private volatile long aheadEnd;
 
   private volatile long lastRefusalNs;
@@ -107,10 +107,10 @@ public final class LogWriter {
     }
   }
 
-  /** Uploads a large group while it waits for the commit in progress. */
+  /** Uploads the batches of the next commit, if they are large, during the current one. */
   private void writeAhead(PipelinedLogFile pipelined) {
     long received = pipelined.receivedBytes();
-    List<ByteBuffer> group = new ArrayList<>();
+    List<ByteBuffer> upload = new ArrayList<>();
     long start;
     long end;
     tailLock.lock();
@@ -125,17 +125,17 @@ public final class LogWriter {
               && batch.punches.isEmpty()
               && segments.segmentOf(end) == segments.segmentOf(start);
           batch = tail.sealedFrom(end)) {
-        group.add(batch.bytes.slice(0, batch.bytes.position()));
+        upload.add(batch.bytes.slice(0, batch.bytes.position()));
         end = batch.end();
       }
       if ((end - start) * BLOCK_BYTES < MIN_WRITE_AHEAD_BYTES) {
         return;
       }
-      tail.groupEnded();
+      tail.commitFormed();
     } finally {
       tailLock.unlock();
     }
-    pipelined.writeAhead(received, start * BLOCK_BYTES, group);
+    pipelined.writeAhead(received, start * BLOCK_BYTES, upload);
     aheadEnd = Math.max(aheadEnd, Math.min(end, pipelined.receivedBytes() / BLOCK_BYTES));
   }
 
@@ -238,8 +238,8 @@ public final class LogWriter {
   }
 
   /**
-   * Commits the tail up to the next segment boundary. A group that was uploaded ahead is committed
-   * by itself: what followed it would become another small chunk, and joins the next group instead.
+   * Commits the tail up to the next segment boundary. An early upload is committed by itself: what
+   * followed it would become another small chunk, and joins the next commit instead.
    */
   private void commitSome() throws AshlarException {
     try {
@@ -253,7 +253,7 @@ public final class LogWriter {
   private void handOver() throws AshlarException {
     handover.lock();
     try {
-      long end = aheadEnd > writtenEnd ? aheadEnd : locked(this::endGroup);
+      long end = aheadEnd > writtenEnd ? aheadEnd : locked(this::formCommit);
       for (Batch batch = nextBatch();
           batch != null && batch.start < end && !needsOwnCommit(batch);
           batch = nextBatch()) {
@@ -265,9 +265,9 @@ public final class LogWriter {
     }
   }
 
-  private long endGroup() {
+  private long formCommit() {
     tail.seal();
-    tail.groupEnded();
+    tail.commitFormed();
     return tail.end();
   }
 
@@ -280,7 +280,8 @@ public final class LogWriter {
   }
 
   private void write(Batch batch) throws AshlarException {
-    // An upload ahead has ended the chunk. If it was lost with a lease, no journal is open either.
+    // A segment must begin a new chunk. An early upload of this batch has already begun one. If
+    // that upload was lost with the lease, the new lease has no open chunk or journal to end.
     if (writtenEnd > 0 && startsSegment(batch) && batch.start >= aheadEnd) {
       file.endChunk();
     }

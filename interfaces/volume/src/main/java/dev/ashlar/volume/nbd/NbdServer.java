@@ -55,7 +55,7 @@ public final class NbdServer implements AutoCloseable {
   private final @Nullable Credentials credentials;
   private final HandshakeLimit handshakes = new HandshakeLimit(MAX_HANDSHAKES, HANDSHAKE_TIMEOUT);
   private final RefusalLog refusals = new RefusalLog("The NBD gateway");
-  private final BufferPool buffers;
+  private final ExportBuffers buffers;
   private volatile Function<String, ? extends @Nullable OperationObserver> observers = _ -> null;
   private final Set<Wire> connections = ConcurrentHashMap.newKeySet();
   private final ExecutorService threads = WorkerThread.virtualExecutor("nbd-server");
@@ -67,7 +67,7 @@ public final class NbdServer implements AutoCloseable {
     this.credentials = credentials;
     this.listener = listener;
     this.exports = exports;
-    buffers = new BufferPool(exports.memoryBytes());
+    buffers = new ExportBuffers(exports.memoryBytes());
     address = listener.getLocalAddress();
   }
 

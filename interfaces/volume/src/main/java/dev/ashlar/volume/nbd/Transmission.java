@@ -38,7 +38,7 @@ final class Transmission {
   private final Handshake.Session session;
   private final BlockDevice device;
   private final Replies replies;
-  private final BufferPool buffers;
+  private final ExportBuffers buffers;
   private final Dispatcher dispatcher = new Dispatcher(System::nanoTime);
   private final @Nullable OperationObserver observer;
 
@@ -63,7 +63,7 @@ final class Transmission {
   Transmission(
       Wire wire,
       Handshake.Session session,
-      BufferPool buffers,
+      ExportBuffers buffers,
       @Nullable OperationObserver observer) {
     this.wire = wire;
     this.session = session;

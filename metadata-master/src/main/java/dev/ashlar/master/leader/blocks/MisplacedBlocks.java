@@ -21,7 +21,7 @@ public final class MisplacedBlocks {
   /** Updates the entries of a disk from the result of its block report. */
   void update(long disk, List<BlockEntry> reported, ReportDiff diff) {
     reported.forEach(b -> disks.remove(b.block(), disk));
-    for (BlockKey block : diff.spare()) {
+    for (BlockKey block : diff.misplaced()) {
       if (disks.size() < MAX_BLOCKS) {
         disks.put(block, disk);
       }

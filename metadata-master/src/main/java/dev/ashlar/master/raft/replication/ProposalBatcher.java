@@ -132,11 +132,11 @@ final class ProposalBatcher implements AutoCloseable {
     try {
       while (!worker.isStopped()) {
         inFlight.acquire();
-        List<Proposal> group = next();
-        if (group.isEmpty()) {
+        List<Proposal> batch = next();
+        if (batch.isEmpty()) {
           inFlight.release();
         } else {
-          submit(group);
+          submit(batch);
         }
       }
     } catch (InterruptedException e) {
@@ -156,21 +156,21 @@ final class ProposalBatcher implements AutoCloseable {
     if (!queue.isEmpty() || carriedOver > 0) {
       awaitBatch(carriedOver);
     }
-    List<Proposal> group = new ArrayList<>();
+    List<Proposal> batch = new ArrayList<>();
     long bytes = 0;
     Proposal p = overflow != null ? overflow : queue.poll();
     overflow = null;
     while (p != null) {
-      if (!group.isEmpty() && bytes + p.size() > TARGET_ENTRY_BYTES) {
+      if (!batch.isEmpty() && bytes + p.size() > TARGET_ENTRY_BYTES) {
         overflow = p;
         break;
       }
-      group.add(p);
+      batch.add(p);
       bytes += p.size();
-      p = group.size() < Entry.MAX_COMMANDS ? queue.poll() : null;
+      p = batch.size() < Entry.MAX_COMMANDS ? queue.poll() : null;
     }
     queuedBytes.addAndGet(-bytes);
-    return group;
+    return batch;
   }
 
   private void awaitBatch(int carriedOver) {
@@ -193,9 +193,9 @@ final class ProposalBatcher implements AutoCloseable {
     wakeAtSize = NOT_WAITING;
   }
 
-  private void submit(List<Proposal> group) {
-    List<byte[]> commands = new ArrayList<>(group.size());
-    for (Proposal p : group) {
+  private void submit(List<Proposal> batch) {
+    List<byte[]> commands = new ArrayList<>(batch.size());
+    for (Proposal p : batch) {
       if (p.command != null) {
         commands.add(p.command);
       }
@@ -210,19 +210,19 @@ final class ProposalBatcher implements AutoCloseable {
     }
     var _ =
         done.whenComplete((replies, failure) -> {
-          answered.addAndGet(group.size()); // count before any client can send again
+          answered.addAndGet(batch.size()); // count before any client can send again
           inFlight.release();
           if (failure != null) {
-            group.forEach(p -> p.reply.completeExceptionally(failure));
+            batch.forEach(p -> p.reply.completeExceptionally(failure));
           } else {
-            answer(group, commands.size(), replies);
+            answer(batch, commands.size(), replies);
           }
         });
   }
 
-  private static void answer(List<Proposal> group, int commands, List<byte[]> replies) {
+  private static void answer(List<Proposal> batch, int commands, List<byte[]> replies) {
     int next = 0;
-    for (Proposal p : group) {
+    for (Proposal p : batch) {
       if (p.command == null) {
         p.reply.complete(new byte[0]);
       } else if (replies.size() == commands) {

@@ -20,10 +20,10 @@ import org.jspecify.annotations.NullMarked;
 /**
  * One quota, as it applies to one change.
  *
- * @param spareBytes by how much this change may exceed it; negative to count extra bytes
+ * @param allowanceBytes by how much this change may exceed it; negative to count extra bytes
  */
 @NullMarked
-record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles) {
+record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowanceFiles) {
   /** Bounds the amounts that clients state, so that their sums cannot overflow. */
   static final long MAX_AMOUNT = 1L << 50;
 
@@ -61,8 +61,8 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
     List<Limit> limits = new ArrayList<>();
     quotas.forEach((at, quota) -> {
       boolean counted = at == upload.bucket() || containing.containsKey(at);
-      long spare = replaced - (counted ? 0 : Upload.bytesBelow(c, upload.directory()));
-      limits.add(new Limit(at, quota, spare, containing.containsKey(at) ? 0 : MAX_AMOUNT));
+      long allowance = replaced - (counted ? 0 : Upload.bytesBelow(c, upload.directory()));
+      limits.add(new Limit(at, quota, allowance, containing.containsKey(at) ? 0 : MAX_AMOUNT));
     });
     return limits;
   }
@@ -86,8 +86,8 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
     return exceeds(use.total().allocatedBytes() + use.replacingBytes(), bytes, quota.maxBytes());
   }
 
-  Limit sparing(long bytes) {
-    return new Limit(directory, quota, spareBytes + bytes, spareFiles);
+  Limit allowing(long bytes) {
+    return new Limit(directory, quota, allowanceBytes + bytes, allowanceFiles);
   }
 
   /**
@@ -101,17 +101,17 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
   private void check(Changes c, Totals added) {
     QuotaUse use = QuotaUse.of(c, directory);
     Totals used = use.total().plus(c.reserved().getOrDefault(directory, Totals.NONE));
-    if (exceeds(used.allocatedBytes() - spareBytes, added.allocatedBytes(), quota.maxBytes())) {
-      long bytes = used.allocatedBytes() - Math.min(0, spareBytes);
+    if (exceeds(used.allocatedBytes() - allowanceBytes, added.allocatedBytes(), quota.maxBytes())) {
+      long bytes = used.allocatedBytes() - Math.min(0, allowanceBytes);
       throw exceeded(
           c,
           cannotTake(bytes, quota.maxBytes(), "bytes", added.allocatedBytes())
               + holders(
                   bytes,
                   use.pending().unnamedBytes(),
-                  use.pending().uploadBytes() - Math.min(0, spareBytes)));
+                  use.pending().uploadBytes() - Math.min(0, allowanceBytes)));
     }
-    if (exceeds(used.inodes() - spareFiles, added.inodes(), quota.maxFiles())) {
+    if (exceeds(used.inodes() - allowanceFiles, added.inodes(), quota.maxFiles())) {
       throw exceeded(
           c,
           cannotTake(used.inodes(), quota.maxFiles(), "files and directories", added.inodes())
@@ -124,7 +124,7 @@ record Limit(long directory, Quotas.Row quota, long spareBytes, long spareFiles)
     QuotaUse use = QuotaUse.of(c, directory);
     long replaceable = Math.max(quota.maxBytes(), use.total().allocatedBytes());
     if (quota.maxBytes() != 0
-        && exceeds(use.replacingBytes() - Math.max(0, spareBytes), added, replaceable)) {
+        && exceeds(use.replacingBytes() - Math.max(0, allowanceBytes), added, replaceable)) {
       throw exceeded(
           c,
           " is limited to "

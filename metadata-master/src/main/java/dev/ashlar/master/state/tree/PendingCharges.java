@@ -21,8 +21,8 @@ import org.jspecify.annotations.NullMarked;
  */
 @NullMarked
 public record PendingCharges(Changes c) {
-  /** The number of staged chunks that a writer keeps empty as spares. */
-  private static final int SPARE_CHUNKS = 4;
+  /** The number of staged chunks that a writer preallocates and keeps empty. */
+  private static final int PREALLOCATED_CHUNKS = 4;
 
   /** A quota is nearly reached if this many allocations of the requested size would exceed it. */
   private static final int NEAR_REQUESTS = 64;
@@ -110,11 +110,12 @@ public record PendingCharges(Changes c) {
         isStaged(file) && file.attr().version() == 0
             ? chunkBytes
             : Math.min(chunkBytes, BUFFERED_CHUNK_BYTES);
-    boolean beyondSpares =
-        c.keys(Table.STAGED.key(file.attr().inode()), SPARE_CHUNKS + 1).size() > SPARE_CHUNKS;
+    boolean beyondPreallocated =
+        c.keys(Table.STAGED.key(file.attr().inode()), PREALLOCATED_CHUNKS + 1).size()
+            > PREALLOCATED_CHUNKS;
 
     return new Reservation(
-        beyondSpares ? old.reservedBytes() + chunks * each : 0, PendingCharge.UNKNOWN);
+        beyondPreallocated ? old.reservedBytes() + chunks * each : 0, PendingCharge.UNKNOWN);
   }
 
   /** Checks a commit or a clone that adds bytes to a file and gives it no name. */

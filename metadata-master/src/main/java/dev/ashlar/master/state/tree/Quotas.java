@@ -153,7 +153,7 @@ public final class Quotas {
             : 0;
     Limit.require(
         c,
-        limits.stream().map(limit -> limit.sparing(kept)).toList(),
+        limits.stream().map(limit -> limit.allowing(kept)).toList(),
         limit -> added.apply(limit).plus(freed.negated()).plus(amount(kept, 0)));
   }
 
@@ -183,7 +183,7 @@ public final class Quotas {
     long counted = file == null ? 0 : pending.totals(charge, file).allocatedBytes();
     List<Long> counting = Limit.on(c, charge.directory()).stream().map(Limit::directory).toList();
     requireReplace(
-        limits.stream().map(limit -> limit.sparing(partBytes(limit.directory(), charge))).toList(),
+        limits.stream().map(limit -> limit.allowing(partBytes(limit.directory(), charge))).toList(),
         limit ->
             amount(
                 size - (counting.contains(limit.directory()) ? counted : 0), 1L + newDirectories),

@@ -66,7 +66,7 @@ public final class MapAction {
 
   private final String driver;
   private final @Nullable Path link;
-  private @Nullable GroupSupervisor foreground;
+  private @Nullable MappingSetSupervisor foreground;
 
   private MapAction(VolumeCall call) throws UsageException, IOException {
     this.call = call;
@@ -183,11 +183,9 @@ public final class MapAction {
   private Mapping create(Path directory, String recordedCluster)
       throws UsageException, IOException, InterruptedException {
     LocalDevice.Driver chosen = chooseDriver();
-    MappingGroup group =
-        in.has("foreground")
-            ? new MappingGroup(directory)
-            : MappingGroup.withRoom(root(), groupKey());
-    requireMappable(group);
+    MappingSet set =
+        in.has("foreground") ? new MappingSet(directory) : MappingSet.withRoom(root(), setKey());
+    requireMappable(set);
 
     Mapping mapping =
         new Mapping(
@@ -198,11 +196,11 @@ public final class MapAction {
             VolumeIdentity.of(call.fs(), name, !readOnly),
             directory.getFileName() + "-" + UUID.randomUUID().toString().substring(0, 8),
             chosen,
-            group);
+            set);
     try {
       serve(mapping);
       // Another host may have passed the first check at the same time.
-      requireOnlyWriter(group, Duration.ZERO);
+      requireOnlyWriter(set, Duration.ZERO);
       return mapping;
     } catch (IOException | RuntimeException e) {
       mapping.remove(true);
@@ -220,7 +218,7 @@ public final class MapAction {
    * What mappings must have in common to share their processes. Without a scope of their own, those
    * end with the service that has started them.
    */
-  private List<String> groupKey() throws IOException, InterruptedException {
+  private List<String> setKey() throws IOException, InterruptedException {
     List<String> key = new ArrayList<>(settings.arguments());
     key.add(in.has("log") ? MappingProcesses.logFile(in).toString() : "");
     key.add(System.getProperty("java.class.path"));
@@ -230,7 +228,7 @@ public final class MapAction {
   }
 
   private void serve(Mapping mapping) throws UsageException, IOException, InterruptedException {
-    MappingGroup group = mapping.group();
+    MappingSet set = mapping.set();
     if (mapping.hasOwnProcesses() && in.has("foreground")) {
       if (in.has("log")) {
         Logs.toFile(Logs.prepareFile(MappingProcesses.logFile(in)));
@@ -239,16 +237,16 @@ public final class MapAction {
       }
       mapping.save();
       MappingProcesses.saveSettings(mapping, in);
-      foreground = new GroupSupervisor(group, settings);
+      foreground = new MappingSetSupervisor(set, settings);
       foreground.serve(mapping);
       return;
     }
-    try (MappingLock _ = mapping.hasOwnProcesses() ? null : MappingLock.of(group.directory())) {
+    try (MappingLock _ = mapping.hasOwnProcesses() ? null : MappingLock.of(set.directory())) {
       mapping.save();
       MappingProcesses.saveSettings(mapping, in);
-      MappingProcesses.requireSupervisor(group, in.terminal());
+      MappingProcesses.requireSupervisor(set, in.terminal());
     }
-    group.send(MappingGroup.Request.SERVE, mapping);
+    set.send(MappingSet.Request.SERVE, mapping);
   }
 
   private LocalDevice.Driver chooseDriver() throws FailedException, InterruptedException {
@@ -263,7 +261,7 @@ public final class MapAction {
   }
 
   /** Without this check, a second writer would learn of the first only from I/O errors. */
-  private void requireMappable(MappingGroup group) throws UsageException, IOException {
+  private void requireMappable(MappingSet set) throws UsageException, IOException {
     VolumeInfo info = call.volumes().info(name);
     if (info.sizeBytes() % LocalDevice.SECTOR_BYTES != 0) {
       long rounded =
@@ -277,14 +275,13 @@ public final class MapAction {
               + rounded
               + "' first");
     }
-    requireOnlyWriter(group, WRITER_WAIT);
+    requireOnlyWriter(set, WRITER_WAIT);
   }
 
-  private void requireOnlyWriter(MappingGroup group, Duration wait)
-      throws UsageException, IOException {
+  private void requireOnlyWriter(MappingSet set, Duration wait) throws UsageException, IOException {
     Deadline deadline = new Deadline(RealWorld.INSTANCE, wait);
     while (!readOnly) {
-      Optional<String> writer = otherWriter(call.volumes().info(name), group);
+      Optional<String> writer = otherWriter(call.volumes().info(name), set);
       if (writer.isEmpty()) {
         return;
       }
@@ -300,7 +297,7 @@ public final class MapAction {
   }
 
   /** Finds another writer. A writable mapping counts even without a lease, due to its cache. */
-  private Optional<String> otherWriter(VolumeInfo info, MappingGroup group) {
+  private Optional<String> otherWriter(VolumeInfo info, MappingSet set) {
     List<String> sharers =
         info.clients().stream()
             .filter(client ->
@@ -312,9 +309,9 @@ public final class MapAction {
         info.clients().stream()
             .filter(client -> !client.readOnly())
             .map(VolumeInfo.Client::gateway)
-            .filter(MappingGroup::isPrivateGateway);
+            .filter(MappingSet::isPrivateGateway);
     return Stream.concat(Stream.ofNullable(info.servedBy()), mappings)
-        .filter(gateway -> !gateway.contains(group.name()) && !sharers.contains(gateway))
+        .filter(gateway -> !gateway.contains(set.name()) && !sharers.contains(gateway))
         .findFirst();
   }
 

@@ -77,7 +77,7 @@ public final class MappedDevices {
     static Row of(Mapping mapping) throws IOException {
       Optional<LocalDevice> device = mapping.device();
       Long pid = mapping.supervisor().process().map(ProcessHandle::pid).orElse(null);
-      Long gatewayPid = mapping.group().gateway().process().map(ProcessHandle::pid).orElse(null);
+      Long gatewayPid = mapping.set().gateway().process().map(ProcessHandle::pid).orElse(null);
       String state =
           pid == null
               ? "stopped"
@@ -124,14 +124,14 @@ public final class MappedDevices {
     }
   }
 
-  /** A group that does not start keeps no other from starting. */
+  /** A mapping set that does not start keeps no other from starting. */
   private static void resume(VolumeCall call) throws IOException, InterruptedException {
     MapAction.requireRoot();
     List<String> failures = new ArrayList<>();
     for (Mapping mapping : Mapping.all(Mapping.root(call.terminal()))) {
-      try (MappingLock _ = MappingLock.of(mapping.group().directory())) {
+      try (MappingLock _ = MappingLock.of(mapping.set().directory())) {
         if (mapping.isCurrent() && mapping.hasNbdDevice()) {
-          MappingProcesses.requireSupervisor(mapping.group(), call.terminal());
+          MappingProcesses.requireSupervisor(mapping.set(), call.terminal());
         }
       } catch (IOException e) {
         failures.add(mapping.volume() + " (" + Program.explain(e) + ")");

@@ -49,7 +49,7 @@ record Mapping(
     String identity,
     String label,
     LocalDevice.Driver driver,
-    MappingGroup group) {
+    MappingSet set) {
   private static final String ROOT_VARIABLE = "ASHLAR_MAPPINGS";
   private static final String DEFAULT_ROOT = "/run/ashlar-mappings";
   private static final String FILE = "mapping.properties";
@@ -109,11 +109,11 @@ record Mapping(
             saved.getProperty("label", name),
             // Of a record without a driver, only an NBD device can be resumed.
             LocalDevice.Driver.valueOf(saved.getProperty("driver", "NBD")),
-            new MappingGroup(directory.resolveSibling(saved.getProperty("group", name)))));
+            new MappingSet(directory.resolveSibling(saved.getProperty("group", name)))));
   }
 
   void save() throws IOException {
-    group.create();
+    set.create();
     Files.createDirectories(directory);
     Files.createDirectories(
         mountPoint(),
@@ -127,7 +127,7 @@ record Mapping(
     saved.setProperty("identity", identity);
     saved.setProperty("label", label);
     saved.setProperty("driver", driver.name());
-    saved.setProperty("group", group.name());
+    saved.setProperty("group", set.name());
     StringWriter text = new StringWriter();
     saved.store(text, null);
     AtomicFile.replace(directory.resolve(FILE), text.toString().getBytes(StandardCharsets.UTF_8));
@@ -139,7 +139,7 @@ record Mapping(
   }
 
   boolean hasOwnProcesses() {
-    return group.directory().equals(directory);
+    return set.directory().equals(directory);
   }
 
   /** Whether the device may go on, which includes that the kernel's cache is still valid. */
@@ -152,7 +152,7 @@ record Mapping(
           String current = VolumeIdentity.of(fs, VolumeName.parse(volume), !access.readOnly);
           return access.shared
               ? VolumeIdentity.continuesShared(identity, current)
-              : VolumeIdentity.continues(identity, current, group.gatewaySocket());
+              : VolumeIdentity.continues(identity, current, set.gatewaySocket());
         },
         false,
         ErrorCode.NOT_FOUND);
@@ -172,16 +172,16 @@ record Mapping(
   }
 
   /**
-   * Names the group's supervisor while that serves this mapping. Release 0.4.0 must not kill a
-   * shared one.
+   * Names the mapping set's supervisor while that serves this mapping. Release 0.4.0 must not kill
+   * a shared one.
    */
   PidFile supervisor() {
-    return hasOwnProcesses() ? group.supervisor() : new PidFile(directory.resolve("served.pid"));
+    return hasOwnProcesses() ? set.supervisor() : new PidFile(directory.resolve("served.pid"));
   }
 
   /**
-   * Removes the device, the record and, after the group's last mapping, its processes; or as much
-   * of them as is left. Needs the lock.
+   * Removes the device, the record and, after the mapping set's last mapping, its processes; or as
+   * much of them as is left. Needs the lock.
    */
   void remove(boolean force) throws IOException, InterruptedException {
     if (force) {
@@ -202,14 +202,14 @@ record Mapping(
       mount.get().unmount(true);
     }
     if (hasOwnProcesses()) {
-      group.stop();
+      set.stop();
       LocalFiles.delete(directory);
       return;
     }
-    try (MappingLock _ = MappingLock.of(group.directory())) {
-      if (group.mappings().stream().allMatch(this::equals)) {
-        group.stop();
-        LocalFiles.delete(group.directory());
+    try (MappingLock _ = MappingLock.of(set.directory())) {
+      if (set.mappings().stream().allMatch(this::equals)) {
+        set.stop();
+        LocalFiles.delete(set.directory());
       }
       LocalFiles.delete(directory);
     }
@@ -217,10 +217,10 @@ record Mapping(
 
   private void stopServing() throws IOException, InterruptedException {
     if (hasOwnProcesses()) {
-      MappingGroup.stop(supervisor(), Duration.ZERO);
+      MappingSet.stop(supervisor(), Duration.ZERO);
     } else if (supervisor().process().isPresent()) {
       try {
-        group.send(MappingGroup.Request.STOP, this);
+        set.send(MappingSet.Request.STOP, this);
       } catch (IOException e) {
         if (!Deadline.await(DETACH_TIMEOUT, () -> supervisor().process().isEmpty())) {
           throw e;

@@ -20,22 +20,22 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** Exports the mappings of a group by their labels. */
+/** Exports the mappings of a set by their labels. */
 final class MappingExports implements Exports {
   /** How other hosts recognise a mapping that takes turns in the list of clients. */
   static final String SHARED_CLIENT = " (shared)";
 
   private static final Duration EARLIER_CONNECTION_TIMEOUT = Duration.ofMinutes(1);
 
-  private final MappingGroup group;
+  private final MappingSet set;
   private final AshlarFileSystem fs;
   private final VolumeHost host;
 
   /** The directories of the mappings that have a connection. */
   private final Set<Path> connected = ConcurrentHashMap.newKeySet();
 
-  MappingExports(MappingGroup group, AshlarFileSystem fs, VolumeHost host) {
-    this.group = group;
+  MappingExports(MappingSet set, AshlarFileSystem fs, VolumeHost host) {
+    this.set = set;
     this.fs = fs;
     this.host = host;
   }
@@ -64,7 +64,7 @@ final class MappingExports implements Exports {
   @Override
   public Use open(String name, boolean readOnly, String client) throws AshlarException {
     try {
-      Optional<Mapping> mapping = group.find(name.substring(name.indexOf('/') + 1));
+      Optional<Mapping> mapping = set.find(name.substring(name.indexOf('/') + 1));
       Use use = mapping.isPresent() ? open(mapping.get(), client) : null;
       if (use != null) {
         return use;

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Keeps the gateway process of a group running. Thread-safe. */
+/** Keeps the gateway process of a mapping set running. Thread-safe. */
 final class MappingGateway {
   private static final Logger LOG = LoggerFactory.getLogger(MappingGateway.class);
   private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
@@ -24,13 +24,13 @@ final class MappingGateway {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(10);
   private static final Duration GREETING_TIMEOUT = Duration.ofMinutes(1);
 
-  private final MappingGroup group;
+  private final MappingSet set;
   private final MappingProcesses.Settings settings;
   private boolean started;
   private volatile String lastLine = "";
 
-  MappingGateway(MappingGroup group, MappingProcesses.Settings settings) {
-    this.group = group;
+  MappingGateway(MappingSet set, MappingProcesses.Settings settings) {
+    this.set = set;
     this.settings = settings;
   }
 
@@ -42,7 +42,7 @@ final class MappingGateway {
 
   private Optional<SocketChannel> tryConnect() {
     try {
-      return Optional.of(SocketChannel.open(group.gatewaySocket()));
+      return Optional.of(SocketChannel.open(set.gatewaySocket()));
     } catch (IOException e) {
       return Optional.empty();
     }
@@ -53,14 +53,14 @@ final class MappingGateway {
    * after the repeated write and its successors.
    */
   private SocketChannel restart() throws IOException, InterruptedException {
-    MappingGroup.stop(group.gateway(), Duration.ZERO);
-    Files.deleteIfExists(group.gatewaySocket().getPath());
+    MappingSet.stop(set.gateway(), Duration.ZERO);
+    Files.deleteIfExists(set.gatewaySocket().getPath());
     Process process =
-        new ProcessBuilder(MappingProcesses.gatewayCommand(group, settings))
+        new ProcessBuilder(MappingProcesses.gatewayCommand(set, settings))
             .redirectErrorStream(true)
             .start();
     try {
-      group.gateway().claim(process.pid());
+      set.gateway().claim(process.pid());
       WorkerThread logger = new WorkerThread("gateway-log").start(() -> copyLog(process));
       Deadline deadline = new Deadline(RealWorld.INSTANCE, START_TIMEOUT);
       while (!process.waitFor(POLL)) {
@@ -88,8 +88,8 @@ final class MappingGateway {
   /** I/O may wait for the cluster without a limit, so its delay says nothing about the gateway. */
   private void killIfFrozen(Process process) throws InterruptedException {
     while (!process.waitFor(CHECK_INTERVAL)) {
-      try (SocketChannel socket = SocketChannel.open(group.gatewaySocket())) {
-        MappingGroup.within(GREETING_TIMEOUT, () -> socket.read(ByteBuffer.allocate(1)));
+      try (SocketChannel socket = SocketChannel.open(set.gatewaySocket())) {
+        MappingSet.within(GREETING_TIMEOUT, () -> socket.read(ByteBuffer.allocate(1)));
       } catch (TimeoutException e) {
         LOG.warn("Killing gateway {}, which does not answer", process.pid());
         process.destroyForcibly();

@@ -15,8 +15,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Excludes other processes and threads from the directory of a mapping or of a group. It is one
- * byte of a file beside them. A mapping's lock is taken before its group's.
+ * Excludes other processes and threads from the directory of a mapping or of a set. It is one byte
+ * of a file beside them. A mapping's lock is taken before its set's.
  */
 final class MappingLock implements AutoCloseable {
 

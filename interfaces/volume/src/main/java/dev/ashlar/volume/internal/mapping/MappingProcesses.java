@@ -36,7 +36,7 @@ import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
-/** The hidden commands that run the two processes of a {@link MappingGroup}. */
+/** The hidden commands that run the two processes of a {@link MappingSet}. */
 public final class MappingProcesses {
   private static final String SUPERVISOR = "mapping-supervisor";
   private static final String GATEWAY = "mapping-gateway";
@@ -63,7 +63,7 @@ public final class MappingProcesses {
   private static final JavaCommand.Memory GATEWAY_MEMORY = new JavaCommand.Memory(1024, 32, 1024);
 
   /**
-   * What the mappings of a group have in common.
+   * What the mappings of a set have in common.
    *
    * @param credentials an absolute path, or empty for none
    */
@@ -112,11 +112,11 @@ public final class MappingProcesses {
   }
 
   /**
-   * Records the settings of a group. One that is shared keeps those of its first mapping, whichever
-   * command restarts it. Needs the group's lock.
+   * Records the settings of a mapping set. One that is shared keeps those of its first mapping,
+   * whichever command restarts it. Needs the mapping set's lock.
    */
   static void saveSettings(Mapping mapping, Invocation in) throws UsageException, IOException {
-    Path file = mapping.group().settingsFile();
+    Path file = mapping.set().settingsFile();
     if (mapping.hasOwnProcesses() || !Files.exists(file)) {
       List<String> values = new ArrayList<>(Settings.of(in).arguments());
       values.add(logFile(in).toString());
@@ -125,17 +125,18 @@ public final class MappingProcesses {
   }
 
   /**
-   * Starts the group's supervisor with its saved settings, unless it runs. Needs the group's lock.
+   * Starts the mapping set's supervisor with its saved settings, unless it runs. Needs the mapping
+   * set's lock.
    */
-  static void requireSupervisor(MappingGroup group, Terminal terminal)
+  static void requireSupervisor(MappingSet set, Terminal terminal)
       throws IOException, InterruptedException {
-    if (group.supervisor().process().isPresent()) {
+    if (set.supervisor().process().isPresent()) {
       return;
     }
-    List<String> saved = List.of(Files.readString(group.settingsFile()).split(SEPARATOR, -1));
+    List<String> saved = List.of(Files.readString(set.settingsFile()).split(SEPARATOR, -1));
     Settings.parse(saved).requireCredentials();
     Path log = Logs.prepareFile(Path.of(saved.getLast()));
-    List<String> arguments = arguments(SUPERVISOR, group, saved);
+    List<String> arguments = arguments(SUPERVISOR, set, saved);
 
     List<String> command =
         withSmallHeaps(JavaCommand.server(JavaCommand.Kind.MASTER, SUPERVISOR_MEMORY, arguments));
@@ -145,9 +146,9 @@ public final class MappingProcesses {
     }
   }
 
-  static List<String> gatewayCommand(MappingGroup group, Settings settings) {
+  static List<String> gatewayCommand(MappingSet set, Settings settings) {
     return withSmallHeaps(
-        JavaCommand.gateway(GATEWAY_MEMORY, arguments(GATEWAY, group, settings.arguments())));
+        JavaCommand.gateway(GATEWAY_MEMORY, arguments(GATEWAY, set, settings.arguments())));
   }
 
   /** Makes glibc return freed buffers to the system, as bin/ashlar does for other gateways. */
@@ -158,22 +159,22 @@ public final class MappingProcesses {
         .toList();
   }
 
-  private static List<String> arguments(String command, MappingGroup group, List<String> settings) {
-    List<String> arguments = new ArrayList<>(List.of(command, group.directory().toString()));
+  private static List<String> arguments(String command, MappingSet set, List<String> settings) {
+    List<String> arguments = new ArrayList<>(List.of(command, set.directory().toString()));
     arguments.addAll(settings);
     return arguments;
   }
 
   /** Returns the exit code. */
   public static int run(List<String> arguments, Terminal terminal) {
-    MappingGroup group = new MappingGroup(Path.of(arguments.get(1)));
+    MappingSet set = new MappingSet(Path.of(arguments.get(1)));
     Settings settings = Settings.parse(arguments.subList(2, arguments.size()));
     try {
       if (arguments.getFirst().equals(GATEWAY)) {
-        runGateway(group, settings);
+        runGateway(set, settings);
       } else {
         Logs.toFile(Path.of(arguments.get(5)));
-        GroupSupervisor supervisor = new GroupSupervisor(group, settings);
+        MappingSetSupervisor supervisor = new MappingSetSupervisor(set, settings);
         supervisor.listen();
         terminal.out().println(READY);
         terminal.out().flush();
@@ -186,7 +187,7 @@ public final class MappingProcesses {
     }
   }
 
-  private static void runGateway(MappingGroup group, Settings settings)
+  private static void runGateway(MappingSet set, Settings settings)
       throws IOException, InterruptedException {
     Logs.toStandardError();
     ClientConfig config = ClientConfig.of(settings.cluster);
@@ -196,7 +197,7 @@ public final class MappingProcesses {
             settings.loadCredentials());
     String process =
         "ashlar nbd at "
-            + group.gatewaySocket().getPath()
+            + set.gatewaySocket().getPath()
             + " (pid "
             + ProcessHandle.current().pid()
             + ")";
@@ -207,7 +208,7 @@ public final class MappingProcesses {
             true);
     NbdServer server =
         NbdServer.start(
-            group.gatewaySocket(), new MappingExports(group, fs, host), NbdServer.STALL_TIMEOUT);
+            set.gatewaySocket(), new MappingExports(set, fs, host), NbdServer.STALL_TIMEOUT);
     GarbageLimit.start(GATEWAY_MEMORY_BYTES);
     ShutdownHook.await(() -> {
       server.close();

@@ -26,7 +26,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Connects a block device to its group's gateway, and again whenever the connection ends. The
+ * Connects a block device to its mapping set's gateway, and again whenever the connection ends. The
  * gateway answers a write only once it is durable, and the device repeats unanswered requests, so a
  * restart of the gateway loses nothing.
  */

@@ -39,7 +39,7 @@ class ClientShutdownTest {
               "",
               "",
               LocalDevice.Driver.LOOP,
-              new MappingGroup(dir));
+              new MappingSet(dir));
       assertEquals(2, ClientShutdown.users(mounts, List.of(mapping)).size());
 
       mapping.supervisor().claim(supervisor.pid());

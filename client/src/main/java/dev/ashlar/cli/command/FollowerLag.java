@@ -13,7 +13,7 @@ import java.time.Duration;
 import java.util.List;
 
 /** Asks each master itself, because the leader notices only after a while that one has stopped. */
-final class MasterPoll implements AutoCloseable {
+final class FollowerLag implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
   private final RpcClient rpc;
@@ -21,7 +21,7 @@ final class MasterPoll implements AutoCloseable {
   /** The leader's log position at the first poll. A moving target might never be reached. */
   private long target = -1;
 
-  MasterPoll(Invocation in) throws AshlarException {
+  FollowerLag(Invocation in) throws AshlarException {
     rpc = new RpcClient("ashlar", Role.MASTER, CredentialsOption.load(in));
   }
 

@@ -25,11 +25,11 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 
 /**
- * The directory of a supervisor process and its gateway process, which serve a group of mappings. A
- * mapping that runs in the foreground, or that release 0.4.0 made, is a group by itself and has one
- * directory for both.
+ * The directory of a supervisor process and its gateway process, which serve a set of mappings. A
+ * mapping that runs in the foreground, or that release 0.4.0 made, is a mapping set by itself and
+ * has one directory for both.
  */
-record MappingGroup(Path directory) {
+record MappingSet(Path directory) {
   /** The requests to a supervisor. It answers with an empty line, or with an error. */
   enum Request {
     SERVE,
@@ -40,23 +40,23 @@ record MappingGroup(Path directory) {
   private static final Duration SERVE_TIMEOUT = Duration.ofMinutes(6);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
 
-  /** Below the limit of a gateway, because concurrent commands may choose the same group. */
+  /** Below the limit of a gateway, because concurrent commands may choose the same mapping set. */
   private static final int FULL_MAPPINGS = 64;
 
-  /** The first group for a key that is not full. It may not exist yet. */
-  static MappingGroup withRoom(Path root, List<String> key) throws IOException {
-    List<MappingGroup> used = Mapping.all(root).stream().map(Mapping::group).toList();
+  /** The first mapping set for a key that is not full. It may not exist yet. */
+  static MappingSet withRoom(Path root, List<String> key) throws IOException {
+    List<MappingSet> used = Mapping.all(root).stream().map(Mapping::set).toList();
     for (int i = 0; ; i++) {
-      MappingGroup group =
-          new MappingGroup(
+      MappingSet set =
+          new MappingSet(
               Mapping.directory(root, List.of(String.join("\n", key), String.valueOf(i))));
-      if (Collections.frequency(used, group) < FULL_MAPPINGS) {
-        return group;
+      if (Collections.frequency(used, set) < FULL_MAPPINGS) {
+        return set;
       }
     }
   }
 
-  /** Whether the description of a gateway is that of any group, on any host. */
+  /** Whether the description of a gateway is that of any mapping set, on any host. */
   static boolean isPrivateGateway(String gateway) {
     return SOCKET.matcher(gateway).find();
   }
@@ -95,11 +95,11 @@ record MappingGroup(Path directory) {
 
   List<Mapping> mappings() throws IOException {
     return Mapping.all(directory.resolveSibling("")).stream()
-        .filter(mapping -> mapping.group().equals(this))
+        .filter(mapping -> mapping.set().equals(this))
         .toList();
   }
 
-  /** The mapping of this group that has a label, unless it has been removed. */
+  /** The mapping of this set that has a label, unless it has been removed. */
   Optional<Mapping> find(String label) throws IOException {
     return mappings().stream().filter(mapping -> mapping.label().equals(label)).findAny();
   }

@@ -10,11 +10,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lets concurrent writers share one flush. A client sends its next writes right after the replies,
- * so the first writer of a group waits briefly for the others, and then flushes for all of them.
+ * so the first writer of a batch waits briefly for the others, and then flushes for all of them.
  * Thread-safe.
  */
-final class GroupCommit {
-  /** A group stops waiting after this fraction of a flush's duration without a new writer. */
+final class FlushBatcher {
+  /** A batch stops waiting after this fraction of a flush's duration without a new writer. */
   private static final int GAP_DIVISOR = 6;
 
   private static final long MAX_GAP_NS = 6_000_000;
@@ -22,7 +22,7 @@ final class GroupCommit {
   /** The longest wait for an earlier flush, so that the timeouts of an outage do not add up. */
   private static final long MAX_WAIT_NS = 1_000_000_000;
 
-  private final class Group {
+  private final class Batch {
     final long startNs = clock.getAsLong();
     final CompletableFuture<Boolean> flushed = new CompletableFuture<>();
     @Nullable AshlarException failure;
@@ -33,54 +33,54 @@ final class GroupCommit {
   private final LongSupplier clock;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
-  private final GroupSize size = new GroupSize();
-  private @Nullable Group open;
+  private final FlushBatchSize size = new FlushBatchSize();
+  private @Nullable Batch open;
   private int flushingWriters;
   private long lastEventNs;
 
   /** A moving average. */
   private long flushNs;
 
-  GroupCommit(Calls.Action<AshlarException> flush, LongSupplier clock) {
+  FlushBatcher(Calls.Action<AshlarException> flush, LongSupplier clock) {
     this.flush = flush;
     this.clock = clock;
   }
 
   /** Returns after a flush that began after the call. */
   void flush() throws AshlarException {
-    Group group;
+    Batch batch;
     boolean leads;
     lock.lock();
     try {
       leads = open == null;
-      group = open == null ? new Group() : open;
-      open = group;
+      batch = open == null ? new Batch() : open;
+      open = batch;
       lastEventNs = clock.getAsLong();
-      size.observe(++group.writers + flushingWriters);
+      size.observe(++batch.writers + flushingWriters);
       if (leads) {
-        gather(group);
-      } else if (group.writers >= size.wanted()) {
+        gather(batch);
+      } else if (batch.writers >= size.wanted()) {
         changed.signal();
       }
     } finally {
       lock.unlock();
     }
     if (leads) {
-      lead(group);
-    } else if (!group.flushed.join()) { // bounded by the timeout of the leader's flush
-      if (group.failure != null) {
-        throw group.failure;
+      lead(batch);
+    } else if (!batch.flushed.join()) { // bounded by the timeout of the leader's flush
+      if (batch.failure != null) {
+        throw batch.failure;
       }
       flush.run(); // the leader's thread has failed, not the device
     }
   }
 
-  private void gather(Group group) {
+  private void gather(Batch batch) {
     try {
       long gapNs = Math.min(flushNs / GAP_DIVISOR, MAX_GAP_NS);
-      while (group.writers < size.wanted()) {
+      while (batch.writers < size.wanted()) {
         long leftNs =
-            (flushingWriters > 0 ? group.startNs + MAX_WAIT_NS : lastEventNs + gapNs)
+            (flushingWriters > 0 ? batch.startNs + MAX_WAIT_NS : lastEventNs + gapNs)
                 - clock.getAsLong();
         if (leftNs <= 0) {
           break;
@@ -92,30 +92,30 @@ final class GroupCommit {
     }
     open = null;
     size.closed();
-    flushingWriters += group.writers;
+    flushingWriters += batch.writers;
   }
 
-  private void lead(Group group) throws AshlarException {
+  private void lead(Batch batch) throws AshlarException {
     long startNs = clock.getAsLong();
     boolean flushed = false;
     try {
       flush.run();
       flushed = true;
     } catch (AshlarException e) {
-      group.failure = Thread.currentThread().isInterrupted() ? null : e;
+      batch.failure = Thread.currentThread().isInterrupted() ? null : e;
       throw e;
     } finally {
       lock.lock();
       try {
         lastEventNs = clock.getAsLong();
         flushNs += (lastEventNs - startNs - flushNs) / 4;
-        flushingWriters -= group.writers;
-        size.committed(group.writers, lastEventNs);
+        flushingWriters -= batch.writers;
+        size.committed(batch.writers, lastEventNs);
         changed.signal();
       } finally {
         lock.unlock();
       }
-      group.flushed.complete(flushed);
+      batch.flushed.complete(flushed);
     }
   }
 }

@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Decides how many of the concurrent writers share a commit. One group of all writers is best where
- * every commit costs seeks. Two groups that take turns are best where one can use the network or
+ * Decides how many of the concurrent writers share a commit. One batch of all writers is best where
+ * every commit costs seeks. Two batches that take turns are best where one can use the network or
  * the CPU while the other commits. Occasional trials show which has the higher throughput. Not
  * thread-safe.
  */
-final class GroupSize {
+final class FlushBatchSize {
   private static final int COMMITS_PER_PERIOD = 12;
 
   /** A change is soon tried again, because other work may have slowed the periods before it. */
@@ -18,12 +18,12 @@ final class GroupSize {
 
   private static final int MAX_PERIODS_BETWEEN_TRIALS = 32;
 
-  /** Two groups are usually faster, so a short stream is spared the trial. */
+  /** The first trial of a single batch is late, because two batches are usually faster. */
   private static final int PERIODS_BEFORE_FIRST_TRIAL = 4;
 
   private record Commit(int writers, long endNs) {}
 
-  // The most concurrent writers while the current group gathered, and the one before it.
+  // The most concurrent writers while the current batch gathered, and the one before it.
   private int peak;
   private int previousPeak;
 
@@ -49,18 +49,19 @@ final class GroupSize {
     return Math.ceilDiv(Math.max(peak, previousPeak), halves && hasCommitted ? 2 : 1);
   }
 
-  /** Notes that a group takes no more writers. */
+  /** Notes that a batch takes no more writers. */
   void closed() {
     previousPeak = peak;
     peak = 0;
   }
 
   /** Notes the end of a commit. */
-  void committed(int groupSize, long nowNs) {
+  void committed(int batchSize, long nowNs) {
     hasCommitted = true; // the number of writers is known now
-    period.add(new Commit(groupSize, nowNs));
+    period.add(new Commit(batchSize, nowNs));
     if (period.size() == COMMITS_PER_PERIOD) {
-      // Pairs, because two groups take unequal turns. The median, so that a stall decides nothing.
+      // Each sample spans two commits, because the two batches may differ in size.
+      // The median ignores a single stall.
       long[] perWriteNs =
           IntStream.range(2, COMMITS_PER_PERIOD)
               .mapToLong(i ->
@@ -79,7 +80,8 @@ final class GroupSize {
       halves ^= periods == periodsBetweenTrials;
       return;
     }
-    // Two groups win a close trial: they lose less time to late writers, which the median hides.
+    // If the times are within 3 %, two batches are chosen. They lose less time to late writers,
+    // and the median does not show that loss.
     boolean trialWon = halves ? medianNs * 31 / 32 < usualNs : medianNs < usualNs * 31 / 32;
     halves ^= !trialWon;
     periodsBetweenTrials =

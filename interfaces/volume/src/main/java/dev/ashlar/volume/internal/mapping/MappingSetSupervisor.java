@@ -31,29 +31,27 @@ import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Runs a {@link MappingSupervisor} for each mapping of a group, all in this process. Thread-safe.
- */
-final class GroupSupervisor {
-  private static final Logger LOG = LoggerFactory.getLogger(GroupSupervisor.class);
+/** Runs a {@link MappingSupervisor} for each mapping of a set, all in this process. Thread-safe. */
+final class MappingSetSupervisor {
+  private static final Logger LOG = LoggerFactory.getLogger(MappingSetSupervisor.class);
   private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(1);
   private static final Duration ACCEPT_RETRY = Duration.ofSeconds(1);
 
-  /** More than a group has mappings. Further requests wait in the socket's backlog. */
+  /** More than a mapping set has mappings. Further requests wait in the socket's backlog. */
   private static final int MAX_REQUESTS = 256;
 
-  private final MappingGroup group;
+  private final MappingSet set;
   private final Duration ioTimeout;
   private final MappingGateway gateway;
   private final Map<String, MappingSupervisor> byLabel = new ConcurrentHashMap<>();
   private final Semaphore requests = new Semaphore(MAX_REQUESTS);
   private final CountDownLatch ended = new CountDownLatch(1);
 
-  GroupSupervisor(MappingGroup group, MappingProcesses.Settings settings) throws IOException {
-    this.group = group;
+  MappingSetSupervisor(MappingSet set, MappingProcesses.Settings settings) throws IOException {
+    this.set = set;
     ioTimeout = settings.ioTimeout();
-    gateway = new MappingGateway(group, settings);
-    group.supervisor().claim();
+    gateway = new MappingGateway(set, settings);
+    set.supervisor().claim();
     ShutdownHook.onStop(this::terminate);
     ShutdownHook.install();
     GarbageLimit.start(0);
@@ -61,10 +59,10 @@ final class GroupSupervisor {
 
   /** Takes requests, and resumes the NBD devices of a supervisor that has died. */
   void listen() throws IOException, InterruptedException {
-    Files.deleteIfExists(group.supervisorSocket().getPath());
+    Files.deleteIfExists(set.supervisorSocket().getPath());
     ServerSocketChannel listener =
-        ServerSocketChannel.open(StandardProtocolFamily.UNIX).bind(group.supervisorSocket());
-    for (Mapping mapping : group.mappings()) {
+        ServerSocketChannel.open(StandardProtocolFamily.UNIX).bind(set.supervisorSocket());
+    for (Mapping mapping : set.mappings()) {
       if (mapping.hasNbdDevice()) {
 
         serve(mapping);
@@ -90,8 +88,8 @@ final class GroupSupervisor {
     try (socket) {
       String error = "";
       try {
-        String[] words = MappingGroup.readLine(socket, REQUEST_TIMEOUT).split(" ", 2);
-        perform(MappingGroup.Request.valueOf(words[0]), words[1]);
+        String[] words = MappingSet.readLine(socket, REQUEST_TIMEOUT).split(" ", 2);
+        perform(MappingSet.Request.valueOf(words[0]), words[1]);
       } catch (IOException | InterruptedException | TimeoutException | RuntimeException e) {
         error = Program.explain(e).replace('\n', ' ');
       }
@@ -103,13 +101,12 @@ final class GroupSupervisor {
     }
   }
 
-  private void perform(MappingGroup.Request request, String label)
+  private void perform(MappingSet.Request request, String label)
       throws IOException, InterruptedException {
     MappingSupervisor running = byLabel.get(label);
-    if (request == MappingGroup.Request.SERVE && running == null) {
-      serve(
-          group.find(label).orElseThrow(() -> new FailedException("The mapping has been removed")));
-    } else if (request == MappingGroup.Request.STOP && running != null) {
+    if (request == MappingSet.Request.SERVE && running == null) {
+      serve(set.find(label).orElseThrow(() -> new FailedException("The mapping has been removed")));
+    } else if (request == MappingSet.Request.STOP && running != null) {
       running.disconnect();
     }
   }
@@ -133,7 +130,7 @@ final class GroupSupervisor {
     byLabel.remove(mapping.label());
     try {
       if (mapping.hasOwnProcesses()
-          || !group.supervisor().process().equals(Optional.of(ProcessHandle.current()))) {
+          || !set.supervisor().process().equals(Optional.of(ProcessHandle.current()))) {
         ended.countDown();
       }
     } catch (IOException e) {
@@ -141,7 +138,9 @@ final class GroupSupervisor {
     }
   }
 
-  /** Waits until the group has been removed, or its only mapping cannot be served any longer. */
+  /**
+   * Waits until the mapping set has been removed, or its only mapping cannot be served any longer.
+   */
   void awaitEnd() throws InterruptedException {
     ended.await();
   }

@@ -14,12 +14,12 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class MappingGroupTest {
+class MappingSetTest {
   @Test
-  void fullGroupIsFollowedByAnother(@TempDir Path root) throws IOException {
-    Map<MappingGroup, Integer> sizes = new LinkedHashMap<>();
+  void fullSetIsFollowedByAnother(@TempDir Path root) throws IOException {
+    Map<MappingSet, Integer> sizes = new LinkedHashMap<>();
     for (int i = 0; i < 100; i++) {
-      MappingGroup group = MappingGroup.withRoom(root, List.of("key"));
+      MappingSet set = MappingSet.withRoom(root, List.of("key"));
       String name = "v" + i;
       new Mapping(
               root.resolve(name),
@@ -29,9 +29,9 @@ class MappingGroupTest {
               "",
               name,
               LocalDevice.Driver.LOOP,
-              group)
+              set)
           .save();
-      sizes.merge(group, 1, Integer::sum);
+      sizes.merge(set, 1, Integer::sum);
     }
     assertEquals(List.of(64, 36), List.copyOf(sizes.values()));
   }
@@ -39,14 +39,14 @@ class MappingGroupTest {
   @Test
   void supervisorDoesNotStartAfterItsCredentialsHaveMoved(@TempDir Path directory)
       throws IOException {
-    MappingGroup group = new MappingGroup(directory);
-    Files.createDirectories(group.settingsFile().getParent());
+    MappingSet set = new MappingSet(directory);
+    Files.createDirectories(set.settingsFile().getParent());
     String moved = directory.resolve("moved").toString();
     Files.writeString(
-        group.settingsFile(), String.join("\0", "127.0.0.1:1", moved, "PT1M", directory + "/log"));
+        set.settingsFile(), String.join("\0", "127.0.0.1:1", moved, "PT1M", directory + "/log"));
 
     String message =
-        assertThrows(IOException.class, () -> MappingProcesses.requireSupervisor(group, null))
+        assertThrows(IOException.class, () -> MappingProcesses.requireSupervisor(set, null))
             .getMessage();
     assertTrue(message.contains("need valid credentials in " + moved), message);
   }

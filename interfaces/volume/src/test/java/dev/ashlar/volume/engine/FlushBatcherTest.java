@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
-final class GroupCommitTest {
+final class FlushBatcherTest {
   private final AtomicInteger flushes = new AtomicInteger();
   private final Semaphore flushing = new Semaphore(0);
   private final Semaphore gate = new Semaphore(0);
@@ -33,7 +33,7 @@ final class GroupCommitTest {
 
   private volatile boolean failing;
   private long nowNs;
-  private final GroupCommit commits = new GroupCommit(this::flush, this::frozenClock);
+  private final FlushBatcher commits = new FlushBatcher(this::flush, this::frozenClock);
 
   private record Writer(Thread thread, FutureTask<Boolean> isDurable) {
     ErrorCode failure() {
@@ -129,7 +129,8 @@ final class GroupCommitTest {
    * Runs the commits of eight writers, with occasional stalls. Returns the mean time per write
    * without the stalls.
    */
-  private double timePerWrite(GroupSize size, long inFullBatchNs, long inHalfBatchNs, int commits) {
+  private double timePerWrite(
+      FlushBatchSize size, long inFullBatchNs, long inHalfBatchNs, int commits) {
     long writes = 0;
     long totalNs = 0;
     for (int i = 0; i < commits; i++) {
@@ -147,14 +148,14 @@ final class GroupCommitTest {
 
   @Test
   void batchSizeFollowsTheHigherThroughputDespiteStalls() {
-    GroupSize size = new GroupSize();
+    FlushBatchSize size = new FlushBatchSize();
     assertEquals(100, timePerWrite(size, 100, 200, 2_000), 10);
     assertEquals(100, timePerWrite(size, 150, 100, 10_000), 10, "after the disks have changed");
   }
 
   @Test
   void batchSizeRecoversFromATrialThatRanInAQuietMoment() {
-    GroupSize size = new GroupSize();
+    FlushBatchSize size = new FlushBatchSize();
     do {
       var _ = timePerWrite(size, 200, 100, 2);
       size.observe(8);
@@ -165,14 +166,14 @@ final class GroupCommitTest {
 
   @Test
   void streamSplitsItsWritersAfterItsFirstCommit() {
-    GroupSize size = new GroupSize();
+    FlushBatchSize size = new FlushBatchSize();
     var _ = timePerWrite(size, 100, 100, 1);
     assertEquals(4, size.wanted());
   }
 
   @Test
   void singleWriterWaitsForNoOther() {
-    GroupSize size = new GroupSize();
+    FlushBatchSize size = new FlushBatchSize();
     size.observe(8);
     size.closed();
     size.observe(1);
@@ -183,7 +184,7 @@ final class GroupCommitTest {
 
   @Test
   void batchesThatEndTogetherKeepTheirSize() {
-    GroupSize size = new GroupSize();
+    FlushBatchSize size = new FlushBatchSize();
     size.observe(4);
     size.closed();
     size.observe(8);

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A stalled client keeps its buffers, so callers never wait for this pool. An export gets
  * buffers only while it holds no more than remain free, which leaves some for the others.
  */
-final class BufferPool {
+final class ExportBuffers {
   private final List<SizeClass> classes;
 
   private static final class SizeClass {
@@ -31,7 +31,7 @@ final class BufferPool {
   }
 
   /** Uses at most 65 % of a gateway's {@code --memory}, in addition to it. */
-  BufferPool(long memoryBytes) {
+  ExportBuffers(long memoryBytes) {
     classes =
         List.of(
             new SizeClass(16 << 10, memoryBytes / 20),
