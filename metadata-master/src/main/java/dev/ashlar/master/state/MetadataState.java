@@ -143,7 +143,8 @@ public final class MetadataState {
   /** Applies a client's command that is known not to be a retry. */
   static Message applyClientCommand(Changes c, long client, Command command) {
     Footprint footprint = Footprints.of(command);
-    if (!ProtectionGuard.admits(c, command, footprint.changed())) {
+    ProtectionGuard.requireAllowed(c, command, footprint.changed());
+    if (ProtectionGuard.isIgnored(c, command)) {
       return new MasterReply.Done();
     }
     LeaseTable leases = new LeaseTable(c);

@@ -132,10 +132,10 @@ public final class ObjectLocks {
     LockClock clock = LockClock.of(c);
     long nowMs = c.nowNs() / 1_000_000;
     if (requested.mode() == Mode.NONE && fallback.mode() != Mode.NONE) {
-      LockTerm term = LockTerm.lasting(clock, nowMs, fallback.termMs());
+      LockTerm term = LockTerm.fromRecentClock(clock, nowMs, fallback.termMs());
       store(c, inode, new ObjectLock(fallback.mode(), term.dateMs(), requested.legalHold()), term);
     } else if (!requested.equals(ObjectLock.NONE)) {
-      store(c, inode, requested, LockTerm.until(clock, nowMs, requested.untilMs()));
+      store(c, inode, requested, LockTerm.untilDate(clock, nowMs, requested.untilMs()));
     }
   }
 
@@ -146,7 +146,7 @@ public final class ObjectLocks {
     ObjectLock lock =
         new ObjectLock(m.mode(), m.mode() == Mode.NONE ? 0 : m.untilMs(), old.lock.legalHold());
     requireValid(lock);
-    LockTerm term = LockTerm.until(LockClock.of(c), c.nowNs() / 1_000_000, lock.untilMs());
+    LockTerm term = LockTerm.untilDate(LockClock.of(c), c.nowNs() / 1_000_000, lock.untilMs());
     if (lock.mode() == old.lock.mode() && lock.untilMs() >= old.lock.untilMs()) {
       term = term.extendedTo(old.term);
     } else {

@@ -56,7 +56,7 @@ public record ProtectionCommands(Changes c) {
                 + " snapshots locks no more: remove some first");
       }
     }
-    LockTerm term = LockTerm.starting(LockClock.advance(c, now), termMs);
+    LockTerm term = LockTerm.fromCurrentClock(LockClock.advance(c, now), termMs);
     LockTerm old = row.lock();
     if (old != null && term.dateMs() < old.dateMs() && term.maxRunningMs() < old.maxRunningMs()) {
       throw ProtectionGuard.locked(c, target, old, "a lock can only be extended");

@@ -32,7 +32,19 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
 
-/** Enforces the locks and holds of snapshots and objects against every command, even an admin's. */
+/**
+ * Enforces the locks and holds of snapshots and objects against every command, even an admin's.
+ * Each {@code require} method throws a {@link Refusal}, and no method changes anything.
+ *
+ * <ul>
+ *   <li>{@link #requireAllowed} runs before each client command, and guards the inodes that the
+ *       command names.
+ *   <li>A command that finds its files by name calls {@link #requireChangeable} or {@link
+ *       #requireMovable} for each directory entry.
+ *   <li>The removal of a snapshot calls {@link #requireRemovable}, and a change of policy calls
+ *       {@link #requireLowerParityAllowed}.
+ * </ul>
+ */
 @NullMarked
 public final class ProtectionGuard {
   private static final int PAGE = 64;
@@ -79,31 +91,51 @@ public final class ProtectionGuard {
   }
 
   /**
-   * Refuses a command that changes a locked object or a volume's locked snapshot. Returns false for
-   * one that is to be ignored instead: gateways list their clients on every snapshot that they
-   * serve, and fail if they cannot.
+   * Refuses a command that would change a locked object or a volume's locked snapshot.
+   *
+   * @param changed the inodes that the command changes
    */
-  public static boolean admits(Tables t, Command command, List<Long> changed) {
+  public static void requireAllowed(Tables t, Command command, List<Long> changed) {
     switch (command) {
+      // Holding a file without asking for its write lease only keeps it open.
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
+      // Lifecycle rules may move a locked object. The command itself refuses to lower its parity.
       case ExtentCommand.Transition m when ObjectLocks.isLocked(t, m.change().inode()) -> {}
-      case Command.SetXattr m when m.name().equals(VersionChain.NULL_ID) ->
-          requireNullUnlocked(t, m.inode());
-      case Command.RemoveXattr m when m.name().equals(VersionChain.NULL_ID) ->
-          requireNullUnlocked(t, m.inode());
-      case Command.SetXattr m when isExemptFromLock(t, m.inode(), m.name()) -> {}
-      case Command.RemoveXattr m when isExemptFromLock(t, m.inode(), m.name()) -> {}
-      case Command.SetXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
-        ObjectLocks.requireUnlocked(t, m.inode());
-        return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
-      }
-      case Command.RemoveXattr m when m.name().startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) -> {
-        ObjectLocks.requireUnlocked(t, m.inode());
-        return !ProtectionRow.isLockedFile(t, t.inode(m.inode()));
-      }
+      case Command.SetXattr m -> requireXattrChangeable(t, m.inode(), m.name(), changed);
+      case Command.RemoveXattr m -> requireXattrChangeable(t, m.inode(), m.name(), changed);
       default -> changed.forEach(inode -> requireUnlocked(t, inode));
     }
-    return true;
+  }
+
+  private static void requireXattrChangeable(
+      Tables t, long inode, String xattr, List<Long> changed) {
+    if (xattr.equals(VersionChain.NULL_ID)) {
+      requireNullUnlocked(t, inode);
+    } else if (isClientList(xattr)) {
+      ObjectLocks.requireUnlocked(t, inode); // on a locked snapshot, the change is ignored instead
+    } else if (!isExemptFromLock(t, inode, xattr)) {
+      changed.forEach(each -> requireUnlocked(t, each));
+    }
+  }
+
+  /**
+   * Whether an allowed command succeeds without any effect. NBD gateways list their clients in an
+   * attribute of each snapshot that they serve, and could not serve a locked one if that failed.
+   */
+  public static boolean isIgnored(Tables t, Command command) {
+    return switch (command) {
+      case Command.SetXattr m -> isClientListOfLockedSnapshot(t, m.inode(), m.name());
+      case Command.RemoveXattr m -> isClientListOfLockedSnapshot(t, m.inode(), m.name());
+      default -> false;
+    };
+  }
+
+  private static boolean isClientListOfLockedSnapshot(Tables t, long inode, String xattr) {
+    return isClientList(xattr) && ProtectionRow.isLockedFile(t, t.inode(inode));
+  }
+
+  private static boolean isClientList(String xattr) {
+    return xattr.startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX);
   }
 
   /** A locked null version is found only through an attribute of its directory. */
@@ -185,7 +217,6 @@ public final class ProtectionGuard {
    * Refuses an entry that is a volume's protected snapshot or would hide a directory's locked one.
    */
   public static void requireSnapshotsIntact(Tables t, long parent, String name) {
-
     Target entry = new Target(parent, name);
     if (entry.isOfVolume()) {
       requireRemovable(t, entry);

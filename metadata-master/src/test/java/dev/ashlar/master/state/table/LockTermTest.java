@@ -18,8 +18,15 @@ class LockTermTest {
 
   @Test
   void clockThatIsAheadExtendsADefaultRetentionByATenthAtMost() {
-    LockTerm term = LockTerm.lasting(clock(0, 20_000), 0, 30 * DAY);
+    LockTerm term = LockTerm.fromRecentClock(clock(0, 20_000), 0, 30 * DAY);
     assertFalse(term.hasEnded(clock(29, 0)));
     assertTrue(term.hasEnded(clock(33, 0)));
+  }
+
+  @Test
+  void dateIsKeptWhateverTheAgeOfTheStoredClock() {
+    LockTerm term = LockTerm.untilDate(clock(0, 0), 100 * DAY, 101 * DAY);
+    assertFalse(term.hasEnded(clock(100, 0)));
+    assertTrue(term.hasEnded(clock(101, 0)));
   }
 }
