@@ -1,17 +1,14 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.replication.Restorer;
@@ -180,20 +177,20 @@ class S3LocksTest extends S3Fixture {
     fails("AccessDenied", () -> delete("copy", copy));
   }
 
+  /** {@code ObjectLocksTest} has the passing of time, which needs a manual clock. */
   @Test
-  void lockEndsAtItsDate() throws IOException {
-    String id = putLocked("k", "COMPLIANCE", Instant.now().plusSeconds(6));
-    Instant until =
-        s3.getObjectRetention(b -> b.bucket(bucket).key("k")).retention().retainUntilDate();
-    long top = attr("").inode();
-    InProcessCluster.await(
-        "the lock to end",
-        () ->
-            Calls.orElse(
-                () -> fs.objects("/buckets").versions().delete(top, "k", id, null, false) != null,
-                false,
-                ErrorCode.PERMISSION));
-    assertFalse(Instant.now().isBefore(until.minusSeconds(1)));
+  void versionWhoseDateHasPassedCanBeDeleted() throws IOException {
+    String id = putLocked("k", "GOVERNANCE", tomorrow);
+    fails("AccessDenied", () -> delete("k", id));
+    Instant yesterday = tomorrow.minus(Duration.ofDays(2));
+    fs.objects("/buckets")
+        .versions()
+        .setRetention(
+            attr("k").inode(), ObjectLock.Mode.COMPLIANCE, yesterday.toEpochMilli(), true);
+    assertEquals(
+        yesterday,
+        s3.getObjectRetention(b -> b.bucket(bucket).key("k")).retention().retainUntilDate());
+    delete("k", id);
     fails("NoSuchVersion", () -> get("k", id));
   }
 

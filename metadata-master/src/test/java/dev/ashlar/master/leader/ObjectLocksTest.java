@@ -179,6 +179,17 @@ class ObjectLocksTest {
   }
 
   @Test
+  void deletionSeesTheEndOfALockBeforeTheLeadersNextDuties() throws Exception {
+    defaultRetention(Mode.COMPLIANCE, 1);
+    b.put();
+    String id = b.find("").id();
+    b.nowMs += DAY - 1;
+    assertLocked(() -> b.delete(id));
+    b.nowMs++;
+    b.delete(id);
+  }
+
+  @Test
   void legalHoldOutlastsTheRetention() throws Exception {
     defaultRetention(Mode.GOVERNANCE, 1);
     long inode = b.put();

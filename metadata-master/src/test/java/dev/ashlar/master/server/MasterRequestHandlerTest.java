@@ -28,7 +28,8 @@ import org.junit.jupiter.api.Test;
 final class MasterRequestHandlerTest {
   private static final int MORE_THAN_THREADS = 100;
 
-  private record Request(Message message, CompletableFuture<Message> answer) implements RpcRequest {
+  /** A request whose answer completes a future. */
+  record Request(Message message, CompletableFuture<Message> answer) implements RpcRequest {
     Request(Message message) {
       this(message, new CompletableFuture<>());
     }
