@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.log.Extent;
 import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.chunkserver.store.log.SegmentName;
@@ -15,6 +16,7 @@ import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -174,6 +176,15 @@ class DiskJournalsTest {
     } finally {
       life.end();
     }
+  }
+
+  @Test
+  void indexEntryOfADroppedTailKeepsItsFormat() throws IOException {
+    MemoryStore stored = new MemoryStore();
+    stored.put(new byte[] {'m', 'e'}, HexFormat.of().parseHex("00000000000aae6019fb048f"));
+    stored.commit();
+    BlockIndex index = new BlockIndex(stored);
+    assertEquals(700_000, index.chunkAtDroppedTail(index.committed()));
   }
 
   @Test
