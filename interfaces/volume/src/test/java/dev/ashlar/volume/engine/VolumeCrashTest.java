@@ -25,7 +25,7 @@ import org.junit.jupiter.api.TestFactory;
  * must equal the model after some prefix of the block writes that includes all flushed ones, and
  * with {@link WriteThrough} all acknowledged ones.
  *
- * <p>{@code -Dashlar.volume.seeds=N} runs more seeds.
+ * <p>{@code -Dashlar.seeds=N} runs more seeds.
  */
 final class VolumeCrashTest {
   private static final int BLOCKS = 400;

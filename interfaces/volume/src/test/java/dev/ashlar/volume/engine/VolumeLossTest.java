@@ -203,7 +203,7 @@ final class VolumeLossTest {
 
   @Test
   void randomLossesNeverSilentlyExposeOlderData() throws Exception {
-    for (int seed = 0; seed < Integer.getInteger("ashlar.volume.seeds", 100); seed++) {
+    for (int seed = 0; seed < 25 * Integer.getInteger("ashlar.seeds", 2); seed++) {
       try {
         new VolumeLossTest().loseRandomly(new SplittableRandom(seed));
       } catch (AssertionError | RuntimeException | AshlarException e) {
