@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 
+import java.util.Map;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class DamageTest {
   private static final Duration REPAIR_LIMIT = Duration.ofMinutes(2);
+  private static final Map<String, String> FAST_SCRUB = Map.of("scrub-period", "6s");
 
   private final Random random = Seed.random();
   private LocalCluster cluster;
@@ -79,7 +81,7 @@ class DamageTest {
   /** Uses its own small cluster with a short scrub period. */
   @Test
   void scrubFindsDamageInUnreadData(@TempDir Path dir) throws IOException {
-    try (LocalCluster scrubbed = LocalCluster.start(1, 3, "rs-2-1", "--scrub-period", "6s")) {
+    try (LocalCluster scrubbed = LocalCluster.embedded(3, "rs-2-1", FAST_SCRUB)) {
       Corpus files = Corpus.make(dir.resolve("files"), random, 5, 5 << 20);
       scrubbed.run("put", "-r", files.root().toString(), "/files").mustSucceed();
       flipBits(largestFile(scrubbed.disk(scrubbed.holder("/files/big", 2))), 60);
@@ -92,7 +94,7 @@ class DamageTest {
    */
   @Test
   void replicasDamagedAtDifferentOffsetsRepairEachOther(@TempDir Path dir) throws IOException {
-    try (LocalCluster mirrored = LocalCluster.start(1, 2, "mirror-2", "--scrub-period", "6s")) {
+    try (LocalCluster mirrored = LocalCluster.embedded(2, "mirror-2", FAST_SCRUB)) {
       byte[] content = new byte[5 << 20];
       random.nextBytes(content);
       Path file = Files.write(dir.resolve("file"), content);

@@ -181,7 +181,10 @@ final class LocalCluster implements AutoCloseable {
         new ArrayList<>(List.of("up", "--dir", dir.toString(), "--port", "" + port, "--detach"));
     command.addAll(settings);
     command.addAll(more);
-    return Shell.ashlar(START_LIMIT, command.toArray(String[]::new));
+    // The servers inherit the variable. A third of the CPU time of their start would go to C2.
+    List<String> shell = new ArrayList<>(List.of("env", "JAVA_TOOL_OPTIONS=" + Shell.JVM_FLAGS));
+    shell.addAll(Shell.command(command.toArray(String[]::new)));
+    return Shell.run(START_LIMIT, shell);
   }
 
   void down() {

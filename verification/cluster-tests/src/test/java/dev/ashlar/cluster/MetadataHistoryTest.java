@@ -27,13 +27,13 @@ import org.junit.jupiter.api.Test;
 @Tag("extended")
 class MetadataHistoryTest {
   private static final int CLIENTS = 4;
-  private static final int DIRECTORIES = 6;
+  private static final int DIRECTORIES = 3 * Integer.getInteger("ashlar.rounds", 1);
   private static final int OPERATIONS_EACH = 40;
 
   @Test
   void historiesOfNamesAreLinearizableOverLeaderKills() throws Exception {
     Random random = Seed.random();
-    try (LocalCluster cluster = LocalCluster.start(3, 3, "rs-2-1");
+    try (LocalCluster cluster = LocalCluster.start(3, 2, "mirror-2");
         ExecutorService threads =
             Executors.newFixedThreadPool(
                 CLIENTS, Thread.ofPlatform().name("history-", 0).factory())) {

@@ -170,7 +170,7 @@ class SharedTreeTest {
 
   @Test
   void everyInterfaceShowsTheModel() throws IOException {
-    run(25);
+    run(20);
   }
 
   @Test

@@ -25,6 +25,9 @@ final class Shell {
     }
   }
 
+  /** For processes too short to repay C2, without which the vector kernels are slow. */
+  static final String JVM_FLAGS = "-XX:TieredStopAtLevel=1 -Dashlar.erasure.kernel=scalar";
+
   /** Commands that neither start a process nor keep running, nor change the state of their JVM. */
   private static final Set<String> SHORT_LIVED =
       Set.of(
@@ -69,7 +72,7 @@ final class Shell {
 
   /** The command line of the program. */
   static List<String> command(String... arguments) {
-    String[] flags = {"-XX:TieredStopAtLevel=1", "-Dashlar.erasure.kernel=scalar"};
+    String[] flags = JVM_FLAGS.split(" ", -1);
     List<String> command =
         arguments[0].equals("torture")
             ? JavaProcess.command("dev.ashlar.torture.Main", flags)
