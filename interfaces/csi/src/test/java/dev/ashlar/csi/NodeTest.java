@@ -339,6 +339,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void newPodGetsAVolumeAfterItsProcessesDied() throws IOException {
     VolumeCapability ext4 = Driver.capability("ext4");
     Pod pod = new Pod(a, a.create("died", ext4, BYTES, ""), ext4).start();
@@ -494,6 +495,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void rawDeviceMigratesWhileBothNodesHaveIt() throws IOException {
     repeatsCalls = true;
     VolumeCapability writers = with(RAW, MULTI_NODE_MULTI_WRITER);

@@ -71,6 +71,7 @@ class MountSystemCallsTest {
   }
 
   @Test
+  @Tag("slow")
   void writeBack() throws IOException {
     cluster.run("quota", "rm", "/").mustSucceed(); // nothing is delegated below a quota
     try {

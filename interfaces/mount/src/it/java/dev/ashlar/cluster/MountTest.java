@@ -166,6 +166,7 @@ class MountTest {
   }
 
   @Test
+  @Tag("slow")
   void fioVerifies() {
     rig.sh(
         """
@@ -285,6 +286,7 @@ class MountTest {
   }
 
   @Test
+  @Tag("slow")
   void callsWaitForChunkServers() throws IOException {
     mount("c", "--io-timeout=2s");
     rig.sh("seq 200000 | tee expected >a/stored");

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  * Tests {@code up --busy}, which gives a cluster a snapshot, a quota, a backup pin and an active
  * volume.
  */
-@Tag("extended")
+@Tag("slow")
 class BusyClusterTest {
   @Test
   void busyFlagIsIdempotentAndPersistsAcrossRestarts() throws IOException {

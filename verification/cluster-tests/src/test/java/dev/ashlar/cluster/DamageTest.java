@@ -2,7 +2,6 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 
-import java.util.Map;
 import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
@@ -14,6 +13,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -70,6 +70,7 @@ class DamageTest {
   }
 
   @Test
+  @Tag("slow")
   void aDeletedSegmentIsRepaired(@TempDir Path dir) throws IOException {
     int victim = cluster.holder("/corpus/big", 2);
     Files.delete(largestFile(cluster.disk(victim)));
@@ -111,6 +112,7 @@ class DamageTest {
   }
 
   @Test
+  @Tag("slow")
   void theScrubRepairsParityThatAWriterGotWrong(@TempDir Path dir) throws IOException {
     try (LocalCluster small = LocalCluster.start(1, 4, "rs-2-2");
         FaultyWriter writer = new FaultyWriter(small.address(), random)) {

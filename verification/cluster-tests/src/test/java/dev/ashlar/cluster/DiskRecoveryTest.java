@@ -122,6 +122,7 @@ class DiskRecoveryTest {
   }
 
   @Test
+  @Tag("slow")
   void aLocalClusterBacksItselfUpFollowsSchedulesAndRecoversWhileStopped() throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--backup-every", "2s")) {
       try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
@@ -191,6 +192,7 @@ class DiskRecoveryTest {
   }
 
   @Test
+  @Tag("slow")
   void fullClusterReleasesTheBackupPinAndWarns() throws IOException {
     byte[] content = FixtureFiles.bytes(1, 60 << 20);
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "64m");

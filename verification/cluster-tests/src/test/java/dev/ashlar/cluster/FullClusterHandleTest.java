@@ -70,6 +70,7 @@ class FullClusterHandleTest {
   }
 
   @Test
+  @Tag("slow")
   void narrowDataThatHasFilledItsDisksIsReencoded() throws IOException {
     try (LocalCluster cluster = LocalCluster.startEmpty(1, 3, "rs-2-1", "--capacity", "64m");
         AshlarFileSystem fs =

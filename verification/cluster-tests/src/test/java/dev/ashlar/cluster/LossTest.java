@@ -93,6 +93,7 @@ class LossTest {
   }
 
   @Test
+  @Tag("slow")
   void aDiskDestroyedWhileItsServerIsDownIsRebuilt(@TempDir Path dir) throws IOException {
     int victim = randomServers(1).getFirst();
     cluster.kill("server-" + victim);
@@ -119,6 +120,7 @@ class LossTest {
 
   /** The other servers suffice to serve all data, so {@code up} must start them anyway. */
   @Test
+  @Tag("slow")
   void serverThatCannotStartDoesNotBlockTheOthers(@TempDir Path dir) throws IOException {
     int victim = randomServers(1).getFirst();
     Path identity = cluster.disk(victim).resolve("disk.identity");

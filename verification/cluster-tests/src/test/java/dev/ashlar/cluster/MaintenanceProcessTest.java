@@ -99,6 +99,7 @@ class MaintenanceProcessTest {
   }
 
   @Test
+  @Tag("slow")
   void schedulesContinueWhileTheirProcessIsPausedAndItIsReplaced() throws IOException {
     awaitAllProcesses();
     ProcessHandle paused = process(primary()).orElseThrow();
@@ -114,6 +115,7 @@ class MaintenanceProcessTest {
   }
 
   @Test
+  @Tag("slow")
   void jobsLeaveAPausedLeaderAndItsProcessEndsWithIt() {
     awaitAllProcesses();
     String first = cluster.leader();
@@ -130,6 +132,7 @@ class MaintenanceProcessTest {
   }
 
   @Test
+  @Tag("slow")
   void allProcessesReencodeAfterAnOutage() throws IOException {
     cluster.run("server", "maintenance", "server-3").mustSucceed();
     cluster.kill("server-3");

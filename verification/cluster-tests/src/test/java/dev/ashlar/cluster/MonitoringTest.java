@@ -201,6 +201,7 @@ class MonitoringTest {
   }
 
   @Test
+  @Tag("slow")
   void largeDirectoriesArePaged() throws Exception {
     open("files?path=/many");
     browser.awaitText(".entry", "f100");
@@ -215,6 +216,7 @@ class MonitoringTest {
   }
 
   @Test
+  @Tag("slow")
   void volumesAndLossesAreShown() throws Exception {
     open("volumes");
     browser.awaitText("tbody", "64 MiB");
@@ -228,6 +230,7 @@ class MonitoringTest {
   }
 
   @Test
+  @Tag("slow")
   void snapshotsQuotasAndBackupAgeAreShown() throws Exception {
     open("quotas");
     browser.awaitText("tbody", MARKUP);
@@ -259,6 +262,7 @@ class MonitoringTest {
   }
 
   @Test
+  @Tag("slow")
   void contentPolicyAndHostCheckApply() throws Exception {
     open("overview");
     assertEquals(
@@ -381,6 +385,7 @@ class MonitoringTest {
   }
 
   @Test
+  @Tag("slow")
   void openPageShowsKilledServer() throws Exception {
     open("overview");
     browser.awaitText(".notice", "The cluster is healthy");
@@ -395,6 +400,7 @@ class MonitoringTest {
   }
 
   @Test
+  @Tag("slow")
   void lastMasterExplainsTheLostQuorum() throws Exception {
     open("overview");
     IntStream.range(0, MASTERS)

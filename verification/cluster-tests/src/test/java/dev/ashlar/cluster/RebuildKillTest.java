@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
  * CONSISTENCY.md). The cluster uses rs-3-2 on seven servers, and the rebuild is throttled so that
  * the kills interrupt it.
  */
-@Tag("extended")
+@Tag("slow")
 class RebuildKillTest {
   private static final int SERVERS = 7;
   private static final int BYTES = 150 << 20;

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The HTTPS endpoint of {@code up --secure}. */
-@Tag("extended")
+@Tag("slow")
 class SecureConsoleTest {
   private static final Duration LIMIT = Duration.ofSeconds(90);
 

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
  * must stay correct, no acknowledged data may be lost, and repair must be automatic. A master that
  * lost state must refuse to start with a clear error, and is then replaced.
  */
-@Tag("slow")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("slow")
 class SweepTest {
   private static final int SERVERS = 4;
   private static final Duration REPAIR_LIMIT = Duration.ofMinutes(2);

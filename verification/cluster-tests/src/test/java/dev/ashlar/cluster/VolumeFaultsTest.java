@@ -110,6 +110,7 @@ class VolumeFaultsTest {
   }
 
   @Test
+  @Tag("slow")
   void ext4KeepsSyncedFilesWhenTheGatewayAndTwoServersAreKilled() throws IOException {
     VolumeRig.require(
         "root, FUSE, loop devices and e2fsprogs",

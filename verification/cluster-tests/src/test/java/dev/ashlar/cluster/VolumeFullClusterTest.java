@@ -28,6 +28,7 @@ class VolumeFullClusterTest {
   }
 
   @Test
+  @Tag("slow")
   void overwritesSucceedAtNinetyPercentAndHealthWarns(@TempDir Path dir) throws IOException {
     try (LocalCluster cluster = smallCluster();
         VolumeRig rig = new VolumeRig(cluster, dir)) {
@@ -58,6 +59,7 @@ class VolumeFullClusterTest {
   }
 
   @Test
+  @Tag("slow")
   void ext4CanDeleteFilesAndTrimOnAFullCluster(@TempDir Path dir) throws IOException {
     VolumeRig.require(
         "root, FUSE, loop devices and e2fsprogs",

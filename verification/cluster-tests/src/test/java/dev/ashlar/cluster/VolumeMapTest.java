@@ -130,6 +130,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void unmapReportsTheLostCacheOfARawDevice() {
     rig.volume("create rawdev 8m");
     String device = map("rawdev");
@@ -142,6 +143,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void sigtermToBothProcessesFlushesAMountedFileSystem() {
     rig.volume("create signalled 32m");
     String device = map("signalled");
@@ -154,6 +156,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void aForcedDetachEndsTheMapping() {
     rig.volume("create taken 8m");
     String device = map("taken");
@@ -169,6 +172,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void aMappingEndsIfAnotherProcessWroteWhileItsGatewayWasDown() throws IOException {
     rig.volume("create overtaken 8m");
     String device = map("overtaken");
@@ -187,6 +191,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void aSecondMappingIsRefusedBeforeTheFirstHasWritten() {
     rig.volume("create twice 8m");
     map("twice");
@@ -199,6 +204,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void mappingsShareTheirProcessesAndEndOneByOne() {
     rig.sh("for v in one two three; do ./ashlar volume create $v 8m; done");
     String one = map("one");
@@ -226,6 +232,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void unmountWritesTheCacheOfAPartitionAndSparesOtherMounts() {
     rig.volume("create parted 64m");
     String device = map("parted");
@@ -244,6 +251,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void unmountThatLosesTheCacheRemovesTheDeviceAndFails() {
     rig.volume("create cached 64m");
     rig.sh("mkfs.ext4 -q %1$s; mount %1$s mnt; cp data mnt/".formatted(map("cached")));
@@ -253,6 +261,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void foregroundMappingNeedsNoLogDirectory() {
     rig.volume("create plain 8m");
     rig.sh(
@@ -264,6 +273,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void stalledMappingDelaysNoOther() throws IOException {
     rig.sh("./ashlar volume create stalled 256m; ./ashlar volume create quick 8m");
     String stalled = map("stalled");
@@ -294,6 +304,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void sharedMappingsWriteInTurnsUntilTheirFileIsRemoved() {
     rig.volume("create turns 8m");
     rig.sh("sed 's|$d/m |$d/n |' ashlar > elsewhere; ./ashlar put data /right");

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Two disks fail: one volume loses the end of its log, another a part of every stripe. */
 @NullMarked
-@Tag("extended")
+@Tag("slow")
 class VolumeSalvageTest {
   @Test
   void lossAffectsOnlyTheLostBlocks(@TempDir Path dir) throws IOException {

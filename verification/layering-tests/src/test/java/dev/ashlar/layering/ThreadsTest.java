@@ -6,6 +6,7 @@ import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.syntax.ArchRuleDefinition;
@@ -19,6 +20,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 
 /** Background work runs on a {@code WorkerThread}, so that it has one way to stop and to fail. */
 @AnalyzeClasses(packages = "dev.ashlar", importOptions = ImportOption.DoNotIncludeTests.class)
+@ArchTag("extended")
 class ThreadsTest {
   private static final String[] NOT_THE_PRODUCT = {
     "dev.ashlar.[simulation|torture|testing|bench|examples].."

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * must exit with a one-line error and change nothing, so that it starts once the disk works again.
  * The store is not tested: it is memory-mapped, so an unreadable page kills the process.
  */
-@Tag("extended")
+@Tag("slow")
 final class MasterReadErrorTest {
   private static final String SNAPSHOT = ".*/snapshot\\.[0-9_]+";
 
