@@ -101,6 +101,21 @@ class PackTest {
     }
   }
 
+  @Test
+  void emptyFileBeforeOneOfSeveralChunksIsStoredAtLevel1() throws Exception {
+    Policy policy = Policy.parse("mirror-2-16k-64k");
+    try (FakeCluster cluster = FakeCluster.withoutExtents(policy.width(), policy);
+        AshlarFileSystem fs = connect(cluster, 2)) {
+      byte[] content = FakeCluster.bytes(1, 100_000);
+      FileBatch batch = new FileBatch(fs, Attr.ROOT, 0644);
+      batch.add("empty", new byte[0]);
+      batch.add("large", content);
+      var _ = batch.commit();
+      assertEquals(0, fs.lookup(Attr.ROOT, "empty").size());
+      assertArrayEquals(content, FakeCluster.get(fs, fs.lookup(Attr.ROOT, "large").inode()));
+    }
+  }
+
   private interface Task {
     void run(int number) throws Exception;
   }

@@ -115,7 +115,8 @@ public final class PackWriter implements AutoCloseable {
       }
       throw e;
     }
-    if (packed.isEmpty() || chunks.size() > 1) { // the file, or a narrower code, needs more chunks
+    // The file, or a narrower code, needs more chunks. Old masters also refuse a pack without one.
+    if (packed.isEmpty() || chunks.size() > 1 || (fixed != null && chunks.isEmpty())) {
       List<SmallFile> declined = packed.isEmpty() ? files.subList(0, 1) : packed;
       declined.forEach(SmallFile::decline);
       close();
