@@ -182,6 +182,13 @@ public final class DiskActions {
       throw new FailedException(
           "A disk cannot replace itself: name a blank device or another directory");
     }
+    // A repeated replacement has added its successor already. Otherwise the note is stale.
+    if (!server.disks().contains(old)
+        && server.disks().stream().noneMatch(disk -> disk.path().equals(successor.path()))) {
+      throw new FailedException(
+          "'%s' last named the disk %s, which has been replaced: name the disk by its id from 'ashlar disk list'"
+              .formatted(replaced, old.path()));
+    }
     if (server.disks().contains(old) && !Host.lines(host.serverConfig).contains(line)) {
       throw new FailedException(
           host.serverConfig

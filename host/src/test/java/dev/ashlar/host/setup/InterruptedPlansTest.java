@@ -5,9 +5,11 @@ import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.command.DiskCommand;
@@ -106,6 +108,17 @@ class InterruptedPlansTest {
     assertEquals(List.of("[disk.identity]"), List.copyOf(machine.all("unmounted").values()));
     assertEquals(1, host.requireServer(machine.terminal).disks().size());
     assertFalse(Files.readString(host.fstab).contains(old.toString()));
+  }
+
+  @Test
+  void noteOfAnAbandonedLastStepDoesNotMisdirectALaterReplacement() throws Exception {
+    joinFourHosts(false);
+    Path old = host.requireServer(machine.terminal).disks().getFirst().path();
+    run("disk replace /dev/sdb /dev/sdc");
+    host.write(host.pending.resolve("replaced-disk"), host.path("/dev/sdb") + "\n" + old);
+
+    assertThrows(FailedException.class, () -> run("disk replace /dev/sdb /dev/sdd"));
+    assertEquals(1, host.requireServer(machine.terminal).disks().size());
   }
 
   @ParameterizedTest
