@@ -116,14 +116,13 @@ public final class AccessKeys {
               ObjectReply.Authenticated.class);
     }
     if (scope.isEmpty()) {
-      FeatureLevel.require(
-          services.level().current(), FeatureLevel.OBJECT_VERSIONS, "Signature Version 2");
+      services.level().require(FeatureLevel.OBJECT_VERSIONS, "Signature Version 2");
     }
     return new ObjectReply.Authenticated(verify(id, scope, text, signature), KeyLimits.NONE);
   }
 
   /** Fails unless the cluster's feature level has keys and objects. */
   public void requireSupport() throws AshlarException {
-    FeatureLevel.require(services.level().current(), FeatureLevel.OBJECTS, "S3");
+    services.level().require(FeatureLevel.OBJECTS, "S3");
   }
 }

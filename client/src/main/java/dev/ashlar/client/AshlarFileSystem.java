@@ -635,14 +635,13 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Like {@link #breakLease(long)}, but fails with CONFLICT unless an xattr has this value. */
   public void breakLease(long inode, String xattr, byte[] expected) throws AshlarException {
-    FeatureLevel.require(featureLevel(), FeatureLevel.LEASE_BREAKING, "Breaking a lease");
+    services.level().require(FeatureLevel.LEASE_BREAKING, "Breaking a lease");
     masters.run(new Command.BreakLease(inode, xattr, expected));
   }
 
   /** Sends the command with which the CSI driver detaches a volume. Needs feature level 5. */
   public void detach(Command.Detach command) throws AshlarException {
-    FeatureLevel.require(
-        featureLevel(), FeatureLevel.CONDITIONAL_DETACH, "Detaching a volume from a node");
+    services.level().require(FeatureLevel.CONDITIONAL_DETACH, "Detaching a volume from a node");
     masters.run(command);
   }
 

@@ -39,7 +39,7 @@ public final class DirectoryQuotas {
    * @param maxFiles files, directories and symbolic links; 0 for no limit
    */
   public void set(long directory, long maxBytes, long maxFiles) throws AshlarException {
-    FeatureLevel.require(services.level().current(), FeatureLevel.QUOTAS, "A quota");
+    services.level().require(FeatureLevel.QUOTAS, "A quota");
     services.masters().run(new TreeCommand.SetQuota(directory, maxBytes, maxFiles));
   }
 
@@ -88,7 +88,7 @@ public final class DirectoryQuotas {
    * credentials for one path, the tree can grow to twice a quota at most.
    */
   public void overdraw(long directory, long bytes, long files) throws AshlarException {
-    FeatureLevel.require(services.level().current(), FeatureLevel.PENDING_USAGE, "An overdraft");
+    services.level().require(FeatureLevel.PENDING_USAGE, "An overdraft");
     services.masters().run(new TreeCommand.Overdraw(directory, bytes, files));
   }
 

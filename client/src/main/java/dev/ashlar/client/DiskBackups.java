@@ -51,8 +51,7 @@ public final class DiskBackups {
    * @param backup the id under which the source reads it
    */
   public RecoveryReply.BackupInfo store(long backup, Source source) throws IOException {
-    FeatureLevel.require(
-        services.level().current(), FeatureLevel.PINNED_BACKUPS, "A backup on the disks");
+    services.level().require(FeatureLevel.PINNED_BACKUPS, "A backup on the disks");
     try (BackupUpload upload = new BackupUpload(services);
         Deflater deflater = new Deflater(Deflater.BEST_SPEED)) {
       DeflaterOutputStream compressed = new DeflaterOutputStream(upload, deflater, BUFFER_BYTES);

@@ -75,10 +75,9 @@ public final class ObjectVersions {
   /** Fails unless the cluster's feature level has versions and locks. */
   public void requireSupport() throws AshlarException {
     if (!isSupported()) {
-      FeatureLevel.require(
-          services.level().current(),
-          FeatureLevel.OBJECT_VERSIONS,
-          "Versioning, object lock or a lifecycle rule");
+      services
+          .level()
+          .require(FeatureLevel.OBJECT_VERSIONS, "Versioning, object lock or a lifecycle rule");
     }
   }
 

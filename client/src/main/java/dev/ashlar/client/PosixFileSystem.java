@@ -339,7 +339,7 @@ public final class PosixFileSystem implements Closeable {
   public void renameWithWhiteout(
       long parent, String name, long newParent, String newName, boolean noReplace, Owner owner)
       throws AshlarException {
-    FeatureLevel.require(fs.featureLevel(), FeatureLevel.WHITEOUTS, "Renaming with a whiteout");
+    services.level().require(FeatureLevel.WHITEOUTS, "Renaming with a whiteout");
     Command.Rename rename = new Command.Rename(parent, name, newParent, newName, noReplace, false);
     remove(
         new PosixCommand.RenameWithWhiteout(rename, owner.uid(), owner.gid()),
@@ -411,8 +411,7 @@ public final class PosixFileSystem implements Closeable {
    * it is closed, unless {@link #link} has named it. Needs feature level 4.
    */
   public OpenFile createUnnamed(long directory, int mode, Owner owner) throws AshlarException {
-    FeatureLevel.require(
-        fs.featureLevel(), FeatureLevel.UNNAMED_FILES, "Creating a file without a name");
+    services.level().require(FeatureLevel.UNNAMED_FILES, "Creating a file without a name");
     writeBack.order(false);
     return createHeld(node(directory, "", mode, owner), false);
   }

@@ -58,8 +58,7 @@ public final class Snapshots {
   }
 
   private MasterClient masters() throws AshlarException {
-    FeatureLevel.require(
-        services.level().current(), FeatureLevel.SNAPSHOTS, "A directory snapshot");
+    services.level().require(FeatureLevel.SNAPSHOTS, "A directory snapshot");
     return services.masters();
   }
 
@@ -99,8 +98,7 @@ public final class Snapshots {
   }
 
   private MasterClient mastersWithLocks() throws AshlarException {
-    FeatureLevel.require(
-        services.level().current(), FeatureLevel.SNAPSHOT_LOCKS, "Locking or holding a snapshot");
+    services.level().require(FeatureLevel.SNAPSHOT_LOCKS, "Locking or holding a snapshot");
     return services.masters();
   }
 
@@ -330,8 +328,7 @@ public final class Snapshots {
 
   /** Gives a directory the schedule that one in a snapshot had. EXISTS if it has one already. */
   public void restoreSchedule(long directory, long frozen) throws AshlarException {
-    FeatureLevel.require(
-        services.level().current(), FeatureLevel.FROZEN_SETTINGS, "Restoring a schedule");
+    services.level().require(FeatureLevel.FROZEN_SETTINGS, "Restoring a schedule");
     masters().run(new TreeCommand.RestoreSchedule(directory, frozen));
   }
 
@@ -376,7 +373,7 @@ public final class Snapshots {
 
   /** One page of the files that share data with one in a snapshot. */
   public TreeReply.Clones clones(TreeRequest.FindClones request) throws AshlarException {
-    FeatureLevel.require(services.level().current(), FeatureLevel.CLONE_STREAMS, "Finding clones");
+    services.level().require(FeatureLevel.CLONE_STREAMS, "Finding clones");
     return masters().query(request, TreeReply.Clones.class);
   }
 

@@ -87,8 +87,7 @@ record OldCommits(MasterClient masters, ClusterLevel level) implements CommitSen
   /** Fails if a name needs a higher level than the cluster has. */
   static void requireSupported(ClusterLevel level, CommitFiles.Name name) throws AshlarException {
     if (!Names.isPlain(name)) {
-      FeatureLevel.require(
-          level.current(),
+      level.require(
           FeatureLevel.FILE_COMMITS,
           "A commit with parent directories, extended attributes or a condition");
     }

@@ -21,7 +21,7 @@ public final class ClusterLevel {
     this.askedNs = masters.world().nanoTime() - TRUSTED_NS;
   }
 
-  /** The cluster's level, capped at the highest that this client knows. */
+  /** The cluster's level, capped at the highest that this client knows. Asks while it is lower. */
   public int current() throws AshlarException {
     if (known.get() < FeatureLevel.LATEST) {
       try {
@@ -43,6 +43,13 @@ public final class ClusterLevel {
     return known.get() >= level || current() >= level;
   }
 
+  /** Fails with an error that names {@code feature} and the remedy, unless {@link #atLeast}. */
+  public void require(int level, String feature) throws AshlarException {
+    if (!atLeast(level)) {
+      FeatureLevel.require(known.get(), level, feature);
+    }
+  }
+
   /** Like {@link #atLeast}, but may say no for a few seconds after an upgrade, without asking. */
   public boolean recentlyAtLeast(int level) throws AshlarException {
     return masters.world().nanoTime() - askedNs < TRUSTED_NS
@@ -56,8 +63,6 @@ public final class ClusterLevel {
 
   /** Fails with an error that names {@code feature} and the remedy unless files have extents. */
   public void requireExtents(String feature) throws AshlarException {
-    if (!hasExtents()) {
-      FeatureLevel.require(FeatureLevel.INITIAL, FeatureLevel.EXTENTS, feature);
-    }
+    require(FeatureLevel.EXTENTS, feature);
   }
 }
