@@ -86,8 +86,9 @@ public final class LossAnalysis {
       }
     }
     for (JournalRow journal : catalog.journals()) {
-      if (survives(journal, recoverable)
-          && !survives(journal, (survives(journal, readable) ? readable : recoverable).and(kept))) {
+      boolean losesLastReadable =
+          survives(journal, readable) && !survives(journal, readable.and(kept));
+      if (losesLastReadable || (survives(journal, recoverable) && awaitsAny(journal, disks))) {
         chunks++;
         if (files.size() < EXAMPLE_FILES) {
           files.add(catalog.path(journal.inode()));
@@ -95,6 +96,15 @@ public final class LossAnalysis {
       }
     }
     return new Impact(chunks, List.copyOf(files));
+  }
+
+  /**
+   * A journal is folded as soon as a replica is absent. If it is still open, the absent replica may
+   * be the only one with the last record.
+   */
+  private boolean awaitsAny(JournalRow journal, Set<Long> disks) {
+    return Arrays.stream(journal.disks())
+        .anyMatch(disk -> disks.contains(disk) && !readable.test(disk));
   }
 
   private static boolean survives(JournalRow journal, LongPredicate usable) {

@@ -33,7 +33,9 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>An intact replica, whose disk has not restarted, has no more.
  *   <li>Two replicas whose recoveries found nothing have no more.
- *   <li>Every replica that is not lost for good has answered, and none has more.
+ *   <li>All replicas have answered, and none has more. Those on lost disks may be missing if the
+ *       recovery of another found nothing. Otherwise they are awaited, since a lost disk can
+ *       return.
  * </ul>
  */
 final class JournalReader {
@@ -105,14 +107,19 @@ final class JournalReader {
     if (ends.isEmpty()) {
       return "no replica is available";
     }
-    if (Arrays.stream(silent).anyMatch(disk -> calls.view().disk(disk).health() != Health.LOST)) {
-      return "the available replicas may have lost their last records in a restart, and %d of %d do not answer"
-          .formatted(silent.length, journal.disks().length);
+    boolean givenUp =
+        Arrays.stream(silent).allMatch(disk -> calls.view().disk(disk).health() == Health.LOST)
+            && ends.stream().anyMatch(end -> end.reply().log() == LogCondition.CLEAN);
+    if (silent.length == 0 || givenUp) {
+      return "";
     }
-    return silent.length > 0
-            && ends.stream().allMatch(end -> end.reply().log() == LogCondition.DAMAGED)
-        ? "the remaining replicas are damaged"
-        : "";
+    return "%d of %d replicas do not answer, and the others cannot prove that %s"
+        .formatted(
+            silent.length,
+            journal.disks().length,
+            ends.stream().allMatch(end -> end.reply().lastRecord() == 0)
+                ? "the journal is empty"
+                : "they have the last record");
   }
 
   private int readUpTo(int last, List<Answer<JournalEnd>> ends, Sink sink) throws AshlarException {

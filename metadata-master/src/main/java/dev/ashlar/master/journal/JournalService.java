@@ -366,7 +366,7 @@ public final class JournalService {
             + kept.records()
             + " fsyncs from the journal of "
             + path(journal)
-            + (kept.loss().isEmpty() ? "; none was lost" : "; any later ones are lost");
+            + (kept.loss().isEmpty() ? "; none was lost" : "; if there were others, they are lost");
     LOG.warn("{}", outcome);
     return new MasterReply.Text(outcome);
   }

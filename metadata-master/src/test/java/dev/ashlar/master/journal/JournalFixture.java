@@ -2,9 +2,11 @@ package dev.ashlar.master.journal;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.server.LocalReplicator;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
@@ -45,6 +47,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -79,6 +82,8 @@ final class JournalFixture {
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
       new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE);
+  private final ClusterView view =
+      disk -> new ClusterView.DiskView(health(disk), "" + disk, 1L << 40, 1L << 39);
   private final List<byte[]> written = new ArrayList<>();
   private final Map<Long, byte[]> chunks = new HashMap<>();
   private final Random random = new Random(1);
@@ -143,13 +148,16 @@ final class JournalFixture {
 
   /** Folds the journal as a leader that knows nothing of earlier attempts. */
   JournalReader.Prefix fold(boolean acceptLoss) throws AshlarException {
-    ClusterView view =
-        disk -> new ClusterView.DiskView(health(disk), "" + disk, 1L << 40, 1L << 39);
     var placement =
         new JournalPlacement(
             metadata, view, (_, _, _) -> new long[] {journal.group()}, _ -> Optional.empty());
     var calls = new DiskCalls(RealWorld.INSTANCE, this::send, view, () -> TOKENS);
     return new JournalFolder(metadata, calls, placement).fold(journal, acceptLoss);
+  }
+
+  LossAnalysis.Impact impactOfLosing(long disk) {
+    return metadata.read(
+        txn -> new LossAnalysis(txn, Topology.load(txn), view).impact(Set.of(disk)));
   }
 
   private Health health(long disk) {

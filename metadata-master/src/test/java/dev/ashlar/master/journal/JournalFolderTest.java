@@ -72,7 +72,7 @@ class JournalFolderTest {
     "unreadable    running     SUSPECT",
     "damaged       droppedTail tornAfterLast",
     "restarted     LOST        LOST",
-    "tornAfterLast LOST        LOST",
+    "droppedTail   restarted   LOST",
   })
   void foldKeepsAllAcknowledgedWrites(String states) throws Exception {
     writeThreeRecords();
@@ -86,6 +86,8 @@ class JournalFolderTest {
     "droppedTail SUSPECT     SUSPECT",
     "droppedTail DOWN        DOWN",
     "droppedTail LOST        DOWN",
+    "droppedTail LOST        LOST",
+    "droppedTail damaged     LOST",
     "droppedTail droppedTail SUSPECT",
     "droppedTail lostCache   SUSPECT",
     "lostCache   SUSPECT     SUSPECT",
@@ -99,7 +101,7 @@ class JournalFolderTest {
     become(states);
     assertFoldFails(ErrorCode.DATA_AWAY);
     j.replicas.getLast().health = Health.UP;
-    j.replicas.getLast().restart(LogCondition.TAIL_DROPPED, 3);
+    j.replicas.getLast().restart(LogCondition.CLEAN, 3);
     if (j.replicas.get(1).health.isSilent()) {
       j.replicas.get(1).health = Health.LOST;
     }
@@ -127,6 +129,34 @@ class JournalFolderTest {
     assertFoldFails(ErrorCode.DATA_AWAY);
     assertFalse(j.fold(true).loss().isEmpty());
     assertArrayEquals(prefix, j.content());
+  }
+
+  @Test
+  void salvageKeepsAllWritesIfOnlyAnUnacknowledgedOneWasTorn() throws Exception {
+    writeThreeRecords();
+    become("tornAfterLast LOST LOST");
+    assertFoldFails(ErrorCode.DATA_AWAY);
+    assertEquals(3, j.fold(true).records());
+    assertFolded();
+  }
+
+  @Test
+  void emptyJournalWaitsLikeOneThatARestartHasEmptied() throws Exception {
+    j.killWriter();
+    become("emptied DOWN DOWN");
+    assertFoldFails(ErrorCode.DATA_AWAY);
+    assertEquals(0, j.fold(true).records());
+    assertFolded();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"droppedTail DOWN DOWN", "droppedTail LOST LOST"})
+  void absentReplicaOfAnOpenJournalCannotBeGivenUpSafely(String states) throws Exception {
+    writeThreeRecords();
+    assertTrue(j.impactOfLosing(2).safe());
+    become(states);
+    assertEquals(List.of("/f"), j.impactOfLosing(2).files());
+    assertTrue(j.impactOfLosing(4).safe());
   }
 
   @Test

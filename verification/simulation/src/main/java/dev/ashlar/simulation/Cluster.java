@@ -454,6 +454,10 @@ final class Cluster {
     }
   }
 
+  boolean wasDamaged(long disk) {
+    return damagedDisks.contains(disk);
+  }
+
   /** Acts as an operator: starts stopped machines, and restarts servers that have a failed disk. */
   void repairMachines(boolean replaceDisks) {
     for (Machine m : machines) {

@@ -175,6 +175,7 @@ final class Simulation {
       cluster.repairMachines(replace);
       scheduler.runUntil(scheduler.nowNs() + 2 * S);
     }
+    new JournalSalvage(cluster, auditor).run();
     pauseClients();
     if (faults.stream().anyMatch(f -> f.kind().silent())) {
       scheduler.runUntil(scheduler.nowNs() + Cluster.SCRUB.toNanos() * 3 / 2);
@@ -292,6 +293,7 @@ final class Simulation {
       }
       scheduler.runUntil(scheduler.nowNs() + 5 * S);
       cluster.repairMachines(replace);
+      new JournalSalvage(cluster, auditor).run();
       verifyMetadata();
       fault = fault(invariants);
       if (fault != null && trace.verbose()) {
