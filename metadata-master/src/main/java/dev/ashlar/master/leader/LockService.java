@@ -3,9 +3,9 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.object.AmbiguousVersions;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectWrite;
-import dev.ashlar.master.state.object.VersionChain;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LockClock;
@@ -23,7 +23,9 @@ import dev.ashlar.protocol.message.ObjectLock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -90,7 +92,11 @@ public final class LockService {
                 m.version().isEmpty()
                     ? ClockReading.NONE
                     : clocks.read().orElse(ClockReading.NONE));
-        yield metadata.read(txn -> VersionChain.disambiguate(new Tables(txn), timed));
+        yield metadata.read(txn -> new AmbiguousVersions(new Tables(txn)).resolve(timed));
+      }
+      case ObjectCommand.Remove m -> {
+        checkVersions(versions -> versions.checkSuperseding(m.bucket(), m.key()));
+        yield m;
       }
       case ObjectCommand.SetRetention m -> {
         requireAllowed(m.mode(), m.untilMs() - metadata.world().wallMs());
@@ -109,6 +115,23 @@ public final class LockService {
       }
       default -> command;
     };
+  }
+
+  /** Refuses a gateway's whole commit if one of its files would destroy a version. */
+  public void checkVersions(CommitFiles commit) {
+    checkVersions(versions ->
+        commit.files().stream()
+            .map(CommitFiles.File::name)
+            .filter(Objects::nonNull)
+            .forEach(versions::checkSuperseding));
+  }
+
+  private void checkVersions(Consumer<AmbiguousVersions> check) {
+    var _ =
+        metadata.read(txn -> {
+          check.accept(new AmbiguousVersions(new Tables(txn)));
+          return true;
+        });
   }
 
   /**

@@ -96,6 +96,9 @@ record CommandPreparer(
         yield m;
       }
       case CommitFiles m -> {
+        if (!restricted) { // the commits of a restricted sender create no versions
+          locks.checkVersions(m);
+        }
         locks.admit(m);
         yield m;
       }

@@ -3,6 +3,7 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ObjectQueries;
+import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.server.LocalReplicator;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
@@ -22,6 +23,9 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeRequest;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Optional;
@@ -112,9 +116,29 @@ final class BucketFixture {
   /** Submits a command as the leader does. */
   Message submit(Command command) throws AshlarException {
     if (command instanceof CommitFiles commit) {
+      locks.checkVersions(commit);
       locks.admit(commit);
     }
-    return apply(command instanceof ObjectCommand m ? locks.prepare(m) : command);
+    return apply(command instanceof ObjectCommand m ? prepare(m) : command);
+  }
+
+  /** Returns the command that the leader would append to the log. */
+  ObjectCommand prepare(ObjectCommand command) {
+    return locks.prepare(command);
+  }
+
+  /** Takes the snapshot "s" of the bucket, and returns its root. */
+  long snapshot() throws AshlarException {
+    var create = new TreeCommand.CreateSnapshot(bucket, "s", 1, true, 0);
+    return ((TreeReply.SnapshotPage) submit(create)).snapshots().getFirst().root();
+  }
+
+  /** The changed inodes, as replication and a restore find them. */
+  List<TreeReply.Difference> changesSince(long snapshot) {
+    var compare = new TreeRequest.Compare(snapshot, bucket, false, new byte[0]);
+    return ((TreeReply.Differences)
+            metadata.read(txn -> new TreeQueries(txn, null).answer(compare)))
+        .differences();
   }
 
   /** Appends a command to the log as it is. */
@@ -191,7 +215,11 @@ final class BucketFixture {
 
   /** Returns null if the version does not exist. */
   Listed find(String version) {
-    var find = new ObjectRequest.Find("/", "bucket", KEY, List.of(), 0);
+    return find(KEY, version);
+  }
+
+  Listed find(String key, String version) {
+    var find = new ObjectRequest.Find("/", "bucket", key, List.of(), 0);
     var reply = (ObjectReply.ResolvedObject) query(new ObjectRequest.ResolveObject(find, version));
     return reply.found().object() == null ? null : describe(reply.found().object());
   }

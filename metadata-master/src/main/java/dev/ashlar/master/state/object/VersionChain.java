@@ -12,8 +12,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.CommitFiles.Condition;
-import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,6 +45,8 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
   /** Bounds the search for the newest version among files that a mount has put there. */
   private static final int MAX_STRAYS = 8;
 
+  private static final long GOLDEN_RATIO = 0x9e3779b97f4a7c15L;
+
   private static final ObjectVersion WITHOUT_ID = new ObjectVersion(0, true, false, true);
 
   /** A version, and the directory entry that holds it. */
@@ -75,36 +76,6 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
     return new VersionChain(t, path, KeyPath.of(t, path.bucket(), names, true), uniqueIds);
   }
 
-  /**
-   * Rewrites a deletion for a state machine below {@link FeatureLevel#UNIQUE_VERSION_IDS}, so that
-   * it removes the version that queries show under its id.
-   */
-  public static ObjectCommand.Delete disambiguate(Tables t, ObjectCommand.Delete m) {
-    if (t.level() >= FeatureLevel.UNIQUE_VERSION_IDS
-        || m.version().isEmpty()
-        || m.key().endsWith("/")
-        || !BucketTable.of(t, m.bucket()).isVersioned()) {
-      return m;
-    }
-    KeyPath path = KeyPath.of(t, m.bucket(), m.key());
-    VersionChain applied = forCommand(t, path);
-    Entry meant = of(t, path).find(m.version());
-    if (meant == null || meant.isSameFile(applied.find(m.version()))) {
-      return m;
-    }
-    Entry current = applied.current();
-    String version = ObjectVersion.format(meant.version.id());
-    Condition condition = m.condition();
-    if (current != null && meant.isSameFile(current)) {
-      version = current.version.name();
-      if (condition.equals(Condition.ANY)) { // a locked old version would win that name
-        condition = new Condition(meant.attr.inode(), meant.attr.version());
-      }
-    }
-    return new ObjectCommand.Delete(
-        m.bucket(), m.key(), version, condition, m.onlyOld(), m.bypassGovernance(), m.now());
-  }
-
   /** The inodes on the way to a key, and to its old versions. */
   public static Stream<Attr> inodes(Tables t, long bucket, String key) {
     KeyPath path = KeyPath.of(t, bucket, key);
@@ -126,7 +97,7 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
     return FILE_PREFIX + ObjectVersion.format(id);
   }
 
-  private static ObjectVersion stored(Tables t, long inode) {
+  static ObjectVersion stored(Tables t, long inode) {
     return ObjectVersion.parse(t.bytes(Inodes.xattrKey(inode, ObjectVersion.XATTR)));
   }
 
@@ -172,12 +143,24 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
         && (!ObjectLocks.isLocked(t, file.inode()) || ObjectLocks.isLocked(t, old.attr.inode()));
   }
 
-  /** The id before that of the newest old version. Unlike the ctime, it survives edits and tags. */
+  /**
+   * An id just before that of the newest old version. Unlike the ctime, it survives edits and tags.
+   * The distance depends on the inode, so that a file does not get the id of a deleted predecessor.
+   */
   private long unusedId(Attr file) {
     Entry newest = newestOld();
     return newest != null && newest.version.id() > 1
-        ? newest.version.id() - 1
+        ? Math.max(1, newest.version.id() - 1 - scatter(SnapshotIds.inode(file.inode())))
         : ObjectVersion.idOf(file);
+  }
+
+  /**
+   * Hashes an inode to 20 bits. Ids are times, so this is at most a millisecond. It decides stored
+   * ids, so changing it needs a feature level.
+   */
+  private static long scatter(long inode) {
+    long product = inode * GOLDEN_RATIO;
+    return ((product ^ (product >>> 32)) * GOLDEN_RATIO) >>> 44;
   }
 
   /**
@@ -192,6 +175,10 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
     var version = new ObjectVersion(current.version.id(), current.version.isNull(), false, false);
     if (!version.equals(stored(t, current.attr.inode()))) {
       c.put(Inodes.xattrKey(current.attr.inode(), ObjectVersion.XATTR), version.toBytes());
+      // Comparisons of snapshots look only at changed inodes. Lifecycle rules count from the ctime.
+      InodeRow row = Inodes.existing(c, current.attr.inode());
+      Attr a = row.attr();
+      c.putAttr(row, Attrs.content(a, a.size(), a.version(), a.modifiedNs(), a.changedNs() + 1));
     }
   }
 
