@@ -5,5 +5,6 @@
   <dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>protocol</artifactId></dependency>
     <dependency><groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId></dependency>
+    <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
 </project>

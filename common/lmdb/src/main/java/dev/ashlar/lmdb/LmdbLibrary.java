@@ -2,12 +2,14 @@ package dev.ashlar.lmdb;
 
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.EnvironmentException;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,15 +52,26 @@ public final class LmdbLibrary {
     }
     System.setProperty(EXTRACT_TO, directory.toString());
     System.getProperties().putIfAbsent(EXTRACT_JNR_TO, directory.toString());
+    // An interrupt would abort the unpacking, which no later call can repeat.
+    AtomicReference<@Nullable Throwable> error = new AtomicReference<>();
+    new WorkerThread("lmdb-load").start(() -> error.set(link())).joinUninterruptibly();
+    LocalFiles.delete(directory);
+    Throwable cause = error.get();
+    if (cause != null) {
+      failure = describe(parent, cause);
+      throw unusable(failure, cause);
+    }
+    loaded = true;
+  }
+
+  /** Unpacks and opens the library. Returns the failure, if any. */
+  private static @Nullable Throwable link() {
     try {
       // Without generated stubs the library is opened only by the first call.
       Class.forName("org.lmdbjava.Meta").getMethod("version").invoke(null);
-      loaded = true;
-    } catch (ReflectiveOperationException | LinkageError e) {
-      failure = describe(parent, e);
-      throw unusable(failure, e);
-    } finally {
-      LocalFiles.delete(directory);
+      return null;
+    } catch (ReflectiveOperationException | RuntimeException | Error e) {
+      return e;
     }
   }
 
