@@ -63,16 +63,6 @@ final class PendingRequest {
     }
   }
 
-  /** Abandons the request: a late reply is released on arrival. Any thread. */
-  void discard() {
-    var _ =
-        answer.whenComplete((reply, _) -> {
-          if (reply != null) {
-            reply.close();
-          }
-        });
-  }
-
   void fail(ErrorCode code, String detail) {
     fail(new AshlarException(code, detail));
   }

@@ -2,6 +2,7 @@ package dev.ashlar.protocol.rpc;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaRequest;
@@ -12,10 +13,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
@@ -24,12 +22,6 @@ import org.jspecify.annotations.Nullable;
  * after a loss. While reconnecting fails, requests to that address fail immediately. Thread-safe.
  */
 public final class RpcClient implements RpcSender, AutoCloseable {
-  /**
-   * How much longer than its timeout a blocking call waits before it gives up on the event loop
-   * itself.
-   */
-  private static final long GRACE_MS = 5000;
-
   private final String name;
   private final Role expectedRole;
   private final EventLoops loops;
@@ -146,7 +138,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
           "Interrupted before " + message.getClass().getSimpleName() + " was sent to " + hostPort,
           e);
     }
-    return await(request, timeout);
+    return RpcSender.await(RealWorld.INSTANCE, request.answer(), message, timeout);
   }
 
   /** {@link #call} without payload. */
@@ -231,31 +223,5 @@ public final class RpcClient implements RpcSender, AutoCloseable {
       slots[i] = new ConnectionSlot(address, expectedRole, loops, options, credentials);
     }
     return slots;
-  }
-
-  private static RpcReply await(PendingRequest request, Duration timeout) throws AshlarException {
-    try {
-      return request.answer().get(timeout.toMillis() + GRACE_MS, TimeUnit.MILLISECONDS);
-    } catch (ExecutionException e) {
-      throw e.getCause() instanceof AshlarException known
-          ? new AshlarException(known.code(), String.valueOf(known.getMessage()), known)
-          : new AshlarException(
-              ErrorCode.INTERNAL, request.name() + " failed unexpectedly: " + e.getCause(), e);
-    } catch (TimeoutException e) {
-      request.discard();
-      throw new AshlarException(
-          ErrorCode.TIMEOUT,
-          request.name() + " was not answered in time: it may or may not have happened",
-          e);
-    } catch (InterruptedException e) {
-      request.discard();
-      Thread.currentThread().interrupt();
-      throw new AshlarException(
-          ErrorCode.TIMEOUT,
-          "Interrupted while waiting for the answer to "
-              + request.name()
-              + ": it may or may not have happened",
-          e);
-    }
   }
 }

@@ -8,6 +8,7 @@ import io.netty.buffer.ByteBuf;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
@@ -38,7 +39,7 @@ public interface RpcSender {
       throws AshlarException {
     String requestName = message.getClass().getSimpleName();
     try {
-      return world.await(answer, timeout.plus(GRACE).toNanos());
+      return world.await(answer, TimeUnit.NANOSECONDS.convert(timeout.plus(GRACE)));
     } catch (ExecutionException e) {
       if (e.getCause() instanceof AshlarException known) {
         throw new AshlarException(known.code(), String.valueOf(known.getMessage()), known);
