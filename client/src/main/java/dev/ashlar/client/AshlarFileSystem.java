@@ -34,6 +34,7 @@ import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RevocationFeed;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
@@ -334,16 +335,13 @@ public final class AshlarFileSystem implements AutoCloseable {
   public FileWriter stage(String path, StageOptions options) throws AshlarException {
     String name = Paths.name(path);
     FileNames.check(name);
-    try {
-      if (resolve(path, false).attr().isDirectory()) {
+    MasterReply.Resolved existing = Calls.orNull(() -> resolve(path, false), ErrorCode.NOT_FOUND);
+    if (existing != null) {
+      if (existing.attr().isDirectory()) {
         throw new AshlarException(ErrorCode.IS_DIRECTORY, path + ": is a directory");
       }
       if (!options.replace()) {
         throw new AshlarException(ErrorCode.EXISTS, path + ": already exists");
-      }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
       }
     }
     return stage(resolve(Paths.parent(path)).attr().inode(), name, options);

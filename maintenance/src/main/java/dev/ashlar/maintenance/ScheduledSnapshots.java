@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.JobStatus;
@@ -156,13 +157,8 @@ public final class ScheduledSnapshots implements Job {
                 history, names.getLast(), lock, expired.isEmpty() ? null : expired.removeFirst());
     snapshotsDone.addAndGet(taken ? 0 : 1);
     for (String old : expired.subList(0, Math.min(expired.size(), MAX_REMOVALS))) {
-      try {
-        history.remove(old);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.NOT_FOUND) { // a user or another process was first
-          throw e;
-        }
-      }
+      // A user or another process may have been first.
+      Calls.attempt(() -> history.remove(old), ErrorCode.NOT_FOUND);
     }
     if (lock.isPositive() && !locked) {
       history.lock(

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.ChunkReply.Sealed;
 import io.netty.buffer.ByteBuf;
@@ -139,12 +140,7 @@ final class BlockOutput implements AutoCloseable {
     if (p == null) {
       return;
     }
-    try {
-      wait.await(p.done());
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.RETRY) {
-        throw e;
-      }
+    if (!Calls.attempt(() -> wait.await(p.done()), ErrorCode.RETRY)) {
       retryWhileBusy(p.write());
     }
     pending = null;

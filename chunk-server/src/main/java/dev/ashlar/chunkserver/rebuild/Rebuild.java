@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
@@ -183,15 +184,8 @@ public final class Rebuild {
   }
 
   private @Nullable BlockInfo sealed() throws AshlarException {
-    try {
-      BlockInfo info = disk.stat(plan.task().block());
-      return info.sealed() ? info : null;
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.VERSION_GONE) {
-        return null;
-      }
-      throw e;
-    }
+    BlockInfo info = Calls.orNull(() -> disk.stat(plan.task().block()), ErrorCode.VERSION_GONE);
+    return info != null && info.sealed() ? info : null;
   }
 
   /**

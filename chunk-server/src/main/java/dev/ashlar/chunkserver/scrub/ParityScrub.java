@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -208,12 +209,7 @@ public final class ParityScrub {
   /** Drops the findings for blocks that have left this disk. */
   public void forgetDeleted() throws AshlarException {
     for (BlockKey block : state.mismatched()) {
-      try {
-        store.stat(block);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.VERSION_GONE) {
-          throw e;
-        }
+      if (!Calls.attempt(() -> store.stat(block), ErrorCode.VERSION_GONE)) {
         note(block, true);
       }
     }

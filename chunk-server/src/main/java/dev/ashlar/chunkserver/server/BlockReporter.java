@@ -7,6 +7,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -123,18 +124,12 @@ final class BlockReporter {
 
   private static boolean unchanged(BlockStore store, BlockEntry reportedEntry)
       throws AshlarException {
-    try {
-      BlockInfo now = store.stat(reportedEntry.block());
-      return now.epoch() == reportedEntry.epoch()
-          && now.sealed() == reportedEntry.sealed()
-          && now.length() == reportedEntry.length()
-          && now.root() == reportedEntry.root();
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.VERSION_GONE) {
-        return false;
-      }
-      throw e;
-    }
+    BlockInfo now = Calls.orNull(() -> store.stat(reportedEntry.block()), ErrorCode.VERSION_GONE);
+    return now != null
+        && now.epoch() == reportedEntry.epoch()
+        && now.sealed() == reportedEntry.sealed()
+        && now.length() == reportedEntry.length()
+        && now.root() == reportedEntry.root();
   }
 
   static void await(World world, CompletableFuture<Void> deletion) throws AshlarException {

@@ -11,13 +11,13 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Executes the master's rebuild, delete and verify tasks on this server's disks. Thread-safe; the
@@ -196,7 +196,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
       if (stopping) {
         throw stopping();
       }
-      BlockInfo info = find(disk, block);
+      BlockInfo info = Calls.orNull(() -> disk.stat(block), ErrorCode.VERSION_GONE);
       if (info == null) {
         outbox.bad(new BadBlock(block, task.disk(), "is not on this disk"));
         bad++;
@@ -216,16 +216,5 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
           bad + " of " + task.blocks().size() + " blocks are damaged or not on this disk");
     }
     return bytes;
-  }
-
-  private static @Nullable BlockInfo find(BlockStore disk, BlockKey block) throws AshlarException {
-    try {
-      return disk.stat(block);
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.VERSION_GONE) {
-        return null;
-      }
-      throw e;
-    }
   }
 }

@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobReporter;
 import dev.ashlar.protocol.internal.JobRunner;
@@ -95,23 +96,12 @@ public final class S3Gateway implements AutoCloseable {
   /** Fails unless the cluster and the client's credentials can serve a gateway. */
   public static void requireSupport(AshlarFileSystem fs, String root) throws AshlarException {
     fs.accessKeys().requireSupport();
-    try {
-      var _ = fs.accessKeys().verify("", "", "", "");
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-    }
-    try {
-      if (!fs.resolve(root).attr().isDirectory()) {
-        throw new AshlarException(
-            ErrorCode.NOT_DIRECTORY,
-            root + " is not a directory: choose another root for the buckets");
-      }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) { // the first bucket creates it
-        throw e;
-      }
+    Calls.attempt(() -> fs.accessKeys().verify("", "", "", ""), ErrorCode.NOT_FOUND);
+    // A missing root is no error: the first bucket creates it.
+    if (!Calls.orElse(() -> fs.resolve(root).attr().isDirectory(), true, ErrorCode.NOT_FOUND)) {
+      throw new AshlarException(
+          ErrorCode.NOT_DIRECTORY,
+          root + " is not a directory: choose another root for the buckets");
     }
   }
 

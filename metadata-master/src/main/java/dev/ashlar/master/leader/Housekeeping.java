@@ -15,6 +15,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import java.time.Duration;
 import java.util.Set;
 import java.util.TreeSet;
@@ -96,13 +97,7 @@ final class Housekeeping {
   }
 
   private void register(LogCommand.RegisterMaster m) throws AshlarException {
-    try {
-      metadata.proposeAndWait(m);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.EXISTS) {
-        throw e;
-      }
-    }
+    Calls.attempt(() -> metadata.proposeAndWait(m), ErrorCode.EXISTS);
   }
 
   private long nonZero() {

@@ -3,6 +3,7 @@ package dev.ashlar.monitor.cluster;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
@@ -40,13 +41,9 @@ public record ClusterSnapshot(
   }
 
   private static MonitorReply.Activity fetchActivity(AshlarFileSystem fs) throws AshlarException {
-    try {
-      return fs.admin().activity();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        throw e;
-      }
-      return new MonitorReply.Activity(List.of(), List.of()); // during a rolling upgrade
-    }
+    return Calls.orElse(
+        fs.admin()::activity,
+        new MonitorReply.Activity(List.of(), List.of()),
+        ErrorCode.UNSUPPORTED_VERSION); // during a rolling upgrade
   }
 }

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
@@ -117,14 +118,9 @@ record FileView(
   private static Listing list(Lookup lookup, ReadDir readDir, long directory, String from)
       throws AshlarException {
     List<Node> entries = new ArrayList<>();
-    try {
-      if (!List.of("", ".", "..").contains(from)) {
-        entries.add(Node.of(from, lookup.find(directory, from)));
-      }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
+    if (!List.of("", ".", "..").contains(from)) {
+      Calls.attempt(
+          () -> entries.add(Node.of(from, lookup.find(directory, from))), ErrorCode.NOT_FOUND);
     }
     for (MasterReply.Entry entry : readDir.read(directory, from, ENTRIES_PER_PAGE + 1).entries()) {
       entries.add(Node.of(entry.name(), entry.attr()));
