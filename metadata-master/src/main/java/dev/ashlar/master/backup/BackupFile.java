@@ -3,6 +3,7 @@ package dev.ashlar.master.backup;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.DecodeException;
@@ -17,12 +18,12 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.function.Consumer;
-import java.util.zip.CRC32C;
 
 /**
  * A metadata backup on disk: the line {@code ASHLAR METADATA 1}, then for each page its length
@@ -89,7 +90,7 @@ public final class BackupFile {
       BackupPage page = pages.get(number);
       byte[] bytes = RecordCodec.encode(page);
       out.writeInt(bytes.length);
-      out.writeInt(crc(bytes));
+      out.writeInt(Checksums.crc(ByteBuffer.wrap(bytes)));
       out.write(bytes);
       if (page.last()) {
         return page.info();
@@ -158,7 +159,7 @@ public final class BackupFile {
     }
     byte[] bytes = new byte[length];
     in.readFully(bytes);
-    if (crc(bytes) != crc) {
+    if (Checksums.crc(ByteBuffer.wrap(bytes)) != crc) {
       throw damaged(file, "page " + number + " does not match its checksum");
     }
     BackupPage page = RecordCodec.decode(BackupPage.class, bytes);
@@ -170,12 +171,6 @@ public final class BackupFile {
 
   private static boolean hasMagic(InputStream in) throws IOException {
     return Arrays.equals(MAGIC, in.readNBytes(MAGIC.length));
-  }
-
-  private static int crc(byte[] bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes);
-    return (int) crc.getValue();
   }
 
   private static AshlarException damaged(Path file, String reason) {

@@ -3,11 +3,11 @@ package dev.ashlar.volume.log;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.zip.CRC32C;
 
 /**
  * The last block of a batch. Every committed log ends with a footer, so recovery starts at the end
@@ -119,8 +119,6 @@ public record Footer(
   }
 
   private static int checksum(ByteBuffer block) {
-    CRC32C crc = new CRC32C();
-    crc.update(block.slice(0, CRC_OFFSET));
-    return (int) crc.getValue();
+    return Checksums.crc(block.slice(0, CRC_OFFSET));
   }
 }

@@ -3,9 +3,9 @@ package dev.ashlar.volume.log;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Checksums;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
-import java.util.zip.CRC32C;
 
 /**
  * The encoding of map pages and manifests: {@code u32 length | CRC32C | zigzag LEB128 numbers},
@@ -74,8 +74,6 @@ public final class NumberList {
   }
 
   private static int checksum(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, HEADER_BYTES, length);
-    return (int) crc.getValue();
+    return Checksums.crc(ByteBuffer.wrap(bytes, HEADER_BYTES, length));
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.raft.log;
 
 import dev.ashlar.linux.BootId;
+import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -15,7 +16,6 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.function.Consumer;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -143,9 +143,7 @@ public final class AcknowledgementFile implements AutoCloseable {
   }
 
   public static int crc(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, length);
-    return (int) crc.getValue();
+    return Checksums.crc(ByteBuffer.wrap(bytes, 0, length));
   }
 
   /** Returns the recorded state; before {@link #begin}, that of the previous run. */
