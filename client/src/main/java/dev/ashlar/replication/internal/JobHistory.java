@@ -3,6 +3,7 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.internal.JobNote.Job;
@@ -181,7 +182,7 @@ final class JobHistory {
     long more =
         expired.stream().filter(point -> !anyway.contains(point) && !copy.isLocked(point)).count();
     if (more > 0) {
-      notices.accept("The new limits remove " + count(more) + " of the copy");
+      notices.accept("The new limits remove " + Plural.of(more, "snapshot") + " of the copy");
     }
     if (reverse != null) {
       source.release(JobNote.COPY);
@@ -238,9 +239,5 @@ final class JobHistory {
             .filter(point -> expired.contains(point) && !side.isLocked(point))
             .toList());
     var _ = side.remove(expired);
-  }
-
-  static String count(long snapshots) {
-    return snapshots + (snapshots == 1 ? " snapshot" : " snapshots");
   }
 }

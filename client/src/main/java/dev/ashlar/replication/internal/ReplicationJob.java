@@ -3,6 +3,7 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.replication.Change;
@@ -301,7 +302,7 @@ public record ReplicationJob(
           "Removed "
               + source.remove(bases)
               + " of the job's "
-              + JobHistory.count(bases.size())
+              + Plural.of(bases.size(), "snapshot")
               + " on the source");
     }
     if (from != null && source != null && !source.named(JobHistory.prefix(from.id)).isEmpty()) {
@@ -325,7 +326,7 @@ public record ReplicationJob(
         "Removed "
             + removed
             + " of the job's "
-            + JobHistory.count(rounds.size() + scheduled.size())
+            + Plural.of(rounds.size() + scheduled.size(), "snapshot")
             + " on the copy");
   }
 }

@@ -6,6 +6,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import java.io.IOException;
 import java.io.Reader;
@@ -148,11 +149,9 @@ public record ClusterSettings(
               + " needs "
               + width
               + " disks, but "
-              + servers
-              + (servers == 1 ? " server" : " servers")
+              + Plural.of(servers, "server")
               + " with "
-              + disks
-              + (disks == 1 ? " disk" : " disks")
+              + Plural.of(disks, "disk")
               + " each provide only "
               + servers * disks
               + ": give more --servers, or a narrower --policy");

@@ -9,6 +9,7 @@ import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.BusyWorkload;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -371,18 +372,14 @@ public final class LocalCluster {
   }
 
   private String composition() {
-    return plural(settings.masterNames().size(), "master")
+    return Plural.of(settings.masterNames().size(), "master")
         + ", "
-        + plural(settings.servers(), "chunk server")
-        + (settings.disks() == 1 ? "" : " with " + plural(settings.disks(), "disk") + " each")
+        + Plural.of(settings.servers(), "chunk server")
+        + (settings.disks() == 1 ? "" : " with " + Plural.of(settings.disks(), "disk") + " each")
         + ", "
         + defaultPolicy
         + (settings.processes() ? ", separate processes" : ", one process")
         + (settings.secure() ? ", mutual TLS" : "");
-  }
-
-  private static String plural(int n, String noun) {
-    return n + " " + noun + (n == 1 ? "" : "s");
   }
 
   private String dirFlag() {

@@ -4,6 +4,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.security.Credentials;
@@ -45,8 +46,7 @@ final class MasterDirectories {
       throw new FailedException(
           String.join(", ", wiped.stream().map(i -> settings.masterNames().get(i - 1)).toList())
               + " of "
-              + settings.masters()
-              + (settings.masters() == 1 ? " master" : " masters")
+              + Plural.of(settings.masters(), "master")
               + " lost the data in "
               + directory.root().resolve("masters")
               + ": bring the directories back, or move the remaining ones away and run 'ashlar metadata recover --dir "
