@@ -8,7 +8,7 @@
   <description>A distributed store for files and block volumes, erasure coded and self-healing</description>
   <licenses><license><name>Apache-2.0</name></license></licenses>
 
-  <!-- Two modules build at a time. This order starts the longest ones, metadata-master and cluster-tests, early. -->
+  <!-- Three modules build at a time. This order starts the longest ones, metadata-master and cluster-tests, early. -->
   <modules>
     <module>verification/testing</module>
     <module>common/erasure</module>

@@ -49,11 +49,13 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Commands whose cost is the tree's depth times the number of files, names or snapshots. */
+@Tag("extended")
 final class BoundedWalksTest {
   private static final int BUDGET = 16;
   private static final int MAX_ROWS = 6_000;
