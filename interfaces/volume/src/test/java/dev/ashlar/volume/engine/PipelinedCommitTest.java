@@ -36,7 +36,7 @@ final class PipelinedCommitTest {
     Seed.random().nextBytes(NOISE);
   }
 
-  private enum Fault {
+  enum Fault {
     /** The file keeps the bytes that it has received. */
     TIMEOUT(ErrorCode.TIMEOUT),
     /** The file keeps them too, and the writer switches to the reserve. */
