@@ -19,6 +19,7 @@
     <module>common/lmdb</module>
     <module>metadata-master</module>
     <module>chunk-server</module>
+    <module>verification/simulation</module>
     <module>common/http</module>
     <module>interfaces/volume</module>
     <module>interfaces/mount</module>
@@ -28,7 +29,6 @@
     <module>maintenance</module>
     <module>host</module>
     <module>launcher</module>
-    <module>verification/simulation</module>
     <module>interfaces/hadoop</module>
     <module>bench</module>
     <module>verification/torture</module>

@@ -5,7 +5,6 @@
   <dependencies>
     <dependency><groupId>dev.ashlar</groupId><artifactId>launcher</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>torture</artifactId><scope>test</scope></dependency>
-    <dependency><groupId>dev.ashlar</groupId><artifactId>simulation</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>examples</artifactId><scope>test</scope></dependency>
     <dependency><groupId>dev.ashlar</groupId><artifactId>hadoop</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-common</artifactId><scope>test</scope></dependency>

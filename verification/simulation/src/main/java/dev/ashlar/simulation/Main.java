@@ -1,12 +1,12 @@
 package dev.ashlar.simulation;
 
-import dev.ashlar.launcher.Launcher;
+import dev.ashlar.cli.internal.process.ProcessSetup;
 
 /** Entry point of {@code ashlar simulate}. */
 public final class Main {
   private Main() {}
 
   public static void main(String[] arguments) {
-    Launcher.runTool(new SimulateCommand(), arguments);
+    ProcessSetup.runTool(new SimulateCommand(), arguments);
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.torture;
 
+import dev.ashlar.cli.internal.process.ProcessSetup;
 import dev.ashlar.launcher.Launcher;
 
 /** Entry point of {@code ashlar torture}. */
@@ -7,6 +8,6 @@ public final class Main {
   private Main() {}
 
   public static void main(String[] arguments) {
-    Launcher.runTool(new TortureCommand(Launcher::serverCommand), arguments);
+    ProcessSetup.runTool(new TortureCommand(Launcher::serverCommand), arguments);
   }
 }

@@ -1,16 +1,25 @@
 package dev.ashlar.cli.internal.process;
 
+import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /**
  * Process-wide setup of Netty, logging and standard streams, which every entry point runs first.
  */
 public final class ProcessSetup {
   private ProcessSetup() {}
+
+  /** Runs a program of one command, with the usual help and errors, and exits the JVM. */
+  public static void runTool(CliCommand tool, String[] arguments) {
+    List<Program.Section> sections = List.of(new Program.Section("Tools", List.of(tool)));
+    System.exit(new Program(sections, initialize(), ProgramInfo.VERSION).run(arguments));
+  }
 
   /** Sets up Netty, logging and the standard streams of this process. */
   public static Terminal initialize() {
