@@ -62,6 +62,7 @@ class PackTest {
     "rs-2-1-16k-64k,true",
     "rs-2-1-16k-64k,false"
   })
+  @Tag("extended")
   void concurrentlyPutFilesAreReadBack(String policy, boolean extents) throws Exception {
     long seed = Seed.value();
     Policy p = Policy.parse(policy);

@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -95,6 +96,7 @@ class TreeCommandsTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Tag("extended")
   void handlesVeryDeepAndVeryWideTrees(boolean deep) throws Exception {
     long directory = top;
     for (int i = 0; i < 10_000; i++) {

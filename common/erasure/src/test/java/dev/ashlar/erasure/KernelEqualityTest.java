@@ -11,13 +11,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Every kernel matches the byte-by-byte definition, for every length, offset and shape. */
+@Tag("extended")
 class KernelEqualityTest {
   private static final int LONGEST = 1100;
   private static final int PRODUCTS = 25;
 
   @ParameterizedTest
   @MethodSource("dev.ashlar.erasure.TestKernels#all")
-  @Tag("extended")
   void everyLengthAndOffset(Kernel kernel) {
     Random random = new Random(Seed.value());
     for (boolean heap : new boolean[] {false, true}) {

@@ -15,9 +15,11 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import jdk.incubator.vector.ByteVector;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Encoding starts on the scalar kernel, and switches only to one that proved correct and fast. */
+@Tag("extended")
 class WarmUpTest {
   private static final Product PRODUCT =
       new Product(Matrix.of(2, 4, (t, s) -> 29 + 47 * s + t), false);

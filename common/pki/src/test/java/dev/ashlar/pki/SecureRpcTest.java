@@ -57,12 +57,14 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Mutual TLS on the RPC transport. It lives in this module because it needs a CA. */
 @Timeout(60)
+@Tag("extended")
 class SecureRpcTest {
   private static final Duration WAIT = Duration.ofSeconds(30);
   private static final Message PING = new MasterRequest.GetStatus();

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Space reclamation by hole punching and compaction, also after crashes. Usage is measured by the
  * file system's allocated bytes.
  */
+@Tag("extended")
 class SpaceTest {
   private static final int BLOCK = 512 << 10;
 

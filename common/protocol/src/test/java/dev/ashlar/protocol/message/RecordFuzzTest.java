@@ -12,6 +12,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** Corrupt input either decodes or throws DecodeException, and allocates little memory. */
+@org.junit.jupiter.api.Tag("extended")
 class RecordFuzzTest {
   private static final List<Class<?>> MESSAGES = RandomRecords.members(Message.class);
 

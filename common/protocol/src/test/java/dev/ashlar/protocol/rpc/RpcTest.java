@@ -22,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -76,6 +77,7 @@ class RpcTest {
   }
 
   @Test
+  @Tag("extended")
   void multiplexesTenThousandRequests() throws Exception {
     List<CompletableFuture<RpcReply>> answers = new ArrayList<>();
     for (int i = 0; i < 10_000; i++) {
