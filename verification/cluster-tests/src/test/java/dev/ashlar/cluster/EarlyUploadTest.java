@@ -103,7 +103,7 @@ final class EarlyUploadTest {
       this.fs = fs;
       this.admin = admin;
       this.fault = fault;
-      name = new VolumeName("volume-" + fault.ordinal(), "");
+      name = new VolumeName("volume-" + fault, "");
       new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1)).create(name, SIZE, "");
       log = LeasedLogs.lease(fs, name);
       Class<?>[] type = {PipelinedLogFile.class};
