@@ -196,13 +196,13 @@ public record DirectoryReplica(
   }
 
   /**
-   * Forecasts a transfer, unless {@link TreeReceiver} would refuse it at once, or must first resume
-   * or undo another one.
+   * Checks a transfer in advance, unless {@link TreeReceiver} would refuse it at once, or must
+   * first resume or undo another one.
    *
    * @param baseGuid null if the transfer has no base
    */
   private void check(
-      @Nullable Long baseGuid, boolean force, boolean compare, Forecast.Records records)
+      @Nullable Long baseGuid, boolean force, boolean compare, TransferCheck.Records records)
       throws IOException {
     String existing = Paths.normalize(path);
     int missing = 0;
@@ -210,8 +210,8 @@ public record DirectoryReplica(
       existing = Paths.parent(existing);
     }
     long top = fs.resolve(existing).attr().inode();
-    Forecast forecast = new Forecast(fs, top);
-    if (!forecast.isNeeded() || interrupted().isPresent()) {
+    TransferCheck check = new TransferCheck(fs, top);
+    if (!check.isNeeded() || interrupted().isPresent()) {
       return;
     }
     TreeReply.Snapshot base =
@@ -220,13 +220,13 @@ public record DirectoryReplica(
     if (base == null ? baseGuid != null || changed : changed && !force) {
       return;
     }
-    forecast.addDirectories(missing);
+    check.addDirectories(missing);
     boolean known =
         base != null && changed
-            ? forecast.addReturn(world, base.root()) && forecast.add(base.root(), records)
-            : forecast.add(top, records);
+            ? check.addReturn(world, base.root()) && check.add(base.root(), records)
+            : check.add(top, records);
     if (known) {
-      forecast.requireFit();
+      check.requireFit();
     }
   }
 

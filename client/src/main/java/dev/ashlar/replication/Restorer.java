@@ -147,10 +147,10 @@ public final class Restorer {
 
   private void requireFit(List<String> path, Predicate<String> skipped) throws IOException {
     Part part = part(snapshot.directory(), path);
-    Forecast forecast = new Forecast(fs, part.top);
-    Forecast.Records records = sink -> part.send(TreeSender.outline(fs, world, sink), skipped);
-    if (forecast.isNeeded() && forecast.add(part.top, records)) {
-      forecast.requireFit();
+    TransferCheck check = new TransferCheck(fs, part.top);
+    TransferCheck.Records records = sink -> part.send(TreeSender.outline(fs, world, sink), skipped);
+    if (check.isNeeded() && check.add(part.top, records)) {
+      check.requireFit();
     }
   }
 

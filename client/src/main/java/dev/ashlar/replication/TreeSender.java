@@ -58,7 +58,7 @@ final class TreeSender implements AutoCloseable {
     inBase = new Locator(fs, 0);
   }
 
-  /** A sender for a {@link Forecast}. It reads neither data nor extended attributes. */
+  /** A sender for a {@link TransferCheck}. It reads neither data nor extended attributes. */
   static TreeSender outline(AshlarFileSystem fs, World world, ChangeSink sink) {
     TreeSender sender = new TreeSender(fs, world, sink, null);
     sender.outline = true;

@@ -18,7 +18,7 @@ import java.util.Set;
  * Checks before a snapshot transfer changes anything that it would neither exceed a quota nor
  * remove a directory that must stay. If unsure, it lets the transfer start; a failed one is undone.
  */
-final class Forecast {
+final class TransferCheck {
   /** Errors caused by a concurrent change, or by an invalid stream that the transfer reports. */
   private static final Set<ErrorCode> INCONCLUSIVE =
       Set.of(ErrorCode.NOT_FOUND, ErrorCode.VERSION_GONE, ErrorCode.INVALID);
@@ -42,7 +42,7 @@ final class Forecast {
   /**
    * @param directory the live top of the transfer
    */
-  Forecast(AshlarFileSystem fs, long directory) throws AshlarException {
+  TransferCheck(AshlarFileSystem fs, long directory) throws AshlarException {
     this.fs = fs;
     this.directory = directory;
     removal = new RemovalCheck(fs);
@@ -94,18 +94,18 @@ final class Forecast {
    */
   boolean add(long base, Records records) throws IOException {
     Map<String, Long> paths = paths(base);
-    TreeGrowth change = new TreeGrowth(fs, base);
+    QuotaEstimate estimate = new QuotaEstimate(fs, base);
     try {
-      records.sendTo(change);
+      records.sendTo(estimate);
     } catch (AshlarException e) {
       if (!INCONCLUSIVE.contains(e.code())) {
         throw e;
       }
     }
-    if (!change.isComplete()) {
+    if (!estimate.isComplete()) {
       return false;
     }
-    Map<String, Totals> byPath = change.of(paths.keySet());
+    Map<String, Totals> byPath = estimate.of(paths.keySet());
     Map<Long, Totals> kept = new HashMap<>();
     for (Map.Entry<String, Long> path : paths.entrySet()) {
       Totals added = byPath.get(path.getKey());

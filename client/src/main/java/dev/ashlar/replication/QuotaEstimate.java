@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Each amount is booked under the base path of its directory. Where that directory ends up is
  * known only after the last record. A moved directory is subtracted and added as a whole.
  */
-final class TreeGrowth implements ChangeSink {
+final class QuotaEstimate implements ChangeSink {
   private static final String REMOVED = "";
 
   /** A file with one name in the base that gets one in a directory. */
@@ -47,7 +47,7 @@ final class TreeGrowth implements ChangeSink {
   /**
    * @param tree the top directory of the base, which may be live
    */
-  TreeGrowth(AshlarFileSystem fs, long tree) {
+  QuotaEstimate(AshlarFileSystem fs, long tree) {
     this.fs = fs;
     base = new BasePaths(fs, tree);
   }
