@@ -81,7 +81,7 @@ final class HardDiskCase implements AutoCloseable {
   }
 
   /** An idle disk first fills its spare segments with zeros. */
-  private void awaitIdleDisks() throws InterruptedException {
+  void awaitIdleDisks() throws InterruptedException {
     for (long before = -1; before < 0 || counters().writtenBytes() - before > IDLE_BYTES; ) {
       before = counters().writtenBytes();
       Thread.sleep(Duration.ofSeconds(7)); // longer than a disk waits before it starts

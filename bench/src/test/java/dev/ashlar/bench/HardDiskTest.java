@@ -46,6 +46,11 @@ final class HardDiskTest {
           new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 300, 5, 80),
           new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 64, 13, 4.5));
 
+  private static final List<Bound> BOUNDS_WITH_SPARES =
+      List.of(
+          new Bound(VolumeJob.FLUSHED_SMALL_WRITE, 300, 4, 80),
+          new Bound(VolumeJob.FLUSHED_LARGE_WRITE, 64, 8, 4.5));
+
   private static Settings settings(Path dir) throws IOException {
     assumeTrue(
         (HardDiskCase.isSupported() && Fio.isInstalled()) || "true".equals(System.getenv("CI")),
@@ -67,39 +72,42 @@ final class HardDiskTest {
         0);
   }
 
+  /** The zeros are written sequentially, and a sync into them costs one seek per disk. */
   @Test
-  @Tag("extended")
-  @Timeout(300)
   @Tag("slow")
-  void idleHardDisksAreRecognizedAndWriteSpares(@TempDir Path dir) throws Exception {
+  @Timeout(900)
+  void sparesLowerTheSeeksOfFlushedWrites(@TempDir Path dir) throws Exception {
     try (HardDiskCase disks = new HardDiskCase(settings(dir), /* ssd= */ false)) {
-      while (disks.counters().writtenBytes() < 300L * MIB) {
-        Thread.sleep(100);
-      }
-      assertTrue(disks.counters().seeks() < 3_000, "The zeros are written sequentially");
+      disks.awaitIdleDisks();
+      Counters idle = disks.counters();
+      assertTrue(idle.writtenBytes() / idle.seeks() > MIB, idle::toString);
+      assertWithin(BOUNDS_WITH_SPARES, disks);
     }
   }
 
   /** Disks of 4 GiB have no spare segments, which is the worse case. */
   @Test
-  @Tag("extended")
   @Tag("slow")
   void volumeJobsStayWithinTheirSeeksAndBytes(@TempDir Path dir) throws Exception {
     Settings settings = settings(dir);
-    List<Executable> checks = new ArrayList<>();
     try (HardDiskCase disks = new HardDiskCase(settings, /* ssd= */ false, 4L << 30)) {
-      for (Bound bound : BOUNDS) {
-        Result result =
-            disks.run(bound.job(), "--io_size=" + bound.operations() * bound.job().blockBytes());
-        System.out.println(result.text());
-        double seeks = result.figure("seeks/op");
-        double bytes = result.figure("read-B/B") + result.figure("written-B/B");
-        checks.add(() -> assertTrue(seeks > 0 && seeks <= bound.seeks(), result.text()));
-        checks.add(() -> assertTrue(bytes > 0.5 && bytes <= bound.bytes(), result.text()));
-      }
+      assertWithin(BOUNDS, disks);
+    }
+    assertFalse(Files.exists(settings.dir()));
+  }
+
+  private static void assertWithin(List<Bound> bounds, HardDiskCase disks) throws Exception {
+    List<Executable> checks = new ArrayList<>();
+    for (Bound bound : bounds) {
+      Result result =
+          disks.run(bound.job(), "--io_size=" + bound.operations() * bound.job().blockBytes());
+      System.out.println(result.text());
+      double seeks = result.figure("seeks/op");
+      double bytes = result.figure("read-B/B") + result.figure("written-B/B");
+      checks.add(() -> assertTrue(seeks > 0 && seeks <= bound.seeks(), result.text()));
+      checks.add(() -> assertTrue(bytes > 0.5 && bytes <= bound.bytes(), result.text()));
     }
     assertAll(checks);
-    assertFalse(Files.exists(settings.dir()));
   }
 
   @Test
