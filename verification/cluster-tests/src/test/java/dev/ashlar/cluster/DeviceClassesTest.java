@@ -18,6 +18,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -33,6 +35,7 @@ import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.FileSystem;
@@ -178,24 +181,34 @@ class DeviceClassesTest {
     }
   }
 
+  /** The client's clock stands still, so that no measured time affects the route of an fsync. */
   @Test
-  void fsyncOfAMebibyteCanUseAJournalOnSsds() throws IOException {
-    byte[] content = new byte[40 << 20];
+  void fsyncOfAMebibyteUsesAJournalOnSsds() throws IOException {
+    byte[] content = new byte[10 << 20];
     new Random(2).nextBytes(content);
+    World frozen =
+        (World)
+            Proxy.newProxyInstance(
+                World.class.getClassLoader(),
+                new Class<?>[] {World.class},
+                (_, method, arguments) ->
+                    method.getName().equals("nanoTime")
+                        ? Long.valueOf(0)
+                        : method.invoke(RealWorld.INSTANCE, arguments));
     AtomicBoolean journaled = new AtomicBoolean();
-    try (InterceptedClient client = new InterceptedClient(ClientConfig.of(cluster.address()));
+    try (InterceptedClient client =
+            new InterceptedClient(ClientConfig.of(cluster.address()), null, frozen);
         FileHandle file = client.files().create(Attr.ROOT, "large fsyncs", 0644, true, "")) {
       client.intercept((request, forward) -> {
         journaled.compareAndSet(false, request instanceof ReplicaRequest.AppendJournal);
         return forward.get();
       });
-      int length = 0;
-      for (; !journaled.get(); length += 1 << 20) {
-        assertTrue(length < content.length, "No fsync used the journal");
-        client.files().append(file, ByteBuffer.wrap(content, length, 1 << 20));
+      for (int at = 0; at < content.length; at += 1 << 20) {
+        client.files().append(file, ByteBuffer.wrap(content, at, 1 << 20));
         client.files().force(file);
       }
-      assertArrayEquals(Arrays.copyOf(content, length), read(file.inode()));
+      assertTrue(journaled.get());
+      assertArrayEquals(content, read(file.inode()));
     }
   }
 

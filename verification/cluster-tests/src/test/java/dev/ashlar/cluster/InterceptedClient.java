@@ -5,6 +5,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -35,9 +36,14 @@ final class InterceptedClient implements AutoCloseable {
   }
 
   InterceptedClient(ClientConfig config, Credentials credentials) throws AshlarException {
+    this(config, credentials, RealWorld.INSTANCE);
+  }
+
+  InterceptedClient(ClientConfig config, Credentials credentials, World world)
+      throws AshlarException {
     toMasters = new RpcClient("test-to-master", Role.MASTER, credentials);
     toServers = new RpcClient("test-to-server", Role.CHUNK_SERVER, credentials);
-    files = AshlarFileSystem.connect(config, RealWorld.INSTANCE, wrap(toMasters), wrap(toServers));
+    files = AshlarFileSystem.connect(config, world, wrap(toMasters), wrap(toServers));
   }
 
   private RpcSender wrap(RpcSender sender) {
