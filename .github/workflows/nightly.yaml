@@ -13,8 +13,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [modules, crashes, clusters, torture, csi, bench, hosts, seeds, cluster-seeds, simulation,
-               plants-1, plants-2, plants-3, plants-4, plants-5]
+        part: [modules, crashes, volumes, clusters, torture, csi, bench, packages, hosts, seeds, cluster-seeds,
+               simulation, plants-1, plants-2]
     uses: ./.github/workflows/debian.yaml
     with:
       command: .ci/long ${{ matrix.part }}

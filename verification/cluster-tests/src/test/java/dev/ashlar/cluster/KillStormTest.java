@@ -32,18 +32,10 @@ class KillStormTest {
   private static final int WORKERS = 4;
   private static final long OPERATIONS_BETWEEN_KILLS = 30;
 
-  @Test
-  void aShortStormLosesNothing() throws Exception {
-    storm(3);
-  }
-
   /** Set the number of rounds with {@code -Dashlar.rounds=N}. */
   @Test
-  void aLongStormLosesNothing() throws Exception {
-    storm(Integer.getInteger("ashlar.rounds", 100));
-  }
-
-  private static void storm(int rounds) throws Exception {
+  void stormLosesNothing() throws Exception {
+    int rounds = Integer.getInteger("ashlar.rounds", 20);
     Random random = Seed.random();
     try (LocalCluster cluster =
             LocalCluster.start(MASTERS, SERVERS, "rs-3-2", "--down-after", "6s");

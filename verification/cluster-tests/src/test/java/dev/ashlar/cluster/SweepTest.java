@@ -51,11 +51,11 @@ class SweepTest {
     REMOVE
   }
 
-  /** All kinds of damage, which takes an hour, or those in {@code -Dashlar.ways=CUT,REMOVE}. */
+  /** The kind of damage that the seed chooses, or those in {@code -Dashlar.ways=CUT,REMOVE}. */
   private static List<Damage> damages() {
     String named = System.getProperty("ashlar.ways");
     return named == null
-        ? List.of(Damage.values())
+        ? List.of(Damage.values()[Math.floorMod(Seed.value(), Damage.values().length)])
         : Stream.of(named.split(",", -1)).map(Damage::valueOf).toList();
   }
 

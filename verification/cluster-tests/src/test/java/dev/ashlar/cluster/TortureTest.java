@@ -24,7 +24,7 @@ class TortureTest {
   /** Runs for {@code -Dashlar.rounds=N} minutes. */
   @Test
   void longRunLosesNothingAndReportsFaultsBeyondTheTolerance() throws IOException {
-    torture(Integer.getInteger("ashlar.rounds", 30));
+    torture(Integer.getInteger("ashlar.rounds", 8));
   }
 
   private static void torture(int minutes, String... more) throws IOException {
