@@ -203,7 +203,7 @@ class NodeTest {
 
   @Test
   void ext4ServesThroughARestartGrowsAndIsRestored() throws IOException {
-    aVolumeServesThroughARestartGrowsAndIsRestored("ext4");
+    restartGrowAndRestore("ext4");
   }
 
   @ParameterizedTest
@@ -211,6 +211,10 @@ class NodeTest {
   @Tag("slow")
   void aVolumeServesThroughARestartGrowsAndIsRestored(String kind) throws IOException {
     repeatsCalls = true;
+    restartGrowAndRestore(kind);
+  }
+
+  private void restartGrowAndRestore(String kind) throws IOException {
     VolumeCapability capability = Driver.capability(kind);
     Pod pod = new Pod(b, a.create(kind, capability, BYTES, ""), capability).start();
     a.expand(pod.id, 2 * BYTES); // for a raw device, before its first write

@@ -272,6 +272,7 @@ class MountTest {
   }
 
   @Test
+  @Tag("slow")
   void waitingMountAppearsWhenTheMasterAnswers() {
     assertFails(tryMount("c", "--wait", "--path=/missing"), "missing");
     cluster.signal("master-1", "STOP");

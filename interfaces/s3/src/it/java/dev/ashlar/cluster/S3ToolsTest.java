@@ -70,7 +70,7 @@ class S3ToolsTest {
 
   @Test
   void toolsRestoreTheirData() throws IOException {
-    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--s3")) {
+    try (LocalCluster cluster = LocalCluster.startOneProcess(3, "rs-2-1", "--s3")) {
       run(
           cluster,
           """
@@ -94,7 +94,7 @@ class S3ToolsTest {
   @Test
   @Tag("slow")
   void transfersSurviveTheDeathOfOneOfTwoGateways() throws IOException {
-    try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--s3");
+    try (LocalCluster cluster = LocalCluster.startOneProcess(3, "rs-2-1", "--s3");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));
         GatewayPair pair = new GatewayPair(cluster);
         S3Client sdk =

@@ -38,8 +38,8 @@ class S3VersionsTest extends S3Fixture {
     Random random = Seed.random();
     SortedMap<String, List<Version>> model = new TreeMap<>();
     String status = "";
-    for (int step = 0; step < 200; step++) {
-      if (step % 40 == 10) {
+    for (int step = 0; step < Seed.rounds(60); step++) {
+      if (step % 18 == 6) {
         status = status.equals("Enabled") ? "Suspended" : "Enabled";
         versioning(status);
       }

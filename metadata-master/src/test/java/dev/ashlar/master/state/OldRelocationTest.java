@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Below level 4 a relocation has no budget, so its memory must not depend on the references. */
-@Tag("extended")
+@Tag("slow")
 final class OldRelocationTest {
   private static final int EXTENTS = 1 << 17;
 

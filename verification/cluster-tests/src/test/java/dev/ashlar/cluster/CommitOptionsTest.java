@@ -18,7 +18,6 @@ import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.Collections;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -31,7 +30,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -40,22 +39,18 @@ import org.junit.jupiter.params.provider.ValueSource;
  * conditions.
  */
 @Tag("extended")
+@ExtendWith(SharedCluster.class)
 final class CommitOptionsTest {
-  @TempDir static Path dir;
-  private static InProcessCluster cluster;
   private static AshlarFileSystem fs;
 
   @BeforeAll
-  static void start() throws IOException {
-    cluster = new InProcessCluster(dir, 1, 3);
-    cluster.start();
+  static void start(LocalCluster cluster) throws IOException {
     fs = cluster.connect();
   }
 
   @AfterAll
   static void stop() {
     fs.close();
-    cluster.close();
   }
 
   private static Attr put(String path, int size, CommitOptions options) throws AshlarException {

@@ -59,6 +59,7 @@ class DamageTest {
   }
 
   @Test
+  @Tag("slow")
   void aTruncatedSegmentIsRepaired(@TempDir Path dir) throws IOException {
     int victim = cluster.holder("/corpus/big", 1);
     Path segment = largestFile(cluster.disk(victim));
@@ -94,6 +95,7 @@ class DamageTest {
    * More blocks are damaged than the policy tolerates, but every byte is intact in some replica.
    */
   @Test
+  @Tag("slow")
   void replicasDamagedAtDifferentOffsetsRepairEachOther(@TempDir Path dir) throws IOException {
     try (LocalCluster mirrored = LocalCluster.embedded(2, "mirror-2", FAST_SCRUB)) {
       byte[] content = new byte[5 << 20];

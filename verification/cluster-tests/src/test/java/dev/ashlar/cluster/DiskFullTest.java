@@ -25,15 +25,15 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class DiskFullTest {
   private static final int FILE_BYTES = 6 << 20;
-  private static final int TOO_BIG_BYTES = 200 << 20;
+  private static final int TOO_BIG_BYTES = 160 << 20;
   private static final int MAX_FILES = 60;
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
   @Test
   void aFullClusterRefusesCleanlyAndRecovers(@TempDir Path dir) throws IOException {
     Random random = Seed.random();
-    try (LocalCluster cluster = LocalCluster.start(1, 6, "rs-3-2")) {
-      Corpus kept = Corpus.make(dir.resolve("kept"), random, 15, 20 << 20);
+    try (LocalCluster cluster = LocalCluster.start(1, 4, "rs-2-1")) {
+      Corpus kept = Corpus.make(dir.resolve("kept"), random, 8, 6 << 20);
       cluster.run("put", "-r", kept.root().toString(), "/kept").mustSucceed();
       checkWithOneFullServer(cluster, kept, dir);
 

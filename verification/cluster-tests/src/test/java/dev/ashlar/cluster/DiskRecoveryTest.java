@@ -31,8 +31,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Recovers from the loss of all masters, using the metadata backups on the chunk servers' disks.
@@ -53,9 +51,18 @@ class DiskRecoveryTest {
     device.flush();
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void activeVolumeIsRecoveredToTheBackupWithADiskMissing(boolean secure) throws Exception {
+  @Test
+  void secureMasterIsRecoveredWithADiskMissing() throws Exception {
+    recoverActiveVolume(/* secure= */ true);
+  }
+
+  @Test
+  @Tag("slow")
+  void threeMastersAreRecoveredWithADiskMissing() throws Exception {
+    recoverActiveVolume(/* secure= */ false);
+  }
+
+  private void recoverActiveVolume(boolean secure) throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, secure ? 1 : 3, 4)) {
       if (secure) {
         cluster.secure();
@@ -168,6 +175,7 @@ class DiskRecoveryTest {
   }
 
   @Test
+  @Tag("slow")
   void newLeaderKeepsThePinWhileTheDisksHaveNotReported() throws IOException {
     try (InProcessCluster cluster = new InProcessCluster(dir.resolve("cluster"), 1, 3)) {
       cluster.start();

@@ -10,7 +10,6 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.command.ClientCommands;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.torture.OverwriteWorker;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -34,30 +33,29 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Holes, clones and policy changes through the command line, on a single-process cluster. */
 @Tag("extended")
+@ExtendWith(SharedCluster.class)
 class FileCommandsTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static LocalCluster cluster;
   private static String address;
   private static AshlarFileSystem fs;
   @TempDir Path dir;
 
   @BeforeAll
-  static void start() throws IOException {
-    cluster = LocalCluster.embedded(3, "rs-2-1");
+  static void start(LocalCluster cluster) throws IOException {
     address = cluster.address();
-    fs = AshlarFileSystem.connect(ClientConfig.of(address));
+    fs = cluster.connect();
   }
 
   @AfterAll
   static void stop() throws IOException {
     fs.close();
-    cluster.close();
   }
 
   /** Runs a command in this process and returns its output and errors. */

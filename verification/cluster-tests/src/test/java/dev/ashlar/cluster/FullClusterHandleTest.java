@@ -30,6 +30,7 @@ class FullClusterHandleTest {
   private static final int RECORD_BYTES = 4 << 20;
 
   @Test
+  @Tag("slow")
   void punchingLetsAFailedFsyncSucceed() throws IOException {
     byte[] record = new byte[RECORD_BYTES];
     Seed.random().nextBytes(record);

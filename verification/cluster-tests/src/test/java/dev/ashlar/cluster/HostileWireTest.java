@@ -48,7 +48,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class HostileWireTest {
   private static final Duration LIMIT = Duration.ofSeconds(10);
-  private static final int ROUNDS = 10;
+  private static final int ROUNDS = Seed.rounds(3);
 
   private final Fuzz fuzz = new Fuzz(0);
   private final Random random = fuzz.random();
@@ -269,6 +269,7 @@ class HostileWireTest {
    * others. None may cause an internal error.
    */
   @Test
+  @Tag("slow")
   void hostileRequestsWithValidNamesCauseNoInternalError() throws IOException {
     List<String> servers = servers();
     try (Stranger master = new Stranger(cluster.address(), Role.MASTER)) {

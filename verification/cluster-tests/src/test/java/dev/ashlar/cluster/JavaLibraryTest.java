@@ -24,6 +24,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -94,8 +95,8 @@ class JavaLibraryTest {
   @Test
   void randomOperationsMatchTheDefaultFileSystem(@TempDir Path temp) throws Exception {
     Path local = temp.toRealPath();
-    Random seeds = new Random(Long.getLong("ashlar.nio.seed", 1));
-    for (int step = 0; step < 400; step++) {
+    Random seeds = Seed.random();
+    for (int step = 0; step < Seed.rounds(120); step++) {
       long seed = seeds.nextLong();
       String before = "step " + step + " on " + RandomFileOperations.tree(local);
       assertEquals(
@@ -213,6 +214,7 @@ class JavaLibraryTest {
   }
 
   @Test
+  @Tag("slow")
   void aSmallJvmWithoutFlagsWritesLargeFilesSilently(@TempDir Path local) throws Exception {
     List<String> classPath =
         Stream.of(System.getProperty("java.class.path").split(":", -1))

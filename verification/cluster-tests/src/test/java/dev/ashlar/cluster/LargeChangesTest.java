@@ -106,6 +106,7 @@ class LargeChangesTest {
   }
 
   @Test
+  @Tag("slow")
   void compactorLeavesRepeatedBytesAloneButReencodingMovesThem() throws IOException {
     assertEquals(0, new Compactor(fs, Duration.ZERO).round(() -> true));
     fs.reencode(inode, "mirror-2", ProgressListener.NONE);
@@ -114,6 +115,7 @@ class LargeChangesTest {
   }
 
   @Test
+  @Tag("slow")
   void copyContinuesAfterShortCounts() throws IOException {
     try (OpenFile source = posix.open(inode, OpenMode.READ);
         OpenFile copy = create("copy")) {

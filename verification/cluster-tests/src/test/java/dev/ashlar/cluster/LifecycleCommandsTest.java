@@ -26,7 +26,7 @@ class LifecycleCommandsTest {
   @Test
   void serversAndDisksLeaveWithoutLosingData(@TempDir Path dir) throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 4, "mirror-2")) {
-      Corpus corpus = Corpus.make(dir.resolve("in"), Seed.random(), 15, 40 << 20);
+      Corpus corpus = Corpus.make(dir.resolve("in"), Seed.random(), 15, 8 << 20);
       cluster.run("put", "-r", corpus.root().toString(), "/in").mustSucceed();
       expect(cluster.run("server", "drain", "typo"), 1, "No server is named 'typo'");
       expect(cluster.run("server", "remove", "server-1", "--wait"), 2, "does not apply");

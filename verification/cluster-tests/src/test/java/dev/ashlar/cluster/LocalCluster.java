@@ -11,6 +11,7 @@ import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.Readiness;
 import dev.ashlar.launcher.local.ServerSettings;
 import dev.ashlar.launcher.local.UpCommand;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.torture.Await;
 import dev.ashlar.torture.ErrorLogScanner;
 import java.io.IOException;
@@ -74,8 +75,9 @@ final class LocalCluster implements AutoCloseable {
   }
 
   /** Starts a busy cluster with one master in a single process, for tests that read its log. */
-  static LocalCluster startOneProcess(int servers, String policy) throws IOException {
-    return start(List.of("--busy"), 1, servers, policy);
+  static LocalCluster startOneProcess(int servers, String policy, String... more)
+      throws IOException {
+    return start(List.of("--busy"), 1, servers, policy, more);
   }
 
   /** Starts a cluster without the busy workload, for tests that need it empty. */
@@ -214,6 +216,10 @@ final class LocalCluster implements AutoCloseable {
     return IntStream.range(0, Integer.parseInt(settings.get(1)))
         .mapToObj(i -> "127.0.0.1:" + (port + FIRST_RAFT + i))
         .toList();
+  }
+
+  AshlarFileSystem connect() throws AshlarException {
+    return AshlarFileSystem.connect(ClientConfig.of(address()));
   }
 
   /** Runs a command against this cluster. */

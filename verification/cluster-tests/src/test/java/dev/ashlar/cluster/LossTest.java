@@ -65,6 +65,7 @@ class LossTest {
    * Once {@code wait-healthy} succeeds after a kill, the cluster must tolerate two more failures.
    */
   @Test
+  @Tag("slow")
   void healthyAfterAKillMeansFullToleranceIsRestored(@TempDir Path dir) throws IOException {
     List<Integer> killed = randomServers(1 + TOLERATED);
     cluster.kill("server-" + killed.getFirst());

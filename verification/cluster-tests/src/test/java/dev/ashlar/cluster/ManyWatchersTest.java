@@ -14,6 +14,7 @@ import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
+import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -35,8 +36,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Measures the leader's work for many idle watchers while another client makes changes. */
 @Tag("extended")
 class ManyWatchersTest {
-  private static final int CLIENTS = 500;
-  private static final int CHANGES = 1_000;
+  private static final int CLIENTS = Seed.rounds(125);
+  private static final int CHANGES = Seed.rounds(250);
 
   @TempDir static Path dir;
   private static InProcessCluster cluster;

@@ -91,6 +91,7 @@ final class MetadataRecoveryTest {
   }
 
   @Test
+  @Tag("slow")
   void backupSurvivesTheLossOfAllMasters() throws Exception {
     String backup = dir + "/backup";
     // The cluster starts empty, because the test counts all blocks on the disks.
@@ -139,6 +140,7 @@ final class MetadataRecoveryTest {
   }
 
   @Test
+  @Tag("slow")
   void blocksMovedAfterTheBackupAreFoundAgain() throws Exception {
     Path backup = dir.resolve("backup");
     // The cluster starts empty, because three disks must have no blocks.

@@ -236,6 +236,7 @@ class MutableFilesTest {
   }
 
   @Test
+  @Tag("slow")
   void moreRangesThanOneCommitHoldsAreMergedOrRefused() throws IOException {
     byte[] model = bytes(2 * 240_000);
     FileHandle dense = create("dense", "", model);

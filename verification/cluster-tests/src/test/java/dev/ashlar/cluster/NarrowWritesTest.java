@@ -145,6 +145,7 @@ class NarrowWritesTest {
 
   /** Eight of the nine blocks of rs-6-3 would survive only two more losses. */
   @Test
+  @Tag("slow")
   void writesStayNarrowDespiteReplacementDisksOnTheRemainingHosts() throws IOException {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.layout(4, "rs-6-3");
@@ -174,6 +175,7 @@ class NarrowWritesTest {
 
   /** The live bytes fill more than one narrow chunk, so one move is split. */
   @Test
+  @Tag("slow")
   void spaceIsReclaimedWhileAServerIsDown() throws IOException {
     byte[] content = FixtureFiles.bytes(1, 16 * MIB);
     try (InProcessCluster cluster = start();

@@ -14,32 +14,24 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.NodeRequest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Operations that are optimized to skip a request must still see the changes of other clients. */
 @Tag("extended")
+@ExtendWith(SharedCluster.class)
 class PosixShortcutsTest {
   private static final Owner USER = new Owner(1000, 100);
   private static final AttrChange TO_USER = AttrChange.NONE.uid(1000).gid(100);
-  @TempDir static Path clusterDir;
-  private static InProcessCluster cluster;
+  private static LocalCluster cluster;
 
   @BeforeAll
-  static void start() throws IOException {
-    cluster = new InProcessCluster(clusterDir, 1, 3);
-    cluster.start();
-  }
-
-  @AfterAll
-  static void stop() {
-    cluster.close();
+  static void start(LocalCluster shared) throws IOException {
+    cluster = shared;
   }
 
   @Test

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Timeout;
  * Random 8 KiB writes keep metadata and space bounded. For a long run, pass {@code
  * -Dashlar.randomWrites.mib=1024 -Dashlar.randomWrites.seconds=600}.
  */
-@Tag("extended")
+@Tag("slow")
 class RandomWritesTest {
   private static final int BLOCK_BYTES = 8 << 10;
   private static final int WRITES_PER_FSYNC = 256;

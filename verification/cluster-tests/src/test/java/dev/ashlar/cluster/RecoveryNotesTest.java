@@ -46,6 +46,7 @@ class RecoveryNotesTest {
   }
 
   @Test
+  @Tag("slow")
   void restoredBackupKeepsLaterRevocationsAndListsTheChangedFiles() throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.secure();

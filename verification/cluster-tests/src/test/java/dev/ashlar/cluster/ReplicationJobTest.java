@@ -187,6 +187,7 @@ class ReplicationJobTest {
   }
 
   @Test
+  @Tag("slow")
   void jobsOfAFanOutAndAChainKeepEachOthersSnapshots() throws IOException {
     Data source = Data.create(false);
     Data copy = source.at(second, "");
@@ -258,6 +259,7 @@ class ReplicationJobTest {
   }
 
   @Test
+  @Tag("slow")
   void onlyAnExplicitLimitShortensTheHistory() throws IOException {
     Data source = Data.create(false);
     Data copy = source.at(second, "");
@@ -282,6 +284,7 @@ class ReplicationJobTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("slow")
   void snapshotsOfTheSourceArriveInOrder(boolean volume) throws IOException {
     Data source = Data.create(volume);
     Data copy = source.at(second, "");

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The upgrade procedure: every server restarts in turn, and no operation of a client fails. */
-@Tag("extended")
+@Tag("slow")
 final class RollingRestartTest {
   private static final String POLICY = "rs-2-2";
 

@@ -12,33 +12,28 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.Trees;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The recursive delete of Hadoop, CSI, restores and replication, with a concurrent rename. */
 @Tag("extended")
+@ExtendWith(SharedCluster.class)
 class TreeDeleteTest {
-  @TempDir static Path dir;
-  private static InProcessCluster cluster;
   private static AshlarFileSystem fs;
 
   @BeforeAll
-  static void start() throws IOException {
-    cluster = new InProcessCluster(dir, 1, 3);
-    cluster.start();
+  static void start(LocalCluster cluster) throws IOException {
     fs = cluster.connect();
   }
 
   @AfterAll
   static void stop() throws IOException {
     fs.close();
-    cluster.close();
   }
 
   @Test

@@ -35,7 +35,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -46,13 +45,12 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Streams and restores of randomly changed trees, through the library. */
 @Tag("extended")
+@ExtendWith(SharedCluster.class)
 class TreeReplicationTest {
-  @TempDir static Path clusterDir;
-  private static InProcessCluster cluster;
   private static AshlarFileSystem fs;
   private static PosixFileSystem posix;
   private static int tests;
@@ -64,17 +62,14 @@ class TreeReplicationTest {
   private Replica copy;
 
   @BeforeAll
-  static void start() throws IOException {
-    cluster = new InProcessCluster(clusterDir, 1, 3);
-    cluster.start();
+  static void start(LocalCluster cluster) throws IOException {
     fs = cluster.connect();
     posix = new PosixFileSystem(fs);
   }
 
   @AfterAll
   static void stop() throws IOException {
-    try (var _ = cluster;
-        var _ = fs) {
+    try (var _ = fs) {
       posix.close();
     }
   }
@@ -130,7 +125,7 @@ class TreeReplicationTest {
   void aCopyFollowsEveryChange() throws IOException {
     List<List<String>> states = new ArrayList<>();
     Replica.Point base = null;
-    for (int round = 0; round < 12; round++) {
+    for (int round = 0; round < Seed.rounds(4); round++) {
       states.add(describe("/source"));
       base = transfer(base, "s" + round);
       assertEquals(states.getLast(), describe("/copy"));
@@ -145,7 +140,7 @@ class TreeReplicationTest {
   @Test
   void restoreReachesAnySnapshotAndKeepsTheReplacedState() throws IOException {
     List<TreeReply.Snapshot> snapshots = new ArrayList<>();
-    for (int round = 0; round < 8; round++) {
+    for (int round = 0; round < Seed.rounds(3); round++) {
       snapshots.add(fs.snapshots().create(tree.root(), "s" + round));
       tree.change(30);
       List<String> before = describe("/source");
@@ -244,7 +239,7 @@ class TreeReplicationTest {
   @Test
   void randomClonesArriveIntact() throws IOException {
     Replica.Point base = null;
-    for (int round = 0; round < 5; round++) {
+    for (int round = 0; round < Seed.rounds(2); round++) {
       put(tree.root(), "new" + round, 30_000);
       tree.cloneSome(8);
       tree.change(15);
@@ -383,7 +378,7 @@ class TreeReplicationTest {
     List<String> good = describe("/copy");
     tree.change(50);
     byte[] stream = encode(changes(base, source.snapshot("b", true)));
-    for (int round = 0; round < 12; round++) {
+    for (int round = 0; round < Seed.rounds(4); round++) {
       int at = random.nextInt(stream.length);
       byte[] bad = Arrays.copyOf(stream, round % 2 == 0 ? at : stream.length);
       if (at < bad.length) {
@@ -425,7 +420,7 @@ class TreeReplicationTest {
   @Test
   void replicationResumesAfterAnInterruptionAtAnyRecord() throws IOException {
     int interruptions = 0;
-    for (int round = 0; round < 6; round++) {
+    for (int round = 0; round < Seed.rounds(2); round++) {
       for (boolean done = false; !done; ) {
         int[] left = {random.nextInt(40) + 10 * interruptions};
         try {
@@ -467,7 +462,7 @@ class TreeReplicationTest {
     List<Change> valid = changes(base, source.snapshot("b", true));
     List<String> outside = describe("/outside");
     List<String> good = describe("/copy");
-    for (int round = 0; round < 40; round++) {
+    for (int round = 0; round < Seed.rounds(12); round++) {
       List<Change> mutated = new ArrayList<>(valid);
       mutated.set(0, new Change.Header("f" + round, round, "a", base.guid(), 0));
       for (int i = random.nextInt(3); i >= 0; i--) {

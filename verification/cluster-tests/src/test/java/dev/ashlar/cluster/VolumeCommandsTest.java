@@ -137,6 +137,7 @@ class VolumeCommandsTest {
   }
 
   @Test
+  @Tag("slow")
   void aFullClusterGivesEnospcAndTrimFreesSpace() throws IOException {
     VolumeRig.requireClients();
     rig.volume("create filler 2g");

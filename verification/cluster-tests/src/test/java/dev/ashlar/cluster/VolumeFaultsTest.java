@@ -70,6 +70,7 @@ class VolumeFaultsTest {
 
   /** With so many writers, groups are uploaded while others commit, also into new segments. */
   @Test
+  @Tag("slow")
   void streamOfLargeWritesReadsBack() throws IOException {
     rig.volume("create stream 96m");
     rig.gateway("a");
@@ -81,6 +82,7 @@ class VolumeFaultsTest {
   }
 
   @Test
+  @Tag("slow")
   void aPausedGatewayIsFencedOnlyFromVolumesThatWereTakenOver() throws IOException {
     rig.volume("create taken 16m");
     rig.volume("create kept 16m");

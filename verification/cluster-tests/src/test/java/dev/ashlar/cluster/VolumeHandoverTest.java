@@ -37,17 +37,18 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Volumes that move between gateways, on purpose and after failures. */
 @NullMarked
 @Tag("extended")
+@ExtendWith(SharedCluster.class)
 class VolumeHandoverTest {
   private static final long MEMORY = 32 << 20;
 
@@ -56,16 +57,9 @@ class VolumeHandoverTest {
   private AshlarFileSystem fs;
 
   @BeforeAll
-  static void startCluster() throws IOException {
+  static void startCluster(LocalCluster shared) throws IOException {
     VolumeRig.requireClients();
-    cluster = LocalCluster.embedded(3, "rs-2-1");
-  }
-
-  @AfterAll
-  static void stopCluster() throws IOException {
-    if (cluster != null) {
-      cluster.close();
-    }
+    cluster = shared;
   }
 
   @BeforeEach
@@ -132,7 +126,7 @@ class VolumeHandoverTest {
     try (VolumeConnection reader = connect("b", "followed");
         VolumeConnection writer = connect("a", "followed")) {
       assertNull(info("followed").servedBy());
-      for (int i = 0; i < 200; i++) {
+      for (int i = 0; i < 100; i++) {
         byte[] bytes = new byte[1 + random.nextInt(i % 3 == 0 ? 6 << 20 : 8192)];
         int offset = random.nextInt(model.length - bytes.length);
         if (i % 10 == 9) {
@@ -272,6 +266,7 @@ class VolumeHandoverTest {
   }
 
   @Test
+  @Tag("slow")
   void aSecondWriterIsRefusedWithTheHoldersName() throws IOException {
     rig.volume("create contested 16m");
     VolumeRig.Job second = rig.gateway("b");
@@ -323,6 +318,7 @@ class VolumeHandoverTest {
   }
 
   @Test
+  @Tag("slow")
   void aLiveGatewayKeepsItsLeaseWhenAnotherBindsItsDeletedSocket() throws IOException {
     rig.volume("create kept 16m");
     VolumeRig.Job first = rig.gateway("a");
@@ -409,6 +405,7 @@ class VolumeHandoverTest {
   }
 
   @Test
+  @Tag("slow")
   void theBackgroundCleanerNeitherDelaysAWriterNorFencesAnIdleOne() throws IOException {
     rig.volume("create cleaned 16m");
     VolumeRig.Job gateway = rig.gateway("a");

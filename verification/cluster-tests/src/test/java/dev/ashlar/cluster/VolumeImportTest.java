@@ -7,32 +7,26 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Imports of virtual disks and compressed images. */
 @Tag("extended")
+@ExtendWith(SharedCluster.class)
 class VolumeImportTest {
   private static LocalCluster cluster;
   private VolumeRig rig;
 
   @BeforeAll
-  static void startCluster() throws IOException {
+  static void startCluster(LocalCluster shared) throws IOException {
     VolumeRig.require(
         "qemu-utils, xz-utils, zstd, bzip2 and lz4", "type qemu-img xz zstd bzip2 lz4");
-    cluster = LocalCluster.embedded(3, "rs-2-1");
-  }
-
-  @AfterAll
-  static void stopCluster() throws IOException {
-    if (cluster != null) {
-      cluster.close();
-    }
+    cluster = shared;
   }
 
   @TempDir Path dir;
@@ -87,10 +81,10 @@ class VolumeImportTest {
         qemu-img convert -f raw -O qcow2 raw disk
         xz -1 < disk | ./ashlar volume import - piped
         [ -z "$(ls -A tmp)" ]
-        cp disk 'json:{a},b $(c)'; ./ashlar volume import 'json:{a},b $(c)' odd
+        cp disk 'json:{a},b $(c)'; ./ashlar volume import 'json:{a},b $(c)' quoted
         """);
     assertHoldsTheDisk("piped");
-    assertHoldsTheDisk("odd");
+    assertHoldsTheDisk("quoted");
     rig.tryVolume("import - bytes --format raw", Files.readAllBytes(dir.resolve("disk")))
         .mustSucceed();
     rig.volume("export bytes ./copy");

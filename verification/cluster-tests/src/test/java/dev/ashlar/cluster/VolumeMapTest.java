@@ -6,33 +6,27 @@ import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Volumes as local block devices, on the loop driver. */
 @Tag("extended")
+@ExtendWith(SharedCluster.class)
 class VolumeMapTest {
   private static LocalCluster cluster;
   private VolumeRig rig;
 
   @BeforeAll
-  static void startCluster() throws IOException {
+  static void startCluster(LocalCluster shared) throws IOException {
     VolumeRig.require(
         "root, FUSE, loop devices, e2fsprogs and jq",
         "[ $(id -u) = 0 -a -w /dev/fuse ] && losetup -f && type mkfs.ext4 jq");
-    cluster = LocalCluster.embedded(3, "rs-2-1");
-  }
-
-  @AfterAll
-  static void stopCluster() throws IOException {
-    if (cluster != null) {
-      cluster.close();
-    }
+    cluster = shared;
   }
 
   @BeforeEach

@@ -67,8 +67,8 @@ class VolumeNamesTest {
       rig.volume("import ./image " + name);
     }
     rig.volume("snapshot saved@s");
-    rig.sh(
-        "mkdir -p tree/.volumes; cp image tree/.volumes/saved@s; ln -s .volumes tree/link; ./ashlar put -r tree/link image /");
+    rig.sh("mkdir -p tree/.volumes; cp image tree/.volumes/saved@s; ln -s .volumes tree/link");
+    run("put -r ./tree/link ./image /").mustSucceed();
     VolumeRig.Job client = connect("live");
     for (String command :
         List.of(
@@ -76,22 +76,32 @@ class VolumeNamesTest {
             "mv /.volumes/live /x",
             "mv /image /.volumes/live",
             "put - /.volumes/live")) {
-      rig.mustFail("./ashlar " + command, "ashlar volume rm live");
+      assertRefused(command, "ashlar volume rm live");
     }
     for (String command :
         List.of(
             "rm /link/../.volumes/saved@s",
-            "put image /link/saved@s",
+            "put ./image /link/saved@s",
             "cp /image /.volumes/saved@s",
-            "put -r tree/.volumes /")) {
-      rig.mustFail("./ashlar " + command, "ashlar volume rm saved@s");
+            "put -r ./tree/.volumes /")) {
+      assertRefused(command, "ashlar volume rm saved@s");
     }
-    rig.mustFail("./ashlar rm -r /.volumes", "ashlar volume rm");
-    rig.mustFail("./ashlar mv /.volumes /old", "ashlar volume rm");
-    rig.mustFail("./ashlar rm /.volumes/saved", "has snapshots");
+    assertRefused("rm -r /.volumes", "ashlar volume rm");
+    assertRefused("mv /.volumes /old", "ashlar volume rm");
+    assertRefused("rm /.volumes/saved", "has snapshots");
     assertIntact("a-idle", "live", "saved", "saved@s");
     client.type("write -f 0 1024", "wrote 1024");
-    rig.sh("./ashlar cp /.volumes/saved@s /backup; ./ashlar rm /.volumes/a-idle");
+    run("cp /.volumes/saved@s /backup").mustSucceed();
+    run("rm /.volumes/a-idle").mustSucceed();
+  }
+
+  private Shell.Result run(String command) {
+    return rig.tryCommand(command, new byte[0]);
+  }
+
+  private void assertRefused(String command, String remedy) {
+    Shell.Result result = run(command);
+    assertTrue(result.exit() != 0 && result.err().contains(remedy), result::toString);
   }
 
   @Test

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Races the removal of a volume against a snapshot of it. */
-@Tag("extended")
+@Tag("slow")
 class VolumeRemovalTest {
   private static final VolumeName VOLUME = new VolumeName("v", "");
   private static final VolumeName SNAPSHOT = new VolumeName("v", "s");

@@ -129,10 +129,15 @@ final class VolumeRig implements AutoCloseable {
 
   /** Runs {@code ashlar volume} in this process. Operands that start with ./ are scratch files. */
   Shell.Result tryVolume(String arguments, byte[] input) {
+    return tryCommand("volume " + arguments, input);
+  }
+
+  /** Like {@link #tryVolume}, for any command. */
+  Shell.Result tryCommand(String line, byte[] input) {
     return CommandRun.of(
             Map.of("ASHLAR_CLUSTER", cluster.address()),
             input,
-            Arrays.stream(("volume " + arguments).split(" ", -1))
+            Arrays.stream(line.split(" ", -1))
                 .map(word -> word.startsWith("./") ? dir.resolve(word).toString() : word)
                 .toArray(String[]::new))
         .asText();

@@ -19,6 +19,13 @@ public final class Seed {
     return VALUE;
   }
 
+  /**
+   * Scales the rounds of a random test by half of {@code -Dashlar.seeds}, which is 2 by default.
+   */
+  public static int rounds(int usual) {
+    return usual * Integer.getInteger("ashlar.seeds", 2) / 2;
+  }
+
   /** Returns a new generator. All of them give the same sequence. */
   public static Random random() {
     return new Random(VALUE);

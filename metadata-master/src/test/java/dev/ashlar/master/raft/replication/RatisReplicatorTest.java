@@ -461,6 +461,7 @@ final class RatisReplicatorTest {
 
   /** The member dies or is partitioned while it catches up, and the leader is never idle. */
   @Test
+  @Tag("slow")
   void addingASilentMemberFailsOnABusyCluster() throws Exception {
     AtomicBoolean done = new AtomicBoolean();
     try (TestGroup g = new TestGroup(dir, 1, TestGroup.SETTINGS);

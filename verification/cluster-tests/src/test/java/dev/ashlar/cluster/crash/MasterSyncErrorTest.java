@@ -37,6 +37,7 @@ final class MasterSyncErrorTest {
 
   /** The unsynced entry was never acknowledged, so the master can continue without it. */
   @Test
+  @Tag("slow")
   void failedSyncIsNotAcknowledged() throws Exception {
     failedSync(true);
   }
@@ -88,6 +89,7 @@ final class MasterSyncErrorTest {
    * always synced.
    */
   @Test
+  @Tag("slow")
   void aStoreThatCouldNotBeSyncedIsNotUsedAgain() throws Exception {
     Optional<String> unavailable = FaultFs.unavailableReason();
     assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
