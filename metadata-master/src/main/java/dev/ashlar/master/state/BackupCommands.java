@@ -2,7 +2,6 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.Holds;
-import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.BackupPins.Pin;
 import dev.ashlar.master.state.table.Changes;
@@ -120,7 +119,7 @@ public final class BackupCommands {
     c.put(
         Table.DISK_BACKUPS.key(~c.counters().nextEpoch()),
         new DiskBackup(m.backup(), m.info(), m.inode(), file.attr().version(), file.attr().size()));
-    new FileContents(c, new LeaseTable(c)).deleteInode(file);
+    new FileContents(c).deleteInode(file);
     dropStored(GENERATIONS);
   }
 

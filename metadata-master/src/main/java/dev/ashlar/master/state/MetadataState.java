@@ -6,13 +6,11 @@ import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.content.BlockCommands;
 import dev.ashlar.master.state.content.ExtentCommands;
 import dev.ashlar.master.state.content.FileCommits;
-import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.JournalCommands;
-import dev.ashlar.master.state.content.LeaseTable;
-import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.content.WriterCommands;
 import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.level1.Level1;
+import dev.ashlar.master.state.level1.OldCommits;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
@@ -147,14 +145,11 @@ public final class MetadataState {
     if (ProtectionGuard.isIgnored(c, command)) {
       return new MasterReply.Done();
     }
-    LeaseTable leases = new LeaseTable(c);
-    FileContents contents = new FileContents(c, leases);
-    DirectoryEntries names = new DirectoryEntries(c, contents);
+    DirectoryEntries names = new DirectoryEntries(c);
     Namespace namespace = new Namespace(c, names);
-    Staging staging = new Staging(c);
-    WriterCommands writers = new WriterCommands(c, leases, contents, names, staging);
+    WriterCommands writers = new WriterCommands(c, names);
     FileCommits commits = new FileCommits(c, names, client, MetadataState::applyDelegated);
-    Level1 old = new Level1(c);
+    OldCommits old = new OldCommits(c, names, client, commits);
     Message reply =
         switch (command) {
           case Command.OpenSession _ -> new MasterReply.Done();
@@ -165,11 +160,11 @@ public final class MetadataState {
           case Command.Stage m -> writers.stage(client, m);
           case Command.AcquireLease m -> writers.acquire(client, m.inode());
           case CommitFiles m -> commits.apply(m);
-          case Command.Allocate m -> old.allocate(client, m);
-          case Command.Commit m -> old.commit(names, client, m);
-          case Command.CommitPack m -> old.commit(names, client, m);
-          case ExtentCommand.CommitExtents m -> old.commit(commits, m);
-          case PosixCommand.CommitSmallFiles m -> old.commit(commits, m);
+          case Command.Allocate m -> new Level1(c).allocate(client, m);
+          case Command.Commit m -> old.commit(m);
+          case Command.CommitPack m -> old.commit(m);
+          case ExtentCommand.CommitExtents m -> old.commit(m);
+          case PosixCommand.CommitSmallFiles m -> old.commit(m);
           case Command.ReleaseLease m -> writers.release(client, m);
           case Command.BreakLease m -> writers.breakLease(m);
           case Command.Truncate m -> writers.truncate(client, m);

@@ -4,7 +4,6 @@ import dev.ashlar.master.state.LogCommand.ClientCommand;
 import dev.ashlar.master.state.access.CommandGuard;
 import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.content.FileContents;
-import dev.ashlar.master.state.content.LeaseTable;
 import dev.ashlar.master.state.posix.ClientLeases;
 import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.LeaseGrace;
@@ -191,7 +190,7 @@ final class Sessions {
   }
 
   static void closeLeases(Changes c, long[] epochs) {
-    FileContents contents = new FileContents(c, new LeaseTable(c));
+    FileContents contents = new FileContents(c);
     for (long epoch : epochs) {
       LeaseOwner owner = c.leaseOwner(epoch);
       if (owner != null && ClientLeases.isClientLease(owner)) {

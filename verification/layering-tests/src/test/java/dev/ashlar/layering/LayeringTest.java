@@ -288,13 +288,14 @@ class LayeringTest {
               Footprint.class, Footprints.class, QueryFootprint.class, MetadataState.class);
 
   @ArchTest
-  static final ArchRule LEVEL_1_STATE_HAS_ONE_ENTRY_POINT =
+  static final ArchRule LEVEL_1_STATE_IS_USED_THROUGH_ITS_ENTRY_POINTS =
       ArchRuleDefinition.noClasses()
           .that()
           .resideOutsideOfPackage("dev.ashlar.master.state.level1")
           .should()
           .dependOnClassesThat()
-          .haveNameMatching("dev\\.ashlar\\.master\\.state\\.level1\\.(?!Level1(\\$Locator)?$).*");
+          .haveNameMatching(
+              "dev\\.ashlar\\.master\\.state\\.level1\\.(?!(Level1(\\$Locator)?|OldCommits)$).*");
 
   @ArchTest
   static final ArchRule LEADER_PACKAGES_HAVE_NO_CYCLES = acyclic("dev.ashlar.master.leader.(*)..");

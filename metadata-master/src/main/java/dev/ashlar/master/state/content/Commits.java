@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -39,7 +40,7 @@ public final class Commits {
   }
 
   /** A chunk that can be published. */
-  public record Accepted(int index, StagedRow staged, ChunkRow row, GroupRow group) {}
+  public record Accepted(int index, StagedRow staged, ChunkRow row) {}
 
   /** Turns staged chunks into committed ones, and returns them by slot. */
   Map<Integer, ChunkRow> commit(long inode, long epoch, List<CommittedChunk> chunks) {
@@ -49,11 +50,25 @@ public final class Commits {
         throw new Refusal(ErrorCode.INVALID, "Chunk " + chunk.index() + " is listed twice");
       }
       Accepted accepted = checkNew(inode, epoch, chunk);
-      Staging.removeStaged(c, inode, chunk.index(), accepted.staged());
-      c.chunkChanges().addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
+      var _ = adopt(inode, inode, accepted);
       bySlot.put(chunk.index(), accepted.row());
     }
     return bySlot;
+  }
+
+  /**
+   * Turns a staged chunk into a committed one. Returns how many of its bytes the file has without
+   * an edit, because the chunk extends one of the file's or is stored in the rows of level 1.
+   */
+  public long adopt(long inode, long stagedUnder, Accepted chunk) {
+    long present = 0;
+    if (c.has(FeatureLevel.EXTENTS) && chunk.staged.base() == 0) {
+      c.chunkChanges().addChunk(ChunkEntry.unreferenced(inode, chunk.row));
+    } else {
+      present = c.oldRows().putChunk(inode, chunk.index, chunk.row);
+    }
+    Staging.removeStaged(c, stagedUnder, chunk.index, chunk.staged);
+    return present;
   }
 
   /**
@@ -187,7 +202,7 @@ public final class Commits {
             stored & ~onMember,
             onReplacement,
             chunk.roots());
-    return new Accepted(chunk.index(), staged, row, group);
+    return new Accepted(chunk.index(), staged, row);
   }
 
   /** Blocks on a failed disk count as lost, even though they were durable when written. */

@@ -109,8 +109,10 @@ public final class ContentChanges {
         false);
   }
 
-  /** Whether the change drops the chunks that are staged past a lower end of the file. */
-  static boolean dropsStaged(ContentChange change) {
+  /**
+   * Whether the command dates from level 1. It drops the chunks that are staged past a lower end.
+   */
+  static boolean isOfLevel1(ContentChange change) {
     return change.kind() == Kind.COMMIT || change.kind() == Kind.TRUNCATE;
   }
 
@@ -125,7 +127,7 @@ public final class ContentChanges {
       return false;
     }
     left -= migrationCost(c, file.inode(), left + 1);
-    if (dropsStaged(change)) {
+    if (isOfLevel1(change)) {
       left -= FileContents.stagedPastEnd(c, file, change.size(), left + 1).size();
     }
     ExtentView view = new ExtentView(c);

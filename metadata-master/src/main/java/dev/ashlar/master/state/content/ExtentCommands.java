@@ -2,7 +2,6 @@ package dev.ashlar.master.state.content;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.ashlar.master.state.JournalLogCommand;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.Relocation;
 import dev.ashlar.master.state.object.ObjectLocks;
@@ -92,16 +91,6 @@ public final class ExtentCommands {
     ExtentEdits.requireCommandSize(m.chunks(), m.edits());
     c.put(Table.PENDING_EDITS.key(m.inode(), m.part()), new PendingEdits(m.chunks(), m.edits()));
     return new MasterReply.Done();
-  }
-
-  /** Publishes the content of a journal as the file's next version. */
-  void fold(InodeRow file, Journals.JournalRow journal, JournalLogCommand.FoldedContent m) {
-    ExtentEdits.requireSize(file.attr(), m.size());
-    Map<Integer, ChunkRow> chunks =
-        commits.commit(journal.stagingInode(), journal.epoch(), m.chunks());
-    ExtentEdits.requireEdits(m.edits(), chunks);
-    c.accept();
-    ExtentEdits.apply(c, file, m.edits(), chunks, m.size(), m.modifiedNs());
   }
 
   private MasterReply relocate(long client, Relocate m) {

@@ -2,6 +2,7 @@ package dev.ashlar.master.state.content;
 
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.Inodes;
@@ -30,26 +31,48 @@ public final class ExtentEdits {
 
   private ExtentEdits() {}
 
-  /** Creates the next version of a file. The edits have been checked. */
+  /**
+   * Accepts the command, and creates the next version of a file within this log entry.
+   *
+   * @param edits all edits of the change, which have been checked
+   */
   static void apply(
       Changes c,
       InodeRow file,
+      ContentChange change,
       List<Edit> edits,
-      Map<Integer, ChunkRow> chunks,
-      long size,
-      long modifiedNs) {
-    ExtentEditor editor = ExtentEditor.next(c, file.attr());
-    for (Edit edit : edits) {
-      if (edit.slot() == Edit.HOLE) {
-        editor.punch(edit.offset(), edit.offset() + edit.length());
-      } else if (edit.offset() < size) {
-        ChunkRow chunk = Objects.requireNonNull(chunks.get(edit.slot()));
-        editor.write(
-            ExtentRow.of(edit.offset(), edit.length(), chunk, edit.chunkOffset()).clip(0, size));
-      }
+      Map<Integer, ChunkRow> chunks) {
+    Attr old = file.attr();
+    long size = change.size();
+    boolean ofLevel1 = ContentChanges.isOfLevel1(change);
+    if (ofLevel1) {
+      FileContents.stagedPastEnd(c, old, size, Integer.MAX_VALUE)
+          .forEach(new LeaseTable(c)::dropStaged);
     }
-    editor.punch(size, file.attr().size());
-    c.putAttr(file, nextVersion(c, file.attr(), size, modifiedNs));
+    c.accept();
+    if (c.has(FeatureLevel.EXTENTS)) {
+      ExtentEditor editor = ExtentEditor.next(c, old);
+      for (Edit edit : edits) {
+        if (edit.slot() == Edit.HOLE) {
+          editor.punch(edit.offset(), edit.offset() + edit.length());
+        } else if (edit.offset() < size) {
+          editor.write(extent(edit, chunks).clip(0, size));
+        }
+      }
+      editor.punch(size, old.size());
+    } else {
+      c.oldRows().resize(old, size);
+    }
+    c.putAttr(
+        file,
+        ofLevel1
+            ? Attrs.content(old, size, change.modifiedNs(), c.nowNs())
+            : nextVersion(c, old, size, change.modifiedNs()));
+  }
+
+  static ExtentRow extent(Edit edit, Map<Integer, ChunkRow> chunks) {
+    ChunkRow chunk = Objects.requireNonNull(chunks.get(edit.slot()));
+    return ExtentRow.of(edit.offset(), edit.length(), chunk, edit.chunkOffset());
   }
 
   /**

@@ -126,11 +126,21 @@ public final class FileCommits {
     PendingEdits all = ExtentEdits.takeParts(c, m.inode(), m.parts(), change.last());
     Map<Integer, ChunkRow> chunks = new Commits(c).commit(m.inode(), m.epoch(), all.chunks());
     ExtentEdits.requireEdits(all.edits(), chunks);
+    return publish(file, change, all.edits(), chunks, m.next());
+  }
+
+  /** Ends the checked commit of a leased file, whose chunks are adopted, within this log entry. */
+  public MasterReply publish(
+      InodeRow file,
+      ContentChange change,
+      List<ExtentCommand.Edit> edits,
+      Map<Integer, ChunkRow> chunks,
+      ExtentCommand.Allocation next) {
     List<ChunkPlace> staged =
-        target.release() ? List.of() : new Staging(c).stage(m.inode(), m.epoch(), m.next());
-    c.accept();
-    ExtentEdits.apply(c, file, all.edits(), chunks, next.size(), next.modifiedNs());
-    return reply(c, kind, namer.finish(m.inode(), next.name(), target.release()), staged);
+        change.release() ? List.of() : new Staging(c).stage(change.inode(), change.epoch(), next);
+    ExtentEdits.apply(c, file, change, edits, chunks);
+    return reply(
+        c, change.kind(), namer.finish(change.inode(), change.name(), change.release()), staged);
   }
 
   /** The reply to the commit of one file, in the form that the sender's command expects. */
@@ -191,11 +201,14 @@ public final class FileCommits {
       c.chunkChanges().putChunkEntry(ChunkEntry.unreferenced(pack, chunk).asPack(pack));
     }
     int slot = m.chunks().isEmpty() ? 0 : m.chunks().getFirst().index();
-    FilesCommitted nothing = new FilesCommitted(List.of(), null, staged);
     MasterReply reply =
         new PackSteps(c, names, client)
-            .run(
-                new Continuation.CommitPack(kind, 0, slot, chunks.get(slot), m.files(), nothing),
+            .start(
+                kind,
+                slot,
+                chunks.get(slot),
+                m.files(),
+                staged,
                 file -> commitPacked(file, chunks));
     return reply == null ? new MasterReply.Done() : reply;
   }
@@ -204,7 +217,7 @@ public final class FileCommits {
   public static @Nullable MasterReply resume(
       Changes c, Continuation.CommitPack pack, DelegatedCommands delegated) {
     long client = c.owner().client();
-    DirectoryEntries names = new DirectoryEntries(c, new FileContents(c, new LeaseTable(c)));
+    DirectoryEntries names = new DirectoryEntries(c);
     FileCommits commits = new FileCommits(c, names, client, delegated);
     Map<Integer, ChunkRow> chunks =
         pack.chunk() == null ? Map.of() : Map.of(pack.slot(), pack.chunk());
@@ -246,10 +259,7 @@ public final class FileCommits {
       StepwiseEdit.start(c, change, holder, ChunkHolder.VERSION);
       return attr; // this edit cannot fail, and the reply waits for it
     }
-    ExtentEditor editor = ExtentEditor.next(c, file.attr());
-    editor.punch(0, file.attr().size());
-    extent(next, chunks).ifPresent(editor::write);
-    c.putAttr(file, attr);
+    overwrite(file, extent(next, chunks), attr);
     return namer.finish(target.inode(), null, target.release());
   }
 
@@ -268,13 +278,7 @@ public final class FileCommits {
       requirePolicy(c, name::name, policy, Policies.of(c.policyOf(extent.get().group())));
     }
 
-    namer.checkQuota(name, file::size);
-    return namer.create(
-        directory,
-        target,
-        policy,
-        file,
-        attr -> extent.ifPresent(range -> ExtentEditor.initPacked(c, attr, range)));
+    return namer.create(directory, target, policy, file, extent.orElse(null));
   }
 
   /** Returns the attributes of a file that got content, and null for other operations. */
@@ -302,10 +306,17 @@ public final class FileCommits {
     if (map != null && map.totals().extents() > MAX_DELEGATED_EXTENTS) {
       throw new Refusal(ErrorCode.INVALID, Inodes.path(c, inode) + ": is no longer a small file");
     }
+    overwrite(
+        file,
+        extent(next, chunks),
+        Attrs.content(file.attr(), next.size(), next.modifiedNs(), c.nowNs()));
+  }
+
+  private void overwrite(InodeRow file, Optional<ExtentRow> content, Attr attr) {
     ExtentEditor editor = ExtentEditor.next(c, file.attr());
     editor.punch(0, file.attr().size());
-    extent(next, chunks).ifPresent(editor::write);
-    c.putAttr(file, Attrs.content(file.attr(), next.size(), next.modifiedNs(), c.nowNs()));
+    content.ifPresent(editor::write);
+    c.putAttr(file, attr);
   }
 
   /** Requires the pack to have the file's policy, or a narrow code with at least as much parity. */
@@ -322,13 +333,6 @@ public final class FileCommits {
 
   /** The only extent of a file in a pack, unless the file is empty. */
   private static Optional<ExtentRow> extent(File file, Map<Integer, ChunkRow> chunks) {
-    return file.edits().stream()
-        .findFirst()
-        .map(edit ->
-            ExtentRow.of(
-                0,
-                edit.length(),
-                Objects.requireNonNull(chunks.get(edit.slot())),
-                edit.chunkOffset()));
+    return file.edits().stream().findFirst().map(edit -> ExtentEdits.extent(edit, chunks));
   }
 }

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.content;
 
-import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -13,17 +12,16 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Attrs;
 import java.util.List;
 
-/** Operations on a file's content as a whole: resizing it, deleting it, and releasing its lease. */
+/** Operations on a file's content as a whole: deleting it, and releasing its lease. */
 public final class FileContents {
   private final Changes c;
   private final LeaseTable leases;
 
-  public FileContents(Changes c, LeaseTable leases) {
+  public FileContents(Changes c) {
     this.c = c;
-    this.leases = leases;
+    leases = new LeaseTable(c);
   }
 
   public static void requireValidSize(long size, Policy policy) {
@@ -43,23 +41,7 @@ public final class FileContents {
     }
   }
 
-  /**
-   * Accepts the command and creates the next version of a file. Shrinking also drops the chunks
-   * staged past the new end.
-   */
-  public void resize(InodeRow file, long size, long modifiedNs) {
-    Attr attr = file.attr();
-    stagedPastEnd(c, attr, size, Integer.MAX_VALUE).forEach(leases::dropStaged);
-    c.accept();
-    if (c.level() < FeatureLevel.EXTENTS) {
-      c.oldRows().resize(attr, size);
-    } else {
-      ExtentEditor.next(c, attr).punch(size, attr.size());
-    }
-    c.putAttr(file, Attrs.content(attr, size, modifiedNs, c.nowNs()));
-  }
-
-  /** Up to {@code limit} of the staged chunks that {@link #resize} drops. */
+  /** Up to {@code limit} of the staged chunks that lie past a lower end of a file. */
   static List<Found<StagedRow>> stagedPastEnd(Tables t, Attr file, long size, int limit) {
     long first = size / LeaseTable.writerPolicy(t, file).chunkBytes();
     return size < file.size() && first <= Integer.MAX_VALUE

@@ -1,11 +1,13 @@
 package dev.ashlar.master.state.content;
 
+import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
@@ -30,7 +32,6 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -215,17 +216,19 @@ public final class FileNamer {
   }
 
   /**
-   * Creates a file of a pack under its checked name.
+   * Creates a file of a pack under its checked name, unless a quota refuses it.
    *
    * @param directory the result of {@link #check(Name)}
-   * @param content gives the new inode its bytes
+   * @param content its range of the pack; null if it is empty
    */
   public Attr create(
       InodeRow directory,
       CommitFiles.Created target,
       Policy policy,
       CommitFiles.File file,
-      Consumer<Attr> content) {
+      @Nullable ExtentRow content) {
+    Name name = Objects.requireNonNull(file.name());
+    checkQuota(name, file::size);
     long inode = c.counters().nextInode();
     int gid = Namespace.group(directory, target.gid());
     Attr empty =
@@ -241,8 +244,12 @@ public final class FileNamer {
             c.nowNs());
     Attr attr = Attrs.content(empty, file.size(), file.modifiedNs(), c.nowNs());
     c.putInode(new InodeRow(attr, 0, "", ""));
-    content.accept(attr);
-    link(inode, Objects.requireNonNull(file.name()));
+    if (content != null && c.has(FeatureLevel.EXTENTS)) {
+      ExtentEditor.initPacked(c, attr, content);
+    } else if (content != null) {
+      c.oldRows().putSlice(inode, content);
+    }
+    link(inode, name);
     return Inodes.existing(c, inode).attr();
   }
 

@@ -273,7 +273,7 @@ public final class Holds {
     c.delete(key(held.inode, hold));
     c.delete(Grants.key(held.inode, hold));
     c.delete(key(Table.CLIENT_HOLDS, hold));
-    new FileContents(c, leases).deleteIfUnused(held.inode);
+    new FileContents(c).deleteIfUnused(held.inode);
   }
 
   /** Drops the holds of a client lease within the budget, and returns whether none is left. */

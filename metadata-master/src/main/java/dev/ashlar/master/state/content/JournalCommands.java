@@ -4,9 +4,11 @@ import dev.ashlar.master.state.JournalLogCommand;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.BlockToken;
@@ -23,6 +25,7 @@ import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -31,13 +34,11 @@ import org.jspecify.annotations.Nullable;
 public final class JournalCommands {
   private final Changes c;
   private final LeaseTable leases;
-  private final ExtentCommands extents;
 
   public JournalCommands(Changes c) {
     c.requireLevel(FeatureLevel.JOURNAL, "The fsync journal");
     this.c = c;
     leases = new LeaseTable(c);
-    extents = new ExtentCommands(c);
   }
 
   public MasterReply open(long client, JournalCommand.OpenJournal m) {
@@ -135,10 +136,15 @@ public final class JournalCommands {
             Table.WRITER_VERSIONS.key(journal.inode()),
             new Journals.WriterVersion(Journals.writtenVersion(c, file.attr())));
       }
-      if (StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(journal, content))) {
+      ContentChange change = ContentChanges.of(journal, content);
+      if (StepwiseEdit.startIfLarge(c, file.attr(), change)) {
         return;
       }
-      extents.fold(file, journal, content);
+      ExtentEdits.requireSize(file.attr(), content.size());
+      Map<Integer, ChunkRow> chunks =
+          new Commits(c).commit(journal.stagingInode(), journal.epoch(), content.chunks());
+      ExtentEdits.requireEdits(content.edits(), chunks);
+      ExtentEdits.apply(c, file, change, content.edits(), chunks);
       ChangeLog.recordContent(c, writer, journal.inode(), List.of());
     }
     Journals.end(c, journal);

@@ -7,8 +7,10 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.CommitFiles.File;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.ExtentReply.FilesCommitted;
@@ -25,18 +27,31 @@ import org.jspecify.annotations.Nullable;
  * Commits the files of a pack in order. Each commit walks the directory tree, so once the work
  * budget of this log entry is spent, a {@link Continuation} commits the rest in later entries.
  */
-record PackSteps(Changes c, DirectoryEntries names, long client) {
+public record PackSteps(Changes c, DirectoryEntries names, long client) {
   /** A long error message keeps this many characters at each end. */
   private static final int KEPT_CHARACTERS = 300;
 
   /** Commits one file, or refuses it without a change. */
-  interface FileCommit {
+  public interface FileCommit {
     @Nullable Attr apply(File file);
+  }
+
+  /** Like {@link #run}, in the first entry of a command that has staged the {@code next} chunks. */
+  public @Nullable MasterReply start(
+      Continuation.Kind kind,
+      int slot,
+      @Nullable ChunkRow chunk,
+      List<File> files,
+      List<ChunkPlace> next,
+      FileCommit commit) {
+    FilesCommitted nothing = new FilesCommitted(List.of(), null, next);
+    return run(new Continuation.CommitPack(kind, 0, slot, chunk, files, nothing), commit);
   }
 
   /** Returns the reply, or null if files remain for a later log entry. */
   @Nullable MasterReply run(Continuation.CommitPack pack, FileCommit commit) {
-    boolean stepwise = c.level() >= FeatureLevel.READ_BUDGET;
+    boolean metered = c.has(FeatureLevel.READ_BUDGET);
+    boolean stepwise = metered && pack.kind() != Continuation.Kind.COMMIT_PACK;
     List<PackedOutcome> outcomes = new ArrayList<>(pack.done().outcomes());
     int[] reasons = Arrays.copyOf(pack.done().reasons(), outcomes.size() + pack.files().size());
     List<Long> modified = new ArrayList<>();
@@ -58,7 +73,7 @@ record PackSteps(Changes c, DirectoryEntries names, long client) {
             new PackedOutcome(
                 null, stepwise ? shortened(refusal.reply()) : refusal.reply().withoutReason()));
       }
-      if (stepwise || i == pack.files().size() - 1) {
+      if (metered || i == pack.files().size() - 1) {
         ChangeLog.recordPack(c, client, modified, names.takeChanges());
         modified.clear();
         c.spendReads();

@@ -12,7 +12,6 @@ import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Continuation.Kind;
 import dev.ashlar.master.state.table.Continuation.Phase;
-import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
@@ -73,8 +72,7 @@ public final class StepwiseEdit {
   private StepwiseEdit(Changes c, Continuation.EditFile continuation) {
     this.c = c;
     leases = new LeaseTable(c);
-    FileContents contents = new FileContents(c, leases);
-    names = new DirectoryEntries(c, contents);
+    names = new DirectoryEntries(c);
     commits = new Commits(c);
     change = continuation.change();
     inode = change.inode();
@@ -217,12 +215,7 @@ public final class StepwiseEdit {
 
   private void adopt(Attr file, CommittedChunk chunk) {
     Commits.Accepted accepted = check(file, chunk);
-    if (accepted.staged().base() == 0) {
-      c.chunkChanges().addChunk(ChunkEntry.unreferenced(inode, accepted.row()));
-    } else {
-      c.oldRows().extendChunk(file, accepted.index(), accepted.row());
-    }
-    Staging.removeStaged(c, change.stagedUnder(), chunk.index(), accepted.staged());
+    var _ = commits.adopt(inode, change.stagedUnder(), accepted);
     ChunkHolder.add(c, source, chunk.index(), accepted.row());
   }
 
@@ -270,7 +263,7 @@ public final class StepwiseEdit {
   }
 
   private boolean dropStaged(Attr file) {
-    if (!ContentChanges.dropsStaged(change)) {
+    if (!ContentChanges.isOfLevel1(change)) {
       return true;
     }
     List<Found<StagedRow>> staged = FileContents.stagedPastEnd(c, file, change.size(), c.budget());
@@ -291,7 +284,7 @@ public final class StepwiseEdit {
     return switch (change.kind()) {
       case TRUNCATE -> new MasterReply.AttrReply(attr);
       case CLONE -> new ExtentReply.Cloned(attr, change.last().edits().getFirst().length());
-      case COMMIT, SMALL_FILE, COMMIT_EXTENTS, COMMIT_FILES ->
+      case COMMIT, SMALL_FILE, COMMIT_EXTENTS, COMMIT_FILES, COMMIT_PACK ->
           FileCommits.reply(c, change.kind(), finishCommit(), List.of());
       case FOLD -> {
         Journals.end(c, Objects.requireNonNull(Journals.openOf(c, inode)));

@@ -3,6 +3,7 @@ package dev.ashlar.master.state.content;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Refusal;
@@ -24,6 +25,7 @@ import dev.ashlar.protocol.message.MasterReply.Opened;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Applies the commands that create files, grant and release leases, and truncate. Each method
@@ -36,17 +38,12 @@ public final class WriterCommands {
   private final DirectoryEntries names;
   private final Staging staging;
 
-  public WriterCommands(
-      Changes c,
-      LeaseTable leases,
-      FileContents contents,
-      DirectoryEntries names,
-      Staging staging) {
+  public WriterCommands(Changes c, DirectoryEntries names) {
     this.c = c;
-    this.leases = leases;
-    this.contents = contents;
+    leases = new LeaseTable(c);
+    contents = new FileContents(c);
     this.names = names;
-    this.staging = staging;
+    staging = new Staging(c);
   }
 
   public MasterReply create(long client, Command.Create m) {
@@ -161,10 +158,11 @@ public final class WriterCommands {
     if (m.epoch() == 0) {
       leases.requireFree(m.inode());
     }
-    if (StepwiseEdit.startIfLarge(c, file.attr(), ContentChanges.of(m))) {
+    ContentChange change = ContentChanges.of(m);
+    if (StepwiseEdit.startIfLarge(c, file.attr(), change)) {
       return new Done();
     }
-    contents.resize(file, m.size(), m.modifiedNs());
+    ExtentEdits.apply(c, file, change, List.of(), Map.of());
     return new AttrReply(Inodes.existing(c, m.inode()).attr());
   }
 }

@@ -1,6 +1,5 @@
 package dev.ashlar.master.state.level1;
 
-import dev.ashlar.master.state.content.Commits;
 import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
@@ -23,34 +22,32 @@ import org.jspecify.annotations.Nullable;
  * Feature level 1: a chunk belongs to one position of one file, and a pack is an inode with slices.
  * Old log entries replay through this class, so its results must never change.
  */
-final class FixedChunkFormat implements ContentFormat {
+final class FixedChunkFormat {
   private static final int PAGE = 1000;
 
   private final Changes c;
   private final FileContents contents;
   private final Slices slices;
 
-  FixedChunkFormat(Changes c, FileContents contents) {
+  FixedChunkFormat(Changes c) {
     this.c = c;
-    this.contents = contents;
+    contents = new FileContents(c);
     slices = new Slices(c);
   }
 
-  @Override
-  public void publish(Attr file, Commits.Accepted a) {
-    long inode = file.inode();
-    ChunkRow old = c.chunk(inode, a.index());
-    if (a.index() == 0) {
+  void putChunk(long inode, int index, ChunkRow row) {
+    ChunkRow old = c.chunk(inode, index);
+    if (index == 0) {
       dropSlice(inode);
     }
-    if (old != null && old.chunk() == a.row().chunk()) {
+    if (old != null && old.chunk() == row.chunk()) {
       c.chunkChanges().queueDeletion(old.group(), old.chunk(), old.version(), inode);
-      putChunk(c, inode, a.index(), old, a.row());
+      putChunk(c, inode, index, old, row);
     } else {
       if (old != null) {
-        dropChunk(c, inode, a.index(), old);
+        dropChunk(c, inode, index, old);
       }
-      putChunk(c, inode, a.index(), null, a.row());
+      putChunk(c, inode, index, null, row);
     }
   }
 
@@ -81,24 +78,17 @@ final class FixedChunkFormat implements ContentFormat {
     }
   }
 
-  @Override
-  public Pack beginPack(InodeRow staged, Commits.Accepted chunk) {
-    publish(staged.attr(), chunk);
-    Attr pack = packed(Attrs.content(staged.attr(), chunk.row().storedLength(), 0, c.nowNs()));
-    c.putAttr(staged, pack);
-    slices.begin(pack.inode());
-    return new Pack() {
-      @Override
-      public void add(Attr file, long offset, long length) {
-        slices.put(file.inode(), new SliceRow(pack.inode(), offset, length));
-      }
+  /** Turns an unnamed file into a pack that consists of its only chunk. */
+  void beginPack(InodeRow staged, long bytes) {
+    c.putAttr(staged, packed(Attrs.content(staged.attr(), bytes, 0, c.nowNs())));
+    slices.begin(staged.attr().inode());
+  }
 
-      @Override
-      public void finish(List<Command.PackedMove> moves) {
-        moves.forEach(m -> move(m, pack));
-        deleteEmptyPack(slices.end(pack.inode()));
-      }
-    };
+  /** Takes over slices of other packs. The pack is deleted if no file refers to it then. */
+  void finishPack(long inode, List<Command.PackedMove> moves) {
+    Attr pack = Inodes.existing(c, inode).attr();
+    moves.forEach(m -> move(m, pack));
+    deleteEmptyPack(slices.end(inode));
   }
 
   private void move(Command.PackedMove m, Attr pack) {

@@ -66,7 +66,7 @@ final class FixedChunkStaging {
     ChunkRow row =
         t.level() < FeatureLevel.EXTENTS
             ? t.chunk(inode, index)
-            : ExtentFormat.appendable(t, inode, index);
+            : ChunkExtension.appendable(t, inode, index);
     if (row == null) {
       return null;
     }

@@ -1,33 +1,22 @@
 package dev.ashlar.master.state.level1;
 
-import dev.ashlar.master.state.content.Commits;
-import dev.ashlar.master.state.content.ExtentCommands;
-import dev.ashlar.master.state.content.FileCommits;
-import dev.ashlar.master.state.content.FileContents;
-import dev.ashlar.master.state.content.FileNamer;
-import dev.ashlar.master.state.content.LeaseTable;
-import dev.ashlar.master.state.namespace.DirectoryEntries;
-import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
-import dev.ashlar.master.state.table.Continuation.Kind;
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.OldRows;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.SliceRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.protocol.message.CommitFiles.File;
-import dev.ashlar.protocol.message.CommitFiles.Leased;
-import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.PosixCommand;
 import java.util.List;
 
 /**
- * The only entry point to the code for old feature levels. It applies the commands that {@code
- * CommitFiles} replaced, changes and migrates the rows of level 1, and shows extent maps to clients
- * of that level. Old log entries replay through it, so its results must never change.
+ * The entry point to the code for feature level 1, beside {@link OldCommits}. It changes and
+ * migrates the rows of that level, and shows extent maps to its clients. Old log entries replay
+ * through it, so its results must never change.
  */
 public final class Level1 implements OldRows {
   /** Supplies the addresses and token for reading a chunk, which only the leader knows. */
@@ -54,48 +43,9 @@ public final class Level1 implements OldRows {
     return new FixedChunkStaging(c).allocate(client, m);
   }
 
-  public MasterReply commit(DirectoryEntries names, long client, Command.Commit m) {
-    LeaseTable leases = new LeaseTable(c);
-    return new FixedChunkCommit(c, leases, contents(), new Commits(c), new FileNamer(c, names))
-        .apply(client, m);
-  }
-
-  public MasterReply commit(DirectoryEntries names, long client, Command.CommitPack m) {
-    return new PackCommit(c, names).commit(client, m);
-  }
-
-  /** Translates a commit of levels 2 and 3 into the {@link CommitFiles} that replaced it. */
-  public MasterReply commit(FileCommits commits, ExtentCommand.CommitExtents m) {
-    ExtentCommands.requireExtents(c);
-    Leased target = new Leased(m.inode(), m.epoch(), m.baseVersion(), m.release());
-    File file = new File(target, m.edits(), m.size(), m.modifiedNs(), FileNamer.nameOf(m.link()));
-    return commits.commitFile(
-        new CommitFiles(m.inode(), m.epoch(), m.parts(), m.chunks(), List.of(file), m.next()),
-        Kind.COMMIT_EXTENTS);
-  }
-
-  /** Translates a pack of levels 2 and 3 into the {@link CommitFiles} that replaced it. */
-  public MasterReply commit(FileCommits commits, PosixCommand.CommitSmallFiles m) {
-    PosixCommands.requireExtents(c);
-    List<File> files = m.files().stream().map(file -> file(file, m.chunk().index())).toList();
-    return commits.commitPack(
-        new CommitFiles(m.inode(), m.epoch(), 0, List.of(m.chunk()), files, m.next()),
-        Kind.SMALL_FILE);
-  }
-
-  /** An empty file also gets an edit, because these levels refuse it. */
-  private static File file(PosixCommand.SmallContent m, int slot) {
-    return new File(
-        new Leased(m.inode(), m.epoch(), ExtentCommand.LATEST, m.release()),
-        List.of(new ExtentCommand.Edit(0, m.length(), slot, m.offset())),
-        m.length(),
-        m.modifiedNs(),
-        null);
-  }
-
   /** Drops more chunks of a large file that was deleted at level 1. */
   public void dropOrphan(long inode) {
-    new FixedChunkFormat(c, contents()).dropOrphan(inode);
+    new FixedChunkFormat(c).dropOrphan(inode);
   }
 
   /** Migrates about {@code rows} chunks and slices of any files. */
@@ -121,8 +71,18 @@ public final class Level1 implements OldRows {
   }
 
   @Override
-  public void extendChunk(Attr file, int index, ChunkRow longer) {
-    var _ = new ExtentFormat(c, contents()).extend(file, index, longer);
+  public long putChunk(long inode, int index, ChunkRow row) {
+    if (c.has(FeatureLevel.EXTENTS)) {
+      return ChunkExtension.extend(c, inode, index, row);
+    }
+    new FixedChunkFormat(c).putChunk(inode, index, row);
+    return row.storedLength();
+  }
+
+  @Override
+  public void putSlice(long inode, ExtentRow range) {
+    new Slices(c)
+        .put(inode, new SliceRow(c.entryOf(range).inode(), range.chunkOffset(), range.length()));
   }
 
   @Override
@@ -132,16 +92,12 @@ public final class Level1 implements OldRows {
 
   @Override
   public void resize(Attr file, long size) {
-    new FixedChunkFormat(c, contents()).resize(file, size);
+    new FixedChunkFormat(c).resize(file, size);
   }
 
   @Override
   public void deleteContent(Attr file) {
-    new FixedChunkFormat(c, contents()).delete(file);
-  }
-
-  private FileContents contents() {
-    return new FileContents(c, new LeaseTable(c));
+    new FixedChunkFormat(c).delete(file);
   }
 
   // Files as level-1 clients see them.

@@ -32,9 +32,9 @@ public final class DirectoryEntries {
   private final LinkedFiles linked;
   private final List<EntryChange> changed = new ArrayList<>();
 
-  public DirectoryEntries(Changes c, FileContents contents) {
+  public DirectoryEntries(Changes c) {
     this.c = c;
-    this.contents = contents;
+    contents = new FileContents(c);
     linked = new LinkedFiles(c);
   }
 

@@ -40,7 +40,8 @@ public sealed interface Continuation {
     CLONE,
     SMALL_FILE,
     FOLD,
-    COMMIT_FILES
+    COMMIT_FILES,
+    COMMIT_PACK
   }
 
   /**
@@ -132,7 +133,7 @@ public sealed interface Continuation {
   /**
    * Commits the files of a pack.
    *
-   * @param kind COMMIT_FILES or SMALL_FILE
+   * @param kind COMMIT_FILES or SMALL_FILE; or COMMIT_PACK, which never continues
    * @param holder the hidden file that keeps the chunk alive; 0 in the first entry
    * @param files those that have no outcome in {@code done} yet
    */

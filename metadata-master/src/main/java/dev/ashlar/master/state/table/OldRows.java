@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.table;
 
+import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.protocol.message.Attr;
 
@@ -17,8 +18,14 @@ public interface OldRows {
   /** Migrates the pack in which a file has a slice, if there is one. */
   void migrateSlice(long inode);
 
-  /** Replaces the chunk at an index of a file with its longer version. */
-  void extendChunk(Attr file, int index, ChunkRow longer);
+  /**
+   * Puts a chunk at an index of a file. From level 2 on, it must be a longer version of the chunk
+   * there. Returns how many of its bytes the file has then.
+   */
+  long putChunk(long inode, int index, ChunkRow row);
+
+  /** At level 1, gives a new file its range of a pack. */
+  void putSlice(long inode, ExtentRow range);
 
   /** Replaces the row of a chunk that has not been migrated. */
   void replaceChunk(long inode, int index, ChunkRow old, ChunkRow row);

@@ -1,15 +1,11 @@
 package dev.ashlar.master.state.level1;
 
-import dev.ashlar.master.state.content.Commits;
-import dev.ashlar.master.state.content.FileContents;
 import dev.ashlar.master.state.content.LeaseTable;
-import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
-import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -17,28 +13,20 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.message.FileType;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Applies the commits of level-1 clients as edits of extent maps, from feature level 2 on. */
-final class ExtentFormat implements ContentFormat {
+/** Lets level-1 clients append to the chunks of extent maps, from feature level 2 on. */
+final class ChunkExtension {
   /** A chunk with more references is rewritten instead of being extended. */
   private static final int MAX_EXTENDED_REFERENCES = 1_024;
 
-  private final Changes c;
-  private final FileContents contents;
-
-  ExtentFormat(Changes c, FileContents contents) {
-    this.c = c;
-    this.contents = contents;
-  }
+  private ChunkExtension() {}
 
   /** The only extent in the range of a chunk index, if it starts both that range and its chunk. */
-  static @Nullable ExtentRow alignedExtent(Tables t, long inode, int index) {
+  private static @Nullable ExtentRow alignedExtent(Tables t, long inode, int index) {
     InodeRow file = t.inode(inode);
     if (file == null || file.attr().type() != FileType.FILE || index < 0) {
       return null;
@@ -76,28 +64,10 @@ final class ExtentFormat implements ContentFormat {
         : null;
   }
 
-  @Override
-  public void publish(Attr file, Commits.Accepted chunk) {
-    long chunkBytes = Policies.of(chunk.group().policy()).chunkBytes();
-    long start = chunk.index() * chunkBytes;
-    ExtentRow whole = ExtentRow.of(start, chunk.row().storedLength(), chunk.row());
-    ExtentEditor editor = ExtentEditor.next(c, file);
-    if (chunk.staged().base() == 0) {
-      c.chunkChanges().addChunk(ChunkEntry.unreferenced(file.inode(), chunk.row()));
-      editor.punch(start, start + chunkBytes);
-      editor.write(whole);
-    } else {
-      long kept = extend(file, chunk.index(), chunk.row());
-      if (kept < whole.length()) {
-        editor.write(whole.clip(start + kept, whole.end()));
-      }
-    }
-  }
-
   /** Replaces a chunk with its longer version; returns how many of its bytes the file had. */
-  long extend(Attr file, int index, ChunkRow row) {
+  static long extend(Changes c, long inode, int index, ChunkRow row) {
     c.oldRows().migrateChunk(row.group(), row.chunk());
-    ExtentRow prefix = alignedExtent(c, file.inode(), index);
+    ExtentRow prefix = alignedExtent(c, inode, index);
     if (prefix == null
         || prefix.chunk() != row.chunk()
         || prefix.length() > row.storedLength()
@@ -112,26 +82,8 @@ final class ExtentFormat implements ContentFormat {
           "Chunk " + index + " cannot be extended in place: allocate it again with 'fresh'");
     }
     ChunkRow old = c.chunkOf(prefix);
-    c.chunkChanges().queueDeletion(old.group(), old.chunk(), old.version(), file.inode());
+    c.chunkChanges().queueDeletion(old.group(), old.chunk(), old.version(), inode);
     c.chunkChanges().updateChunk(old, row);
     return prefix.length();
-  }
-
-  @Override
-  public Pack beginPack(InodeRow staged, Commits.Accepted chunk) {
-    long number = staged.attr().inode();
-    contents.deleteInode(staged);
-    c.chunkChanges().addChunk(ChunkEntry.unreferenced(number, chunk.row()).asPack(number));
-    return new Pack() {
-      @Override
-      public void add(Attr file, long offset, long length) {
-        ExtentEditor.initPacked(c, file, ExtentRow.of(0, length, chunk.row(), offset));
-      }
-
-      @Override
-      public void finish(List<Command.PackedMove> moves) {
-        // Moves may always be ignored. At this level packs are compacted by relocation.
-      }
-    };
   }
 }
