@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RoleTable;
+import dev.ashlar.protocol.internal.JournalReader;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ManifestRequest;
@@ -13,6 +14,7 @@ import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.PeerIdentity;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +33,8 @@ final class ChunkHandler implements RpcHandler {
   private final RequestRunner runner;
   private final BlockWrites writes;
   private final BlockReads reads;
+  private final RpcSender servers;
+  private final World world;
 
   /**
    * @param suspects see {@link BlockReads}
@@ -48,6 +52,8 @@ final class ChunkHandler implements RpcHandler {
     this.gate = gate;
     this.disks = disks;
     this.load = load;
+    this.servers = servers;
+    this.world = world;
     runner = new RequestRunner(server, disks, load, window, world);
     writes = new BlockWrites(gate, disks, load);
     reads = new BlockReads(gate, disks, load, suspects, servers, world, runner);
@@ -106,6 +112,10 @@ final class ChunkHandler implements RpcHandler {
       case ChunkRequest.SealBlock s -> runner.finish(request, writes.seal(s));
       case ChunkRequest.ReadBlock r -> reads.start(request, r);
       case ChunkRequest.ReadBlocks r -> reads.start(request, r);
+      case ChunkRequest.FoldJournal f -> {
+        new JournalRequests(gate, disks).checkToken(f.token(), true);
+        runner.run(request, PerDiskExecutor.NO_DISK, () -> fold(request, f));
+      }
       case ManifestRequest m -> runner.lookUp(request, m.disk(), () -> answer(request, m));
       case ChunkRequest.StatBlock s -> runner.lookUp(request, s.disk(), () -> stat(request, s));
       case ChunkRequest.ListBlocks l -> runner.lookUp(request, l.disk(), () -> list(request, l));
@@ -118,6 +128,16 @@ final class ChunkHandler implements RpcHandler {
           request.fail(
               ErrorCode.INVALID,
               "A chunk server does not support " + request.message().getClass().getSimpleName());
+    }
+  }
+
+  private void fold(RpcRequest request, ChunkRequest.FoldJournal f) throws AshlarException {
+    JournalReader.Block block = new JournalReader(world, servers, f).read();
+    if (block.reply().stored()) {
+      var sealed = writes.write(block.write(f), Unpooled.wrappedBuffer(block.data()));
+      runner.finish(request, sealed.thenApply(_ -> block.reply()));
+    } else {
+      request.reply(block.reply());
     }
   }
 

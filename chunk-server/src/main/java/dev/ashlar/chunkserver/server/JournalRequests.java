@@ -24,13 +24,7 @@ record JournalRequests(TokenVerifier gate, DiskSet disks) {
       throws AshlarException {
     BlockToken token = request.token();
     long journal = token.chunk();
-    gate.checkWrite(token, JournalFormat.block(journal, 0), JournalFormat.GROUP);
-    boolean fromLeader = token.epoch() == JournalFormat.FENCE_EPOCH;
-    if (token.epoch() <= 0 || fromLeader == (request instanceof ReplicaRequest.AppendJournal)) {
-      throw new AshlarException(
-          ErrorCode.BAD_TOKEN,
-          "Refused: only the writer appends to a journal, and only the leader fences or deletes it");
-    }
+    checkToken(token, !(request instanceof ReplicaRequest.AppendJournal));
     JournalStore store = disks.serving(request.disk()).journals();
     return switch (request) {
       case ReplicaRequest.AppendJournal m -> {
@@ -43,6 +37,15 @@ record JournalRequests(TokenVerifier gate, DiskSet disks) {
       case ReplicaRequest.FenceJournal _ -> store.fence(journal);
       case ReplicaRequest.DeleteJournal _ -> store.delete(journal);
     };
+  }
+
+  void checkToken(BlockToken token, boolean ofLeader) throws AshlarException {
+    gate.checkWrite(token, JournalFormat.block(token.chunk(), 0), JournalFormat.GROUP);
+    if (token.epoch() <= 0 || ofLeader != (token.epoch() == JournalFormat.FENCE_EPOCH)) {
+      throw new AshlarException(
+          ErrorCode.BAD_TOKEN,
+          "Refused: only the writer appends to a journal, and only the leader fences, folds or deletes it");
+    }
   }
 
   /** A page of blocks for fsck, which learns about journals from the masters instead. */

@@ -25,11 +25,17 @@ final class RequestRunner {
 
   private static final int LOOKUP_THREADS = 4;
   private static final int LOOKUP_QUEUE = 4_096;
+  private static final int FOLD_THREADS = 4;
+  private static final int FOLD_QUEUE = 16;
 
   private final String server;
   private final DiskSet disks;
   private final ClientLoad load;
   private final PerDiskExecutor lookups;
+
+  /** A fold waits for reads, also for those of this server, so it must not occupy their threads. */
+  private final PerDiskExecutor folds;
+
   private final BackgroundReads backgroundReads;
   private final RateLimitedLog refusalLog;
   private final AuditLog audit;
@@ -42,6 +48,7 @@ final class RequestRunner {
     audit = new AuditLog(world::nanoTime);
     refusalLog = new RateLimitedLog(LOG, 1, world::nanoTime);
     lookups = new PerDiskExecutor(world, server + "-lookup", LOOKUP_THREADS, LOOKUP_QUEUE);
+    folds = new PerDiskExecutor(world, server + "-fold", FOLD_THREADS, FOLD_QUEUE);
     backgroundReads = new BackgroundReads(server, window, world);
   }
 
@@ -65,6 +72,7 @@ final class RequestRunner {
           case ChunkRequest.ReadBlock read when BlockReads.isBackground(read) ->
               backgroundReads::execute;
           case ChunkRequest.ReadBlock _, ChunkRequest.ReadBlocks _ -> this::executeClientRead;
+          case ChunkRequest.FoldJournal _ -> folds::execute;
           default -> lookups::execute;
         };
     try {
@@ -138,6 +146,7 @@ final class RequestRunner {
    */
   boolean stop() {
     boolean backgroundEnded = backgroundReads.stop();
-    return lookups.finish() && backgroundEnded;
+    boolean foldsEnded = folds.stop();
+    return lookups.finish() && backgroundEnded && foldsEnded;
   }
 }

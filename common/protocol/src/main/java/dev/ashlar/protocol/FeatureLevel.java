@@ -123,6 +123,9 @@ public final class FeatureLevel {
   /** A file that came through a mount never takes the id of an old version of its key. */
   public static final int UNIQUE_VERSION_IDS = 6;
 
+  /** Chunk servers copy the data of a journal's fold, instead of the leader. */
+  public static final int FOLDS_ON_SERVERS = 6;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 6;
 

@@ -12,7 +12,6 @@ import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcSender;
-import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.time.Duration;
 import java.util.List;
@@ -31,11 +30,13 @@ public record DiskCalls(World world, RpcSender sender, ClusterView view, Supplie
   private static final Logger LOG = LoggerFactory.getLogger(DiskCalls.class);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
+  /** A server that folds may itself wait for a few replicas that hang. */
+  private static final Duration FOLD_TIMEOUT = Duration.ofSeconds(60);
+
   /** How long slower disks are awaited once enough others have answered. */
   private static final long STRAGGLER_NS = 1_000_000_000L;
 
-  /** A reply with a copy of its payload. */
-  record Answer<T>(long disk, T reply, byte[] payload) {}
+  record Answer<T>(long disk, T reply) {}
 
   BlockToken tokenFor(long journal) {
     return tokens
@@ -63,7 +64,11 @@ public record DiskCalls(World world, RpcSender sender, ClusterView view, Supplie
       return CompletableFuture.completedFuture(Optional.empty());
     }
     return sender
-        .send(address, request, payload == null ? null : Unpooled.wrappedBuffer(payload), TIMEOUT)
+        .send(
+            address,
+            request,
+            payload == null ? null : Unpooled.wrappedBuffer(payload),
+            request instanceof ChunkRequest.FoldJournal ? FOLD_TIMEOUT : TIMEOUT)
         .handle((reply, failure) -> {
           if (failure != null) {
             LOG.debug(
@@ -76,8 +81,7 @@ public record DiskCalls(World world, RpcSender sender, ClusterView view, Supplie
           try (reply) {
             return Optional.of(reply.message())
                 .filter(expected::isInstance)
-                .map(m ->
-                    new Answer<>(disk, expected.cast(m), ByteBufUtil.getBytes(reply.payload())));
+                .map(m -> new Answer<>(disk, expected.cast(m)));
           }
         });
   }
@@ -92,7 +96,7 @@ public record DiskCalls(World world, RpcSender sender, ClusterView view, Supplie
       boolean ended = await(world, all, STRAGGLER_NS);
       List<Answer<T>> answers =
           calls.stream().flatMap(call -> call.getNow(Optional.empty()).stream()).toList();
-      if (ended || enough.test(answers) || world.nanoTime() - startNs > TIMEOUT.toNanos()) {
+      if (ended || enough.test(answers) || world.nanoTime() - startNs > FOLD_TIMEOUT.toNanos()) {
         return answers;
       }
     }

@@ -360,7 +360,7 @@ public final class JournalService {
           path(journal)
               + " is still open for writing, and its writer can commit the data: wait for that, or stop the writer");
     }
-    JournalReader.Prefix kept = folder.fold(journal, true);
+    JournalEnds.Prefix kept = folder.fold(journal, true);
     String outcome =
         "Salvaged "
             + kept.records()

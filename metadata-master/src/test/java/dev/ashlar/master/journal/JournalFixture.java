@@ -1,5 +1,6 @@
 package dev.ashlar.master.journal;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.LossAnalysis;
@@ -24,6 +25,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.JournalReader;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
@@ -35,11 +37,11 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.protocol.rpc.RpcSender;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -76,8 +78,14 @@ final class JournalFixture {
 
   final List<Replica> replicas = List.of(new Replica(), new Replica(), new Replica());
 
+  /** The hard disks whose servers cannot reach any replica. */
+  Set<Long> isolated = Set.of();
+
   /** The requests that fail. */
   Predicate<Object> dropped = _ -> false;
+
+  /** The bytes of records and chunks that have passed through the leader. */
+  long leaderBytes;
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
@@ -92,10 +100,10 @@ final class JournalFixture {
   private byte[] acknowledged = new byte[0];
   private long sequence;
 
-  JournalFixture() throws AshlarException {
+  JournalFixture(int level) throws AshlarException {
     metadata.proposeAndWait(
         new ContentLogCommand.InitAtLevel(
-            new LogCommand.InitCluster(1, "mirror-3", 1, new byte[32]), FeatureLevel.LATEST));
+            new LogCommand.InitCluster(1, "mirror-3", 1, new byte[32]), level));
     metadata.proposeAndWait(new ContentLogCommand.CountUsage());
     for (int i = 0; i < SSDS.length; i++) {
       String server = "s" + i;
@@ -147,11 +155,16 @@ final class JournalFixture {
   }
 
   /** Folds the journal as a leader that knows nothing of earlier attempts. */
-  JournalReader.Prefix fold(boolean acceptLoss) throws AshlarException {
+  JournalEnds.Prefix fold(boolean acceptLoss) throws AshlarException {
     var placement =
         new JournalPlacement(
             metadata, view, (_, _, _) -> new long[] {journal.group()}, _ -> Optional.empty());
-    var calls = new DiskCalls(RealWorld.INSTANCE, this::send, view, () -> TOKENS);
+    var calls =
+        new DiskCalls(
+            RealWorld.INSTANCE,
+            (to, request, payload, _) -> sendFromLeader(to, request, payload),
+            view,
+            () -> TOKENS);
     return new JournalFolder(metadata, calls, placement).fold(journal, acceptLoss);
   }
 
@@ -164,8 +177,33 @@ final class JournalFixture {
     return disk <= SSDS.length ? replicas.get((int) disk - 1).health : Health.UP;
   }
 
-  private CompletableFuture<RpcReply> send(
-      String address, Message request, ByteBuf payload, Duration timeout) {
+  private CompletableFuture<RpcReply> sendFromLeader(
+      String address, Message request, ByteBuf payload) {
+    leaderBytes += payload == null ? 0 : payload.readableBytes();
+    return send(address, request, payload)
+        .thenApply(reply -> {
+          leaderBytes += reply.payload().readableBytes();
+          return reply;
+        });
+  }
+
+  /** Acts as a chunk server. One of a level before 6 may not know the request. */
+  private CompletableFuture<RpcReply> fold(String address, ChunkRequest.FoldJournal request) {
+    assertTrue(metadata.level() >= FeatureLevel.FOLDS_ON_SERVERS);
+    RpcSender peers =
+        (to, read, none, _) ->
+            isolated.contains(Long.parseLong(address))
+                ? CompletableFuture.failedFuture(new AshlarException(ErrorCode.UNAVAILABLE, to))
+                : send(to, read, none);
+    JournalReader.Block block =
+        assertDoesNotThrow(new JournalReader(RealWorld.INSTANCE, peers, request)::read);
+    return block.reply().stored()
+        ? send(address, block.write(request), Unpooled.wrappedBuffer(block.data()))
+            .thenCompose(_ -> reply(block.reply(), null))
+        : reply(block.reply(), null);
+  }
+
+  private CompletableFuture<RpcReply> send(String address, Message request, ByteBuf payload) {
     int disk = Integer.parseInt(address);
     if (!health(disk).readable() || dropped.test(request)) {
       return CompletableFuture.failedFuture(new AshlarException(ErrorCode.UNAVAILABLE, address));
@@ -173,6 +211,9 @@ final class JournalFixture {
     if (request instanceof ChunkRequest.WriteBlock write) {
       chunks.put(write.block().chunk(), ByteBufUtil.getBytes(payload));
       return reply(new ChunkReply.Sealed(payload.readableBytes(), 0, write.crcs()), null);
+    }
+    if (request instanceof ChunkRequest.FoldJournal fold) {
+      return fold(address, fold);
     }
     Replica replica = replicas.get(disk - 1);
     if (request instanceof ReplicaRequest.FenceJournal) {
@@ -200,6 +241,10 @@ final class JournalFixture {
 
   boolean isOpen() {
     return read(t -> Journals.isOpen(t, journal));
+  }
+
+  long missingBlocks() {
+    return metadata.reload().missingBlocks();
   }
 
   int stagedChunks() {

@@ -10,17 +10,20 @@ import dev.ashlar.master.journal.JournalFixture.Replica;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import dev.ashlar.protocol.message.ChunkRequest;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Folds of a journal on three SSDs, whose writer has died. */
 class JournalFolderTest {
-  private final JournalFixture j = new JournalFixture();
+  private JournalFixture j = new JournalFixture(FeatureLevel.LATEST);
 
   JournalFolderTest() throws AshlarException {}
 
@@ -77,7 +80,7 @@ class JournalFolderTest {
   void foldKeepsAllAcknowledgedWrites(String states) throws Exception {
     writeThreeRecords();
     become(states);
-    assertEquals(new JournalReader.Prefix(3, ""), j.fold(false));
+    assertEquals(new JournalEnds.Prefix(3, ""), j.fold(false));
     assertFolded();
   }
 
@@ -198,5 +201,47 @@ class JournalFolderTest {
     become("LOST running running");
     j.fold(false);
     assertFolded();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {5, 6})
+  void dataPassesThroughTheLeaderOnlyBeforeTheUpgrade(int level) throws Exception {
+    j = new JournalFixture(level);
+    for (int i = 0; i < 3; i++) {
+      j.fsync(i * 1_000_000, 2_000_000);
+    }
+    j.killWriter();
+    j.fold(false);
+    assertFolded();
+    assertEquals(level < FeatureLevel.FOLDS_ON_SERVERS, j.leaderBytes > 0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {5, 6})
+  void unreadableRecordStopsTheFoldAndSalvageKeepsThoseBeforeIt(int level) throws Exception {
+    j = new JournalFixture(level);
+    for (int i = 0; i < 3; i++) {
+      j.fsync(i * 1_000_000, 1_500_000);
+    }
+    byte[] prefix = j.acknowledged();
+    j.fsync(0, 1_000_000);
+    j.killWriter();
+    become("unreadable LOST LOST");
+    assertFoldFails(ErrorCode.DATA_AWAY);
+    assertEquals(3, j.fold(true).records());
+    assertArrayEquals(prefix, j.content());
+    assertEquals(0, j.stagedChunks());
+  }
+
+  @Test
+  void serverThatReachesNoReplicaDoesNotCountAsACopy() throws Exception {
+    writeThreeRecords();
+    j.isolated = Set.of(4L, 5L);
+    assertEquals(
+        ErrorCode.UNAVAILABLE, assertThrows(AshlarException.class, () -> j.fold(true)).code());
+    j.isolated = Set.of(4L);
+    j.fold(false);
+    assertFolded();
+    assertEquals(1, j.missingBlocks());
   }
 }

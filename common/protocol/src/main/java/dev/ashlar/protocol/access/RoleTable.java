@@ -225,6 +225,7 @@ public final class RoleTable {
         MonitorRequest.ReportVolumes.class,
         ManifestRequest.ReadNotes.class,
         ManifestRequest.WriteNotes.class,
+        ChunkRequest.FoldJournal.class,
         ReplicaRequest.FenceJournal.class,
         ReplicaRequest.DeleteJournal.class);
     require(

@@ -79,6 +79,27 @@ public sealed interface ChunkReply extends Message {
     }
   }
 
+  /**
+   * The effect of the records whose data a server has stored as a block.
+   *
+   * @param end after those records; or before an unreadable one, and then nothing was stored
+   * @param edits empty if nothing was stored. Later ones win
+   * @param root the CRC root of the block
+   */
+  @Tag(2162)
+  record JournalFolded(
+      ChunkRequest.FoldJournal.Position end,
+      List<ExtentCommand.Edit> edits,
+      long size,
+      long modifiedNs,
+      int length,
+      int root)
+      implements ChunkReply {
+    public boolean stored() {
+      return !edits.isEmpty();
+    }
+  }
+
   @Tag(2161)
   record JournalDeleted() implements ChunkReply {}
 

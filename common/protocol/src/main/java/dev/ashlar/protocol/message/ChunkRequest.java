@@ -80,6 +80,29 @@ public sealed interface ChunkRequest extends Message {
   record ListBlocks(long disk, BlockToken token, BlockKey after, int limit)
       implements ChunkRequest {}
 
+  /**
+   * Makes a server read records of a fenced journal, and store their data as one copy of a mirrored
+   * chunk. Leader only. Answered by {@link ChunkReply.JournalFolded}.
+   *
+   * @param token names the journal
+   * @param ssd whether the limits for SSDs apply to it
+   * @param last the block takes the records after {@code start} up to this one, as far as they fit
+   * @param chunk the staged chunk, whose block {@code index} this server stores
+   */
+  @Tag(2123)
+  record FoldJournal(
+      BlockToken token,
+      List<BlockPlace> replicas,
+      boolean ssd,
+      Position start,
+      int last,
+      ChunkPlace chunk,
+      int index)
+      implements ChunkRequest {
+    /** The totals of a journal's first records. */
+    public record Position(int records, long bytes, int ranges) {}
+  }
+
   /** Answered by {@link ChunkReply.ServerState}. */
   @Tag(505)
   record GetServerState() implements ChunkRequest {}

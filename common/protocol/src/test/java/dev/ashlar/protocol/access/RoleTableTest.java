@@ -96,6 +96,7 @@ class RoleTableTest {
             + SCAN
             + OBJECTS
             + "Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
+            + " FoldJournal"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
