@@ -5,8 +5,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.LongSupplier;
 
 /**
  * Counts the files and bytes of a long-running command. If standard error is a terminal, a
@@ -20,21 +18,18 @@ public final class Progress implements AutoCloseable {
 
   private final String verb;
   private final Terminal terminal;
-  private final LongSupplier clockNs;
-  private final long startNs;
+  private final long startNs = System.nanoTime();
   private final AtomicLong doneBytes = new AtomicLong();
   private final AtomicLong totalBytes = new AtomicLong();
   private final AtomicLong doneFiles = new AtomicLong();
   private final AtomicLong totalFiles = new AtomicLong();
-  private final ReentrantLock lock = new ReentrantLock();
+
   private final WorkerThread painter = new WorkerThread("progress");
   private int width;
 
-  private Progress(String verb, Terminal terminal, LongSupplier clockNs) {
+  private Progress(String verb, Terminal terminal) {
     this.verb = verb;
     this.terminal = terminal;
-    this.clockNs = clockNs;
-    startNs = clockNs.getAsLong();
     if (terminal.errIsTerminal()) {
       painter.every(REPAINT, this::paintIfDue);
     }
@@ -44,7 +39,7 @@ public final class Progress implements AutoCloseable {
    * @param verb names the operation, such as "put" or "verify"
    */
   public static Progress start(String verb, Terminal terminal) {
-    return new Progress(verb, terminal, System::nanoTime);
+    return new Progress(verb, terminal);
   }
 
   /** Adds to the expected totals. */
@@ -70,14 +65,9 @@ public final class Progress implements AutoCloseable {
   }
 
   /** Writes a line of text to standard error without mixing it with the bar. */
-  public void say(String line) {
-    lock.lock();
-    try {
-      erase();
-      terminal.err().println(Terminal.harmless(line));
-    } finally {
-      lock.unlock();
-    }
+  public synchronized void say(String line) {
+    erase();
+    terminal.err().println(Terminal.harmless(line));
   }
 
   /** Reports a problem that does not fail the command. */
@@ -85,14 +75,9 @@ public final class Progress implements AutoCloseable {
     say("ashlar " + verb + ": warning: " + message);
   }
 
-  private void paintIfDue() {
-    lock.lock();
-    try {
-      if (!painter.isStopped() && clockNs.getAsLong() - startNs >= FIRST_PAINT_NS) {
-        paint();
-      }
-    } finally {
-      lock.unlock();
+  private synchronized void paintIfDue() {
+    if (!painter.isStopped() && System.nanoTime() - startNs >= FIRST_PAINT_NS) {
+      paint();
     }
   }
 
@@ -105,7 +90,7 @@ public final class Progress implements AutoCloseable {
             totalFiles.get(),
             doneBytes.get(),
             totalBytes.get(),
-            clockNs.getAsLong() - startNs,
+            System.nanoTime() - startNs,
             maxWidth);
     int blank = Math.max(0, Math.min(width, maxWidth) - text.length());
     terminal.err().print("\r" + text + " ".repeat(blank));
@@ -166,14 +151,9 @@ public final class Progress implements AutoCloseable {
   }
 
   @Override
-  public void close() {
-    lock.lock();
-    try {
-      painter.stop();
-      erase();
-      terminal.err().flush();
-    } finally {
-      lock.unlock();
-    }
+  public synchronized void close() {
+    painter.stop();
+    erase();
+    terminal.err().flush();
   }
 }

@@ -7,13 +7,11 @@ import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Lease;
-import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * A leased file at feature level 1: it only grows at its end, and a read publishes pending bytes.
@@ -22,8 +20,6 @@ final class AppendOnlyFile implements WritableFile {
   private final String name;
   private final Lease lease;
   private final CommittedFile committed;
-  private final ReentrantLock lock = new ReentrantLock();
-
   private volatile Attr attr;
   private final Appender appender;
   private volatile boolean closed;
@@ -47,21 +43,14 @@ final class AppendOnlyFile implements WritableFile {
         + " needs feature level 2, but the file was opened at level 1: run 'ashlar upgrade', then open it again";
   }
 
-  private Mutex.Held locked() {
-    lock.lock();
-    return lock::unlock;
-  }
-
   @Override
   public Attr attr() {
     return attr;
   }
 
   @Override
-  public long size() {
-    try (var _ = locked()) {
-      return appender.size();
-    }
+  public synchronized long size() {
+    return appender.size();
   }
 
   @Override
@@ -77,38 +66,32 @@ final class AppendOnlyFile implements WritableFile {
   }
 
   @Override
-  public int append(ByteBuffer source) throws AshlarException {
-    try (var _ = locked()) {
-      checkOpen();
-      lease.check();
-      int count = source.remaining();
-      appender.write(source);
-      adoptCommit();
-      return count;
-    }
+  public synchronized int append(ByteBuffer source) throws AshlarException {
+    checkOpen();
+    lease.check();
+    int count = source.remaining();
+    appender.write(source);
+    adoptCommit();
+    return count;
   }
 
   @Override
-  public int write(long offset, ByteBuffer source) throws AshlarException {
-    try (var _ = locked()) {
-      if (offset != size()) {
-        throw new AshlarException(
-            ErrorCode.INVALID,
-            needsUpgrade(
-                "Writing at offset " + offset + " of " + name + ", which ends at " + size() + ","));
-      }
-      return append(source);
+  public synchronized int write(long offset, ByteBuffer source) throws AshlarException {
+    if (offset != size()) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          needsUpgrade(
+              "Writing at offset " + offset + " of " + name + ", which ends at " + size() + ","));
     }
+    return append(source);
   }
 
   @Override
-  public Attr fsync() throws AshlarException {
-    try (var _ = locked()) {
-      checkOpen();
-      appender.publish(false);
-      adoptCommit();
-      return attr;
-    }
+  public synchronized Attr fsync() throws AshlarException {
+    checkOpen();
+    appender.publish(false);
+    adoptCommit();
+    return attr;
   }
 
   /** Lets reads see the version that the appender has committed. */
@@ -120,14 +103,12 @@ final class AppendOnlyFile implements WritableFile {
   }
 
   @Override
-  public Attr truncate(long size) throws AshlarException {
-    try (var _ = locked()) {
-      checkOpen();
-      lease.check();
-      appender.truncate(size);
-      adoptCommit();
-      return attr;
-    }
+  public synchronized Attr truncate(long size) throws AshlarException {
+    checkOpen();
+    lease.check();
+    appender.truncate(size);
+    adoptCommit();
+    return attr;
   }
 
   @Override
@@ -137,22 +118,19 @@ final class AppendOnlyFile implements WritableFile {
   }
 
   @Override
-  public void release() throws AshlarException {
-    try (var _ = locked()) {
-      try {
-        appender.publish(true);
-        adoptCommit();
-        lease.release();
-      } finally {
-        close();
-      }
+  public synchronized void release() throws AshlarException {
+    try {
+      appender.publish(true);
+      adoptCommit();
+      lease.release();
+    } finally {
+      close();
     }
   }
 
   @Override
-  public void close() {
-    try (var _ = locked();
-        appender;
+  public synchronized void close() {
+    try (appender;
         lease) {
       closed = true;
       committed.close();

@@ -7,7 +7,6 @@ import dev.ashlar.protocol.rpc.RpcReply;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +26,6 @@ public final class Mailbox<K> implements AutoCloseable {
 
   private final World world;
   private final World.Signal filled;
-  private final ReentrantLock lock = new ReentrantLock();
   private final ArrayDeque<Answer<K>> answers = new ArrayDeque<>();
   private boolean closed;
 
@@ -49,28 +47,18 @@ public final class Mailbox<K> implements AutoCloseable {
                     world.nanoTime() - startNs)));
   }
 
-  private void post(Answer<K> answer) {
-    lock.lock();
-    try {
-      if (!closed) {
-        answers.add(answer);
-        filled.raise();
-        return;
-      }
-    } finally {
-      lock.unlock();
+  private synchronized void post(Answer<K> answer) {
+    if (closed) {
+      discard(answer);
+    } else {
+      answers.add(answer);
+      filled.raise();
     }
-    discard(answer);
   }
 
   /** The next outcome, or null if there is none. */
-  public @Nullable Answer<K> poll() {
-    lock.lock();
-    try {
-      return answers.poll();
-    } finally {
-      lock.unlock();
-    }
+  public synchronized @Nullable Answer<K> poll() {
+    return answers.poll();
   }
 
   /** The next outcome, or null if none arrives in time. */
@@ -99,14 +87,9 @@ public final class Mailbox<K> implements AutoCloseable {
   }
 
   @Override
-  public void close() {
-    lock.lock();
-    try {
-      closed = true;
-      answers.forEach(Mailbox::discard);
-      answers.clear();
-    } finally {
-      lock.unlock();
-    }
+  public synchronized void close() {
+    closed = true;
+    answers.forEach(Mailbox::discard);
+    answers.clear();
   }
 }
