@@ -18,10 +18,10 @@ import dev.ashlar.client.internal.session.ClientSettings;
 import dev.ashlar.client.internal.session.ClusterLevel;
 import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.Counters;
+import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.client.internal.session.HedgeBudget;
 import dev.ashlar.client.internal.session.KeepAlive;
 import dev.ashlar.client.internal.session.MasterClient;
-import dev.ashlar.client.internal.session.PagedIterator;
 import dev.ashlar.client.internal.session.RpcTransport;
 import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.client.internal.session.Transport;
@@ -313,10 +313,7 @@ public final class AshlarFileSystem implements AutoCloseable {
    * All entries of a directory, fetched page by page; {@code hasNext} throws UncheckedIOException.
    */
   public Iterator<MasterReply.Entry> list(long inode) {
-    return new PagedIterator<>(
-        after -> readdir(inode, after == null ? "" : after.name(), PagedIterator.PAGE),
-        MasterReply.Entries::entries,
-        MasterReply.Entries::more);
+    return new DirectoryCursor(after -> readdir(inode, after, DirectoryCursor.PAGE)).unchecked();
   }
 
   /** {@link #list} as a stream. */

@@ -1,7 +1,7 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.client.internal.session.MasterClient;
-import dev.ashlar.client.internal.session.PagedIterator;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -44,10 +44,7 @@ public final class StaleReads {
 
   /** See {@link AshlarFileSystem#list}. */
   public Iterator<MasterReply.Entry> list(long inode) {
-    return new PagedIterator<>(
-        after -> readdir(inode, after == null ? "" : after.name(), PagedIterator.PAGE),
-        MasterReply.Entries::entries,
-        MasterReply.Entries::more);
+    return new DirectoryCursor(after -> readdir(inode, after, DirectoryCursor.PAGE)).unchecked();
   }
 
   public String readlink(long inode) throws AshlarException {

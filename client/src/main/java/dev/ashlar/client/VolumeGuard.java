@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
@@ -87,15 +88,11 @@ public final class VolumeGuard {
   }
 
   private void checkAll(long directory, boolean onlyAttached) throws AshlarException {
-    MasterReply.Entries page;
-    String after = "";
-    do {
-      page = fs.readdirCommitted(directory, after, PAGE_ENTRIES);
-      for (MasterReply.Entry entry : page.entries()) {
-        checkFile(directory, entry.name(), entry.attr(), onlyAttached);
-        after = entry.name();
-      }
-    } while (page.more());
+    DirectoryCursor files =
+        new DirectoryCursor(after -> fs.readdirCommitted(directory, after, PAGE_ENTRIES));
+    for (MasterReply.Entry file = files.next(); file != null; file = files.next()) {
+      checkFile(directory, file.name(), file.attr(), onlyAttached);
+    }
   }
 
   private void checkFile(long directory, String name, Attr file, boolean onlyAttached)

@@ -8,7 +8,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -27,14 +26,18 @@ final class Locator {
     this.tree = tree;
   }
 
-  void prefetch(List<MasterReply.Entry> entries) throws AshlarException {
+  /** Looks up the entries of a page in one request, and returns the page. */
+  MasterReply.Entries prefetch(MasterReply.Entries page) throws AshlarException {
     if (tree != 0) {
       long[] inodes =
-          entries.stream().mapToLong(entry -> SnapshotIds.inode(entry.attr().inode())).toArray();
+          page.entries().stream()
+              .mapToLong(entry -> SnapshotIds.inode(entry.attr().inode()))
+              .toArray();
       Map<Long, TreeReply.Located> found = fs.snapshots().locate(tree, inodes);
       Arrays.stream(inodes)
           .forEach(inode -> pending.put(inode, Optional.ofNullable(found.get(inode))));
     }
+    return page;
   }
 
   /** Returns null if the other state lacks the file. */

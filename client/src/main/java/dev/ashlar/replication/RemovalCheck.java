@@ -1,6 +1,7 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -18,6 +19,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -93,13 +95,13 @@ final class RemovalCheck {
       TreeReply.Located next = left.pop();
       try {
         requireDirectory(next.path(), next.attr());
-        for (String after = ""; after != null && next.attr().size() > 0; ) {
-          MasterReply.Entries page = fs.readdir(next.attr().inode(), after, TreeRequest.PAGE);
-          page.entries().stream()
-              .filter(entry -> entry.attr().isDirectory())
-              .forEach(entry ->
-                  left.push(new TreeReply.Located(next.path() + "/" + entry.name(), entry.attr())));
-          after = page.more() ? page.entries().getLast().name() : null;
+        DirectoryCursor entries =
+            new DirectoryCursor(after -> fs.readdir(next.attr().inode(), after, TreeRequest.PAGE));
+        while (next.attr().size() > 0 && entries.peek() != null) {
+          MasterReply.Entry entry = Objects.requireNonNull(entries.next());
+          if (entry.attr().isDirectory()) {
+            left.push(new TreeReply.Located(next.path() + "/" + entry.name(), entry.attr()));
+          }
         }
       } catch (AshlarException e) {
         if (!e.isMissing(next.attr().inode())) {

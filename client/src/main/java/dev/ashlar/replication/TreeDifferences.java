@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
+import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
@@ -17,10 +18,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +32,6 @@ import org.jspecify.annotations.Nullable;
  * restored, or saved by an editor, differs only where its content does. Not thread-safe.
  */
 final class TreeDifferences {
-  private static final int PAGE = 1_000;
 
   private final AshlarFileSystem oldFs;
   private final AshlarFileSystem fs;
@@ -188,56 +190,36 @@ final class TreeDifferences {
 
   private void compareListings(Difference pair, Snapshots.Visitor<Difference> visitor)
       throws IOException {
-    Listing old = new Listing(oldFs, Objects.requireNonNull(pair.before()).inode(), inNew);
-    Listing now = new Listing(fs, Objects.requireNonNull(pair.after()).inode(), inOld);
-    for (String name = first(old.name(), now.name());
-        name != null;
-        name = first(old.name(), now.name())) {
-      Attr before = old.take(name);
-      Attr after = now.take(name);
+    DirectoryCursor old = list(oldFs, Objects.requireNonNull(pair.before()), inNew);
+    DirectoryCursor now = list(fs, Objects.requireNonNull(pair.after()), inOld);
+    for (String name = firstName(old, now); name != null; name = firstName(old, now)) {
+      Attr before = take(old, name);
+      Attr after = take(now, name);
       if (before == null || after == null || !related || !isSameInode(before, after)) {
         visitor.visit(new Difference(pair.oldPath(), pair.newPath(), name, before, after, false));
       }
     }
   }
 
-  private static @Nullable String first(@Nullable String one, @Nullable String other) {
-    return one == null
-            || (other != null
-                && Arrays.compareUnsigned(other.getBytes(UTF_8), one.getBytes(UTF_8)) < 0)
-        ? other
-        : one;
+  private static DirectoryCursor list(AshlarFileSystem fs, Attr directory, Locator other) {
+    return new DirectoryCursor(
+        after -> other.prefetch(fs.readdir(directory.inode(), after, DirectoryCursor.PAGE)));
   }
 
-  /** The entries of a directory, in the masters' order. */
-  private static final class Listing {
-    private final AshlarFileSystem fs;
-    private final long directory;
-    private final Locator other;
-    private final Deque<MasterReply.Entry> page = new ArrayDeque<>();
-    private String last = "";
-    private boolean more = true;
+  /** The lower of the next names of two listings; null if both have ended. */
+  private static @Nullable String firstName(DirectoryCursor one, DirectoryCursor other)
+      throws AshlarException {
+    return Stream.of(one.peek(), other.peek())
+        .filter(Objects::nonNull)
+        .map(MasterReply.Entry::name)
+        .min(Comparator.comparing(name -> name.getBytes(UTF_8), Arrays::compareUnsigned))
+        .orElse(null);
+  }
 
-    Listing(AshlarFileSystem fs, long directory, Locator other) {
-      this.fs = fs;
-      this.directory = directory;
-      this.other = other;
-    }
-
-    /** The next name; null after the last. */
-    @Nullable String name() throws AshlarException {
-      while (page.isEmpty() && more) {
-        MasterReply.Entries next = fs.readdir(directory, last, PAGE);
-        other.prefetch(next.entries());
-        page.addAll(next.entries());
-        last = page.isEmpty() ? last : page.getLast().name();
-        more = next.more();
-      }
-      return page.isEmpty() ? null : page.getFirst().name();
-    }
-
-    @Nullable Attr take(String name) throws AshlarException {
-      return name.equals(name()) ? page.remove().attr() : null;
-    }
+  private static @Nullable Attr take(DirectoryCursor listing, String name) throws AshlarException {
+    MasterReply.Entry next = listing.peek();
+    return next != null && next.name().equals(name)
+        ? Objects.requireNonNull(listing.next()).attr()
+        : null;
   }
 }

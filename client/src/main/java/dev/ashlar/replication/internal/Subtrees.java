@@ -1,20 +1,18 @@
 package dev.ashlar.replication.internal;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.Snapshots;
+import dev.ashlar.client.internal.session.DirectoryCursor;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Entry;
 import java.io.IOException;
 import java.util.ArrayDeque;
-import java.util.Collections;
 import java.util.Deque;
-import java.util.Iterator;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Walks directory trees depth first, without recursion and with bounded memory per level. */
 public final class Subtrees {
-  private static final int PAGE = 1_000;
 
   /** The callbacks of a walk. {@code path} is that of the entry. */
   public interface Visitor {
@@ -33,6 +31,11 @@ public final class Subtrees {
   /** Returns the entries of the directory at {@code path}, and then null. */
   public interface Cursor {
     @Nullable Entry next(String path) throws IOException;
+  }
+
+  /** Sees each page before its entries are visited, and returns it. */
+  public interface Prefetch {
+    MasterReply.Entries apply(MasterReply.Entries page) throws AshlarException;
   }
 
   /** Holds the length of its path only: a path per level would take quadratic memory. */
@@ -69,34 +72,16 @@ public final class Subtrees {
 
   /** Lists the committed state, a page at a time. */
   public static Lister committed(AshlarFileSystem fs) {
-    return committed(fs, _ -> {});
+    return committed(fs, page -> page);
   }
 
-  /**
-   * @param prefetch gets each page before its entries are visited
-   */
-  public static Lister committed(AshlarFileSystem fs, Snapshots.Visitor<List<Entry>> prefetch) {
-    return (_, directory) ->
-        new Cursor() {
-          private Iterator<Entry> entries = Collections.emptyIterator();
-          private String after = "";
-          private boolean more = directory.attr().size() > 0;
-
-          @Override
-          public @Nullable Entry next(String path) throws IOException {
-            while (!entries.hasNext()) {
-              if (!more) {
-                return null;
-              }
-              MasterReply.Entries page = fs.readdirCommitted(directory.attr().inode(), after, PAGE);
-              prefetch.visit(page.entries());
-              entries = page.entries().iterator();
-              more = page.more();
-            }
-            Entry entry = entries.next();
-            after = entry.name();
-            return entry;
-          }
-        };
+  public static Lister committed(AshlarFileSystem fs, Prefetch prefetch) {
+    return (_, directory) -> {
+      Attr attr = directory.attr();
+      DirectoryCursor entries =
+          new DirectoryCursor(after ->
+              prefetch.apply(fs.readdirCommitted(attr.inode(), after, DirectoryCursor.PAGE)));
+      return _ -> attr.size() == 0 ? null : entries.next();
+    };
   }
 }
