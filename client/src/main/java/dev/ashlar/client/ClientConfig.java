@@ -231,21 +231,19 @@ public record ClientConfig(
 
   private static int port(String address) {
     int colon = address.lastIndexOf(':');
+    int port;
     try {
-      int port = Integer.parseInt(address.substring(colon + 1));
-      if (colon > 0 && port > 0 && port <= 65535) {
-        return port;
-      }
+      port = Integer.parseInt(address.substring(colon + 1));
     } catch (NumberFormatException e) {
-      throw new IllegalArgumentException(badAddress(address), e);
+      port = 0;
     }
-    throw new IllegalArgumentException(badAddress(address));
-  }
-
-  private static String badAddress(String address) {
-    return "'"
-        + address
-        + "' is not an address of a master: write host:port, for example 127.0.0.1:"
-        + DEFAULT_PORT;
+    if (colon < 1 || port < 1 || port > 65535) {
+      throw new IllegalArgumentException(
+          "'"
+              + address
+              + "' is not an address of a master: write host:port, for example 127.0.0.1:"
+              + DEFAULT_PORT);
+    }
+    return port;
   }
 }

@@ -133,11 +133,8 @@ public final class Restorer {
   /** Refuses before the first change, because the masters would refuse half way. */
   static void requireNoObjectLock(AshlarFileSystem fs, String path, long inode)
       throws AshlarException {
-    if (Calls.recover(
-        () -> fs.getxattr(inode, ObjectLock.XATTR) != null,
-        () -> false,
-        ErrorCode.NO_ATTRIBUTE,
-        ErrorCode.INVALID)) {
+    if (Calls.attempt(
+        () -> fs.getxattr(inode, ObjectLock.XATTR), ErrorCode.NO_ATTRIBUTE, ErrorCode.INVALID)) {
       throw new AshlarException(
           ErrorCode.PERMISSION,
           path

@@ -3,8 +3,10 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.QuotaLimits;
 import java.util.function.Consumer;
 
 /**
@@ -29,21 +31,15 @@ record SettingsRestorer(
   private void restoreQuota(long directory, String path, TreeReply.FrozenSettings old)
       throws AshlarException {
     String limits = "--bytes " + limit(old.maxBytes()) + " --files " + limit(old.maxFiles());
-    for (TreeReply.Quota now : fs.quotas().usage(directory, false).quotas()) {
-      if (now.directory() == directory) {
-        if (now.maxBytes() != old.maxBytes() || now.maxFiles() != old.maxFiles()) {
-          notices.accept(path + " keeps its present quota. In the snapshot it had " + limits);
-        }
-        return;
+    TreeReply.Quota now = QuotaLimits.own(fs, directory).orElse(null);
+    if (now != null) {
+      if (now.maxBytes() != old.maxBytes() || now.maxFiles() != old.maxFiles()) {
+        notices.accept(path + " keeps its present quota. In the snapshot it had " + limits);
       }
-    }
-    try {
-      fs.quotas().set(directory, old.maxBytes(), old.maxFiles());
+    } else if (Calls.attempt(
+        () -> fs.quotas().set(directory, old.maxBytes(), old.maxFiles()), ErrorCode.PERMISSION)) {
       notices.accept(path + " has its quota again");
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.PERMISSION) {
-        throw e;
-      }
+    } else {
       notices.accept(
           "The quota of "
               + path

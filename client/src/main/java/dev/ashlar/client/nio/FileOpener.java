@@ -11,9 +11,9 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -104,14 +104,11 @@ final class FileOpener {
       } else if (NodeType.of(attr) != NodeType.FILE) {
         throw Errors.failure(start, attr.isDirectory() ? "Is a directory" : "Not a regular file");
       } else {
-        try {
-          return fs.posix()
-              .open(attr.inode(), options.contains(WRITE) ? OpenMode.WRITE : OpenMode.READ);
-        } catch (AshlarException e) {
-          // NOT_FOUND: the file was replaced or deleted since the lookup, so look again.
-          if (e.code() != ErrorCode.NOT_FOUND) {
-            throw e;
-          }
+        OpenMode access = options.contains(WRITE) ? OpenMode.WRITE : OpenMode.READ;
+        OpenFile file =
+            Calls.orNull(() -> fs.posix().open(attr.inode(), access), ErrorCode.NOT_FOUND);
+        if (file != null) { // otherwise it was replaced or deleted since the lookup, so look again
+          return file;
         }
       }
     }

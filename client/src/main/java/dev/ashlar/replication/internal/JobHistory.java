@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.internal.JobNote.Job;
@@ -116,17 +117,9 @@ final class JobHistory {
    */
   boolean reserve(Point snapshot) throws IOException {
     SnapshotList source = new SnapshotList(from.replica());
-    try {
-      if (source.has(snapshot)) {
-        source.hold(snapshot, JobNote.SOURCE + job.id(), "");
-      }
-      return source.has(snapshot);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return false;
-    }
+    return source.has(snapshot)
+        && Calls.attempt(
+            () -> source.hold(snapshot, JobNote.SOURCE + job.id(), ""), ErrorCode.NOT_FOUND);
   }
 
   /** Adds a snapshot that has arrived to the history of the copy. */

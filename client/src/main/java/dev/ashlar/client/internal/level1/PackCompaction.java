@@ -11,6 +11,7 @@ import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
@@ -65,7 +66,8 @@ record PackCompaction(ClientServices services, Duration minAge) implements Compa
       for (ChunkCandidate pack : batch) {
         try {
           if (pack.liveBytes() <= capacity - end(moves)) {
-            read(pack.chunk(), contents, moves);
+            // NOT_FOUND: the pack was deleted with its last file.
+            Calls.attempt(() -> read(pack.chunk(), contents, moves), ErrorCode.NOT_FOUND);
           }
         } catch (AshlarException e) {
           unreadable = e; // the files that were not read stay where they are
@@ -97,7 +99,7 @@ record PackCompaction(ClientServices services, Duration minAge) implements Compa
     return moves.isEmpty() ? 0 : moves.getLast().offset() + moves.getLast().length();
   }
 
-  /** Reads the files of one pack, except those that are deleted meanwhile. */
+  /** Reads the files of one pack. */
   private void read(long pack, List<ByteBuffer> contents, List<Command.PackedMove> moves)
       throws AshlarException {
     ExtentCache.Fetcher pages =
@@ -120,10 +122,6 @@ record PackCompaction(ClientServices services, Duration minAge) implements Compa
         moves.add(
             new Command.PackedMove(file.inode(), pack, file.offset(), file.length(), end(moves)));
       }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      } // The pack was deleted with its last file.
     }
   }
 }

@@ -8,13 +8,13 @@ import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.NodeRequest;
 import java.util.Objects;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -90,7 +90,7 @@ final class PublishedView {
       }
       pinned = hasNewestVersion() ? attr : reader.attr();
     }
-    Attr last = lastAttr().orElse(pinned);
+    Attr last = Objects.requireNonNullElse(lastAttr(), pinned);
     if (last.version() != pinned.version()) {
       install(CommittedFile.openDeleted(services, last));
     }
@@ -101,19 +101,14 @@ final class PublishedView {
   }
 
   /**
-   * Empty if the file had no content, the masters are too old, or the credentials are restricted.
+   * Null if the file had no content, the masters are too old, or the credentials are restricted.
    */
-  private Optional<Attr> lastAttr() throws AshlarException {
-    try {
-      return services.level().atLeast(FeatureLevel.NODE_QUERIES)
-          ? Optional.of(services.masters().attr(new NodeRequest.GetDeleted(inode)))
-          : Optional.empty();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.PERMISSION) {
-        throw e;
-      }
-      return Optional.empty();
-    }
+  private @Nullable Attr lastAttr() throws AshlarException {
+    var query = new NodeRequest.GetDeleted(inode);
+    return services.level().atLeast(FeatureLevel.NODE_QUERIES)
+        ? Calls.orNull(
+            () -> services.masters().attr(query), ErrorCode.NOT_FOUND, ErrorCode.PERMISSION)
+        : null;
   }
 
   /**

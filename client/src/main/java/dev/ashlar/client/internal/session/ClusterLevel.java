@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.session;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureRequest;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -24,15 +25,13 @@ public final class ClusterLevel {
   /** The cluster's level, capped at the highest that this client knows. Asks while it is lower. */
   public int current() throws AshlarException {
     if (known.get() < FeatureLevel.LATEST) {
-      try {
-        int level =
-            masters.query(new FeatureRequest.GetFeatures(), FeatureReply.Features.class).level();
-        known.accumulateAndGet(Math.min(level, FeatureLevel.LATEST), Math::max);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.UNSUPPORTED_VERSION) { // the master predates feature levels
-          throw e;
-        }
-      }
+      var query = new FeatureRequest.GetFeatures();
+      int level =
+          Calls.orElse(
+              () -> masters.query(query, FeatureReply.Features.class).level(),
+              FeatureLevel.INITIAL,
+              ErrorCode.UNSUPPORTED_VERSION); // the master predates feature levels
+      known.accumulateAndGet(Math.min(level, FeatureLevel.LATEST), Math::max);
       askedNs = masters.world().nanoTime();
     }
     return known.get();
