@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.read;
 
 import dev.ashlar.protocol.message.BlockPlace;
 import io.netty.buffer.ByteBuf;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** One request for a range of one block, as part of a {@link RangeRead}. Not thread-safe. */
@@ -85,6 +86,11 @@ final class BlockRequest {
     return late;
   }
 
+  /** Whether the read still counts on the reply. */
+  boolean isAwaited() {
+    return state == State.WAITING && !late;
+  }
+
   void markLate() {
     late = true;
   }
@@ -115,8 +121,9 @@ final class BlockRequest {
     return failure;
   }
 
-  @Nullable ByteBuf bytes() {
-    return bytes;
+  /** Requires the state RECEIVED. */
+  ByteBuf bytes() {
+    return Objects.requireNonNull(bytes);
   }
 
   void release() {

@@ -265,8 +265,7 @@ public final class ContentStream implements AutoCloseable {
       int inStripe = (int) (at % policy.stripeBytes());
       int inCell = inStripe % cell;
       int length = (int) Math.min(cell - inCell, to - at);
-      RangeRead.ByteBufRange bytes = range.content(inStripe / cell, stripe * cell + inCell, length);
-      views.add(bytes.buffer().nioBuffer(bytes.index(), length));
+      views.add(range.content(inStripe / cell, stripe * cell + inCell, length));
       at += length;
     }
     return views;

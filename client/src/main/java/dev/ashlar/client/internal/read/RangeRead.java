@@ -11,10 +11,13 @@ import dev.ashlar.protocol.rpc.PayloadPool;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,8 +75,7 @@ final class RangeRead {
 
   /** The bytes that are received if no block fails: whole slices. */
   long memory() {
-    return Math.min(roundUp(to), place.storedLength())
-        - from / BlockLayout.SLICE_BYTES * BlockLayout.SLICE_BYTES;
+    return Math.min(roundUp(to), place.storedLength()) - roundDown(from);
   }
 
   /**
@@ -85,7 +87,7 @@ final class RangeRead {
   List<BlockRequest> start(long nowNs, Predicate<BlockPlace> avoided, Predicate<BlockPlace> probe) {
     List<BlockRequest> send = new ArrayList<>();
     for (int i = 0; i < policy.k(); i++) {
-      long first = firstByte(i);
+      long first = roundDown(inBlock(i, from));
       long end = endByte(i);
       if (first < end) {
         rowsFrom = Math.min(rowsFrom, first);
@@ -117,39 +119,27 @@ final class RangeRead {
     return send;
   }
 
-  /** The first needed byte of data block {@code i}, rounded down to a slice. */
-  private long firstByte(int i) {
-    long stripe = from / policy.stripeBytes();
-    long inStripe = from % policy.stripeBytes();
+  /** The bytes of data block {@code i} that precede an offset of the chunk. */
+  private long inBlock(int i, long offset) {
     long cell = policy.cellBytes();
-    long byteInBlock = stripe * cell + Math.clamp(inStripe - i * cell, 0, cell);
-    return byteInBlock / BlockLayout.SLICE_BYTES * BlockLayout.SLICE_BYTES;
+    return offset / policy.stripeBytes() * cell
+        + Math.clamp(offset % policy.stripeBytes() - i * cell, 0, cell);
   }
 
   /**
    * The end of the needed bytes of data block {@code i}, rounded up to a slice or the block's end.
    */
   private long endByte(int i) {
-    long stripe = to / policy.stripeBytes();
-    long inStripe = to % policy.stripeBytes();
-    long cell = policy.cellBytes();
-    long byteInBlock = stripe * cell + Math.clamp(inStripe - i * cell, 0, cell);
-    if (byteInBlock <= exactFirst(i)) {
-      return 0;
-    }
-    return Math.min(roundUp(byteInBlock), blockLength(i));
+    long end = inBlock(i, to);
+    return end <= inBlock(i, from) ? 0 : Math.min(roundUp(end), blockLength(i));
   }
 
   private static long roundUp(long bytes) {
-    return (bytes + BlockLayout.SLICE_BYTES - 1)
-        / BlockLayout.SLICE_BYTES
-        * BlockLayout.SLICE_BYTES;
+    return roundDown(bytes + BlockLayout.SLICE_BYTES - 1);
   }
 
-  private long exactFirst(int i) {
-    long cell = policy.cellBytes();
-    return from / policy.stripeBytes() * cell
-        + Math.clamp(from % policy.stripeBytes() - i * cell, 0, cell);
+  private static long roundDown(long bytes) {
+    return bytes / BlockLayout.SLICE_BYTES * BlockLayout.SLICE_BYTES;
   }
 
   private long blockLength(int i) {
@@ -186,14 +176,14 @@ final class RangeRead {
       return List.of();
     }
     List<BlockRequest> send = new ArrayList<>();
-    while (sources(false) + sources(true) < policy.k()) {
+    while (count(this::hasArrived) + count(this::isExpected) < policy.k()) {
       BlockRequest next = nextSource(nowNs, avoided);
       if (next == null) {
         break;
       }
       send.add(next);
     }
-    if (sources(false) >= policy.k()) {
+    if (count(this::hasArrived) >= policy.k()) {
       decode();
       done = true;
     }
@@ -213,8 +203,8 @@ final class RangeRead {
   private boolean missing() {
     for (BlockRequest request : primary) {
       if (request != null
-          && (request.state() == BlockRequest.State.FAILED
-              || (request.state() == BlockRequest.State.WAITING && request.late()))) {
+          && request.state() != BlockRequest.State.RECEIVED
+          && !request.isAwaited()) {
         return true;
       }
     }
@@ -223,19 +213,7 @@ final class RangeRead {
 
   /** Whether neither the requests in flight nor any further ones can complete the read. */
   boolean stuck() {
-    if (done || !missing()) {
-      return false;
-    }
-    int possible = 0;
-    for (int i = 0; i < policy.width(); i++) {
-      BlockRequest request = source(i);
-      if (isZero(i) || (request != null && request.state() != BlockRequest.State.FAILED)) {
-        possible++;
-      } else if (request == null && place.blocks().get(i).reachable()) {
-        possible++;
-      }
-    }
-    return possible < policy.k();
+    return !done && missing() && count(this::mayArrive) < policy.k();
   }
 
   /**
@@ -243,15 +221,7 @@ final class RangeRead {
    * that are not lost, and are not known to be missing.
    */
   boolean isOnlyUnavailable() {
-    int possible = 0;
-    for (int i = 0; i < policy.width(); i++) {
-      BlockRequest own = i < policy.k() ? primary[i] : null;
-      boolean gone = (own != null && own.gone()) || (recovery[i] != null && recovery[i].gone());
-      if (isZero(i) || (place.blocks().get(i).exists() && !gone)) {
-        possible++;
-      }
-    }
-    return possible >= policy.k();
+    return count(i -> isZero(i) || (place.blocks().get(i).exists() && !isGone(i))) >= policy.k();
   }
 
   /** Whether block {@code i} has no byte in the rows: it counts as zeros. */
@@ -269,27 +239,32 @@ final class RangeRead {
     return recovery[i];
   }
 
-  /** Counts the blocks to decode from that have arrived, or else those that are still expected. */
-  private int sources(boolean inFlight) {
-    int count = 0;
-    for (int i = 0; i < policy.width(); i++) {
-      BlockRequest request = source(i);
-      if (inFlight) {
-        count +=
-            !isZero(i)
-                    && request != null
-                    && request.state() == BlockRequest.State.WAITING
-                    && !request.late()
-                ? 1
-                : 0;
-      } else {
-        count +=
-            isZero(i) || (request != null && request.state() == BlockRequest.State.RECEIVED)
-                ? 1
-                : 0;
-      }
-    }
-    return count;
+  /** Counts the blocks that meet a condition. */
+  private int count(IntPredicate condition) {
+    return (int) IntStream.range(0, policy.width()).filter(condition).count();
+  }
+
+  private boolean hasArrived(int i) {
+    BlockRequest request = source(i);
+    return isZero(i) || (request != null && request.state() == BlockRequest.State.RECEIVED);
+  }
+
+  private boolean isExpected(int i) {
+    BlockRequest request = source(i);
+    return !isZero(i) && request != null && request.isAwaited();
+  }
+
+  private boolean mayArrive(int i) {
+    BlockRequest request = source(i);
+    return isZero(i)
+        || (request == null
+            ? place.blocks().get(i).reachable()
+            : request.state() != BlockRequest.State.FAILED);
+  }
+
+  private boolean isGone(int i) {
+    return (i < policy.k() && primary[i] != null && primary[i].gone())
+        || (recovery[i] != null && recovery[i].gone());
   }
 
   /** Chooses another block to request. Healthy servers come first, then data before parity. */
@@ -351,7 +326,7 @@ final class RangeRead {
 
   /** The rows of a received block, padded with zeros if the block ends before them. */
   private MemorySegment rows(BlockRequest request, int rows, List<ByteBuf> padded) {
-    ByteBuf bytes = receivedBytes(request);
+    ByteBuf bytes = request.bytes();
     int skip = (int) (rowsFrom - request.from());
     int available = Math.min(rows, bytes.readableBytes() - skip);
     if (available == rows) {
@@ -361,14 +336,6 @@ final class RangeRead {
     padded.add(copy);
     copy.writeBytes(bytes, bytes.readerIndex() + skip, available).writeZero(rows - available);
     return MemorySegment.ofBuffer(copy.nioBuffer());
-  }
-
-  private static ByteBuf receivedBytes(BlockRequest request) {
-    ByteBuf bytes = request.bytes();
-    if (bytes == null) {
-      throw new IllegalStateException("The bytes of block " + request.block() + " are not here");
-    }
-    return bytes;
   }
 
   /** The number of data blocks that were decoded. */
@@ -381,10 +348,10 @@ final class RangeRead {
   }
 
   /** The bytes of one data block from {@code offset} in the block. Only once {@link #done}. */
-  ByteBufRange content(int block, long offset, int length) {
+  ByteBuffer content(int block, long offset, int length) {
     ByteBuf computed = decoded[block];
     if (computed != null) {
-      return new ByteBufRange(computed, (int) (offset - rowsFrom), length);
+      return computed.nioBuffer((int) (offset - rowsFrom), length);
     }
     BlockRequest request = primary[block];
     if (request != null && request.state() != BlockRequest.State.RECEIVED) {
@@ -393,12 +360,9 @@ final class RangeRead {
     if (request == null) {
       throw new IllegalStateException("Block " + block + " is outside the range");
     }
-    ByteBuf bytes = receivedBytes(request);
-    return new ByteBufRange(bytes, bytes.readerIndex() + (int) (offset - request.from()), length);
+    ByteBuf bytes = request.bytes();
+    return bytes.nioBuffer(bytes.readerIndex() + (int) (offset - request.from()), length);
   }
-
-  /** A range of a buffer, by absolute index. */
-  record ByteBufRange(ByteBuf buffer, int index, int length) {}
 
   /** All requests made so far. */
   List<BlockRequest> requests() {

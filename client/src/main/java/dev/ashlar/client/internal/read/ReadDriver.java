@@ -1,11 +1,12 @@
 package dev.ashlar.client.internal.read;
 
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Detached;
 import dev.ashlar.client.internal.session.Mailbox;
 import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.BlockPlace;
@@ -16,13 +17,12 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,7 +42,6 @@ final class ReadDriver implements AutoCloseable {
   private final Map<BlockPlace, List<BlockRequest>> unsent = new LinkedHashMap<>();
 
   private final List<RangeRead> active = new ArrayList<>();
-  private final CRC32C crc = new CRC32C();
   private boolean placesMoved;
 
   ReadDriver(ClientServices services) {
@@ -155,7 +154,7 @@ final class ReadDriver implements AutoCloseable {
     long wait = FORCED_HEDGE_NS;
     for (RangeRead range : active) {
       for (BlockRequest request : range.requests()) {
-        if (request.state() == BlockRequest.State.WAITING && !request.late()) {
+        if (request.isAwaited()) {
           wait =
               Math.min(
                   wait, request.sentAtNs() + services.readHealth().lateNs(request.place()) - nowNs);
@@ -169,9 +168,7 @@ final class ReadDriver implements AutoCloseable {
     for (RangeRead range : active) {
       boolean changed = false;
       for (BlockRequest request : range.requests()) {
-        if (request.state() == BlockRequest.State.WAITING
-            && !request.late()
-            && isLate(request, nowNs)) {
+        if (request.isAwaited() && isLate(request, nowNs)) {
           request.markLate();
           services.stats().hedgedReads().increment();
           changed = true;
@@ -311,40 +308,18 @@ final class ReadDriver implements AutoCloseable {
     }
   }
 
-  private boolean matches(ByteBuf bytes, int[] crcs) {
-    int length = bytes.readableBytes();
-    if (crcs.length != BlockLayout.slices(length)) {
-      return false;
-    }
-    ByteBuffer view = bytes.nioBuffer();
-    int start = view.position();
-    for (int i = 0; i < crcs.length; i++) {
-      int from = i * BlockLayout.SLICE_BYTES;
-      view.limit(start + Math.min(length, from + BlockLayout.SLICE_BYTES)).position(start + from);
-      crc.reset();
-      crc.update(view);
-      if ((int) crc.getValue() != crcs[i]) {
-        return false;
-      }
-    }
-    return true;
+  private static boolean matches(ByteBuf bytes, int[] crcs) {
+    return Arrays.equals(Checksums.slices(bytes.nioBuffer()), crcs);
   }
 
   /** Reports a bad block to the leader in the background. */
   private void report(BlockRequest request, String reason) {
     MasterRequest.ReportBad bad =
         new MasterRequest.ReportBad(request.range().key(request), request.place().disk(), reason);
-    services
-        .world()
-        .startLight(
-            "ashlar-client-report",
-            () -> {
-              try {
-                services.masters().confirm(bad);
-              } catch (AshlarException e) {
-                // The scrub will find it too.
-              }
-            });
+    // A failure is ignored, because the scrub finds the block too.
+    var _ =
+        Detached.start(
+            services.world(), "ashlar-client-report", () -> services.masters().confirm(bad));
   }
 
   @Override

@@ -46,7 +46,8 @@ public final class ServerHealth {
 
   private static final int SAMPLES = 64;
 
-  private final Map<String, Server> servers = new ConcurrentHashMap<>();
+  private final Map<String, Backoff> failedServers = new ConcurrentHashMap<>();
+  private final Map<String, Long> refusedBatchNs = new ConcurrentHashMap<>();
   private final Map<Long, Disk> disks = new ConcurrentHashMap<>();
   private final LongSupplier nanoClock;
 
@@ -59,8 +60,8 @@ public final class ServerHealth {
     private final long[] samples = new long[SAMPLES];
     private int count;
     volatile @Nullable Long lastReplyNs;
-    private long lateNs = UNKNOWN_NS;
-    private long writePatienceNs = CEILING_NS;
+    volatile long lateNs = UNKNOWN_NS;
+    volatile long writePatienceNs = CEILING_NS;
 
     /** Returns whether the reply was in time. */
     synchronized boolean recordLatency(long tookNs) {
@@ -77,14 +78,6 @@ public final class ServerHealth {
         lateNs = Math.clamp(p95 + p95 / 2, count < 8 ? UNKNOWN_NS : FLOOR_NS, CEILING_NS);
       }
       return inTime;
-    }
-
-    synchronized long lateNs() {
-      return lateNs;
-    }
-
-    synchronized long writePatienceNs() {
-      return writePatienceNs;
     }
   }
 
@@ -121,21 +114,8 @@ public final class ServerHealth {
     }
   }
 
-  private static final class Server {
-    final Backoff failed = new Backoff();
-    private @Nullable Long refusedBatchNs;
-
-    synchronized void refusedBatch(long nowNs) {
-      refusedBatchNs = nowNs;
-    }
-
-    synchronized boolean takesBatches(long nowNs) {
-      return refusedBatchNs == null || nowNs - refusedBatchNs > NO_BATCHES_NS;
-    }
-  }
-
-  private Server server(String address) {
-    return servers.computeIfAbsent(address, a -> new Server());
+  private Backoff failed(String server) {
+    return failedServers.computeIfAbsent(server, _ -> new Backoff());
   }
 
   private Disk disk(BlockPlace place) {
@@ -148,7 +128,7 @@ public final class ServerHealth {
     disk.lastReplyNs = nanoClock.getAsLong();
     if (disk.recordLatency(tookNs)) {
       disk.slow.reset();
-      server(place.server()).failed.reset();
+      failed(place.server()).reset();
     }
   }
 
@@ -163,7 +143,7 @@ public final class ServerHealth {
 
   /** Avoids a failed server for some seconds, doubling with each consecutive failure. */
   public void recordFailure(String address) {
-    server(address).failed.avoid(nanoClock.getAsLong(), FAILED_AVOID_NS);
+    failed(address).avoid(nanoClock.getAsLong(), FAILED_AVOID_NS);
   }
 
   /**
@@ -177,12 +157,12 @@ public final class ServerHealth {
 
   /** Whether the server has failed moments ago. */
   public boolean isAvoided(String address) {
-    return server(address).failed.avoided(nanoClock.getAsLong());
+    return failed(address).avoided(nanoClock.getAsLong());
   }
 
   /** Whether the disk or its server was avoided and has not replied in time since. */
   public boolean isSuspect(BlockPlace place) {
-    return disk(place).slow.isSuspect() || server(place.server()).failed.isSuspect();
+    return disk(place).slow.isSuspect() || failed(place.server()).isSuspect();
   }
 
   /**
@@ -190,28 +170,29 @@ public final class ServerHealth {
    * others, so that no read waits for it.
    */
   public boolean claimProbe(BlockPlace place) {
-    Backoff failed = server(place.server()).failed;
+    Backoff failed = failed(place.server());
     return (failed.isSuspect() ? failed : disk(place).slow).claimProbe(nanoClock.getAsLong());
   }
 
   /** The time after which a read from this disk is late. */
   public long lateNs(BlockPlace place) {
-    return disk(place).lateNs();
+    return disk(place).lateNs;
   }
 
   /**
    * The time after which a write may go on without this disk. Longest while it is slow or unknown.
    */
   public long writePatienceNs(BlockPlace place) {
-    return disk(place).writePatienceNs();
+    return disk(place).writePatienceNs;
   }
 
   /** Records that a server is too old for batched reads. It logs a warning for each. */
   public void recordRefusedBatch(String address) {
-    server(address).refusedBatch(nanoClock.getAsLong());
+    refusedBatchNs.put(address, nanoClock.getAsLong());
   }
 
   public boolean takesBatches(String address) {
-    return server(address).takesBatches(nanoClock.getAsLong());
+    Long refusedNs = refusedBatchNs.get(address);
+    return refusedNs == null || nanoClock.getAsLong() - refusedNs > NO_BATCHES_NS;
   }
 }

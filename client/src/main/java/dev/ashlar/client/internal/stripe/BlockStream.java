@@ -53,7 +53,7 @@ final class BlockStream {
   private final int index;
   private final BlockPlace place;
   private final BlockKey key;
-  private final IntList crcs = new IntList();
+  private int[] crcs;
   private boolean keptKnown;
   private int nextBatch;
   private final ArrayDeque<Send> inFlight = new ArrayDeque<>();
@@ -81,9 +81,7 @@ final class BlockStream {
     this.place = place;
     this.key = new BlockKey(chunk.place().chunk(), chunk.place().version(), index);
     this.keptKnown = keptCrcs != null || chunk.keep() == 0;
-    if (keptCrcs != null) {
-      crcs.addAll(keptCrcs);
-    }
+    this.crcs = keptCrcs == null ? new int[0] : keptCrcs;
   }
 
   ChunkWrite chunk() {
@@ -146,12 +144,12 @@ final class BlockStream {
 
   /** CRC root of the block as written, if {@link #checksumsKnown}. */
   int root() {
-    return Checksums.root(crcs.toArray(), crcs.size(), chunk.blockLength(index));
+    return Checksums.root(crcs, crcs.length, chunk.blockLength(index));
   }
 
   /** Checksums of all slices so far, if {@link #checksumsKnown}. */
   int[] crcs() {
-    return crcs.toArray();
+    return crcs;
   }
 
   /**
@@ -159,7 +157,9 @@ final class BlockStream {
    * will send it.
    */
   void added(StripeBatch batch) {
-    crcs.addAll(batch.usedCrcs(index));
+    int[] more = batch.usedCrcs(index);
+    crcs = Arrays.copyOf(crcs, crcs.length + more.length);
+    System.arraycopy(more, 0, crcs, crcs.length - more.length, more.length);
   }
 
   /** The next request to send; null if there is none or the window is full. */
@@ -265,20 +265,19 @@ final class BlockStream {
       return "it sealed " + s.length() + " bytes of " + length;
     }
     if (keptKnown) {
-      if (s.root() != Checksums.root(crcs.toArray(), crcs.size(), length)) {
+      if (s.root() != root()) {
         return "the checksums of the sealed block differ from the data sent";
       }
     } else {
       int kept = BlockLayout.slices(chunk.keep());
-      int[] computed = crcs.toArray();
-      if (s.crcs().length != kept + computed.length
-          || !Arrays.equals(computed, 0, computed.length, s.crcs(), kept, s.crcs().length)) {
+      if (s.crcs().length != kept + crcs.length
+          || !Arrays.equals(crcs, 0, crcs.length, s.crcs(), kept, s.crcs().length)) {
         return "the checksums of the sealed block differ from the data sent";
       }
       if (s.root() != Checksums.root(s.crcs(), s.crcs().length, length)) {
         return "the root of the sealed block does not match its checksums";
       }
-      crcs.set(s.crcs());
+      crcs = s.crcs();
       keptKnown = true;
     }
     sealed = true;

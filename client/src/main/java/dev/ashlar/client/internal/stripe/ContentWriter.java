@@ -332,13 +332,17 @@ public final class ContentWriter implements AutoCloseable {
   }
 
   private static void pass(StripeBatch batch, long offset, Sink sink) throws AshlarException {
+    pass(batch.data(), offset, sink);
+    batch.free();
+  }
+
+  private static void pass(List<ByteBuffer> views, long offset, Sink sink) throws AshlarException {
     long at = offset;
-    for (ByteBuffer view : batch.data()) {
+    for (ByteBuffer view : views) {
       int length = view.remaining();
       sink.write(at, view);
       at += length;
     }
-    batch.free();
   }
 
   private void readBack(ClientServices services, ChunkWrite rest, Sink sink)
@@ -350,16 +354,10 @@ public final class ContentWriter implements AutoCloseable {
             length,
             new StoredChunk(policy, ChunkUpload.forReader(rest.place(), rest.committed()), false),
             0);
-    long at = rest.index() * policy.chunkBytes();
     try (ContentStream stream = new ContentStream(services, _ -> whole, name, 0, length, length)) {
-      for (List<ByteBuffer> views = stream.next(Long.MAX_VALUE);
-          !views.isEmpty();
-          views = stream.next(Long.MAX_VALUE)) {
-        for (ByteBuffer view : views) {
-          int count = view.remaining();
-          sink.write(at, view);
-          at += count;
-        }
+      while (stream.position() < length) {
+        long offset = rest.index() * policy.chunkBytes() + stream.position();
+        pass(stream.next(Long.MAX_VALUE), offset, sink);
       }
     }
   }

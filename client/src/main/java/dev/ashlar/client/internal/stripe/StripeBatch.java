@@ -215,7 +215,7 @@ final class StripeBatch implements BufferPool.Evictable {
     if (waitingFor != 0) {
       waitingFor &= ~(1L << index);
       if (waitingFor == 0) {
-        releaseParity();
+        releaseFrom(policy.k());
         state.set(State.KEPT);
         pool.addEvictable(this);
       }
@@ -242,17 +242,14 @@ final class StripeBatch implements BufferPool.Evictable {
     return state.compareAndSet(State.KEPT, State.IN_USE) || state.get() == State.IN_USE;
   }
 
-  private void releaseParity() {
-    for (int i = policy.k(); i < pieces.length; i++) {
-      release(i);
-    }
-  }
-
-  private void release(int index) {
-    PooledBuffer piece = pieces[index];
-    if (piece != null) {
-      pieces[index] = null;
-      piece.release();
+  /** Releases the buffers of this block and all later ones. */
+  private void releaseFrom(int first) {
+    for (int i = first; i < pieces.length; i++) {
+      PooledBuffer piece = pieces[i];
+      if (piece != null) {
+        pieces[i] = null;
+        piece.release();
+      }
     }
   }
 
@@ -261,9 +258,7 @@ final class StripeBatch implements BufferPool.Evictable {
     if (!state.compareAndSet(State.KEPT, State.GONE)) {
       return false;
     }
-    for (int i = 0; i < pieces.length; i++) {
-      release(i);
-    }
+    releaseFrom(0);
     return true;
   }
 
@@ -272,9 +267,7 @@ final class StripeBatch implements BufferPool.Evictable {
     pool.removeEvictable(this);
     unreserve();
     if (state.getAndSet(State.GONE) != State.GONE) {
-      for (int i = 0; i < pieces.length; i++) {
-        release(i);
-      }
+      releaseFrom(0);
     }
   }
 }

@@ -3,10 +3,9 @@ package dev.ashlar.client.internal.stripe;
 import dev.ashlar.client.internal.buffer.PooledBuffer;
 import dev.ashlar.erasure.ErasureCode;
 import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.Policy;
 import java.lang.foreign.MemorySegment;
-import java.nio.ByteBuffer;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +15,6 @@ import org.jspecify.annotations.Nullable;
 final class StripeCoder {
   private final Policy policy;
   private final ErasureCode code;
-  private final CRC32C crc = new CRC32C();
   private final @Nullable MemorySegment[] data;
   private final @Nullable MemorySegment[] parity;
 
@@ -60,14 +58,8 @@ final class StripeCoder {
     }
   }
 
-  private void checksum(PooledBuffer piece, int at, int length, int[] crcs) {
-    ByteBuffer bytes = piece.view(at, length);
-    int slice = at / BlockLayout.SLICE_BYTES;
-    for (int done = 0; done < length; done += BlockLayout.SLICE_BYTES) {
-      bytes.limit(Math.min(length, done + BlockLayout.SLICE_BYTES)).position(done);
-      crc.reset();
-      crc.update(bytes);
-      crcs[slice++] = (int) crc.getValue();
-    }
+  private static void checksum(PooledBuffer piece, int at, int length, int[] crcs) {
+    int[] slices = Checksums.slices(piece.view(at, length));
+    System.arraycopy(slices, 0, crcs, at / BlockLayout.SLICE_BYTES, slices.length);
   }
 }
