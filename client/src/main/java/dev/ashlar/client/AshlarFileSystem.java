@@ -366,7 +366,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   /** Opens the current version of a file for reading. */
   public FileReader reader(long inode) throws AshlarException {
-    return new PinnedFileReader(StripedReader.open(services, "file " + inode, inode));
+    return new PinnedFileReader(StripedReader.open(services, inode));
   }
 
   /** Opens the current version of the file at {@code path} for reading. */
@@ -752,13 +752,6 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** The counters of this client. */
   public ClientStats stats() {
     return new ClientStats(services.stats());
-  }
-
-  /** The bytes of memory that transfers hold now, for tests and gauges. */
-  long heldBytes() {
-    return services.pool().held()
-        + services.writeBack().pool().held()
-        + services.readAhead().used();
   }
 
   /** Closes the session. Leases are released, and uncommitted changes are dropped. */

@@ -457,6 +457,7 @@ public final class PosixFileSystem implements Closeable {
     SharedHandle handle =
         files.open(
             inode,
+            false,
             query -> {
               NodeReply.Answer answer = queries.ask(query, links);
               stale.addAll(stale(links, answer));

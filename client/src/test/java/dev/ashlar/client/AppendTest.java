@@ -83,7 +83,7 @@ class AppendTest {
         assertThrows(AshlarException.class, staged::commit);
       }
       assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "g"));
-      assertEquals(0, fs.heldBytes());
+      assertEquals(0, FakeCluster.heldBytes(fs));
     }
   }
 
@@ -131,7 +131,7 @@ class AppendTest {
       assertThrows(OutOfMemoryError.class, () -> fs.release(sealing));
       noMemoryFor.set(message -> false);
       assertArrayEquals(before, FakeCluster.get(fs, inode));
-      assertEquals(0, fs.heldBytes(), "leaked buffers");
+      assertEquals(0, FakeCluster.heldBytes(fs), "leaked buffers");
     }
   }
 
@@ -243,7 +243,7 @@ class AppendTest {
       }
       fs.release(handle);
       assertArrayEquals(model, FakeCluster.get(fs, handle.inode()));
-      assertEquals(0, fs.heldBytes());
+      assertEquals(0, FakeCluster.heldBytes(fs));
     }
   }
 
@@ -291,7 +291,7 @@ class AppendTest {
         assertArrayEquals(model, FakeCluster.get(fs, attr.inode()));
       }
       fs.release(handle);
-      assertEquals(0, fs.heldBytes());
+      assertEquals(0, FakeCluster.heldBytes(fs));
     }
   }
 
@@ -355,7 +355,7 @@ class AppendTest {
           Arrays.copyOfRange(now, 100, now.length),
           Arrays.copyOfRange(target.array(), 7, target.position()));
       fs.release(reading);
-      assertEquals(0, fs.heldBytes());
+      assertEquals(0, FakeCluster.heldBytes(fs));
     }
   }
 
@@ -407,7 +407,7 @@ class AppendTest {
       reader.join();
       assertArrayEquals(Arrays.copyOf(content, 500), read(fs, handle, 1000));
       fs.release(handle);
-      assertEquals(0, fs.heldBytes());
+      assertEquals(0, FakeCluster.heldBytes(fs));
     }
   }
 

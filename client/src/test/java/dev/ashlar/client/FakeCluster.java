@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -164,5 +165,13 @@ public final class FakeCluster implements AutoCloseable {
   public void close() {
     masters.forEach(RpcServer::close);
     servers.forEach(FakeChunkServer::close);
+  }
+
+  /** The bytes of memory that the transfers of a client hold now. */
+  static long heldBytes(AshlarFileSystem fs) {
+    ClientServices services = fs.services();
+    return services.pool().held()
+        + services.writeBack().pool().held()
+        + services.readAhead().used();
   }
 }

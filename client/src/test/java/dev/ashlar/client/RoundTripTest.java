@@ -71,7 +71,7 @@ class RoundTripTest {
               FakeCluster.get(fs, attr.inode(), from, length),
               "size " + size + " from " + from + " length " + length);
         }
-        assertEquals(0, fs.heldBytes(), "memory after size " + size);
+        assertEquals(0, FakeCluster.heldBytes(fs), "memory after size " + size);
       }
     }
   }
@@ -95,7 +95,7 @@ class RoundTripTest {
         byte[] content = FakeCluster.bytes(seed, (int) size);
         Attr attr = FakeCluster.put(fs, "f", content);
         assertArrayEquals(content, FakeCluster.get(fs, attr.inode()), "size " + size);
-        assertEquals(0, fs.heldBytes());
+        assertEquals(0, FakeCluster.heldBytes(fs));
       }
     }
   }

@@ -20,14 +20,7 @@ public final class BackupUpload extends OutputStream {
   public BackupUpload(ClientServices services) throws AshlarException {
     this.services = services;
     StagingFile staged = StagingFile.create(services, 0, 0600, "", false);
-    staged.allocator().close();
-    file =
-        new MutableFile(
-            services,
-            "the metadata backup",
-            staged.lease(),
-            staged.attr(),
-            MutableFile.Throttle.NONE);
+    file = new MutableFile(services, "the metadata backup", staged, staged.attr());
   }
 
   @Override

@@ -111,36 +111,12 @@ final class DelegatedTree {
           create(
               m.parent(),
               m.name(),
-              (parent, inode, nowNs) -> {
-                int mode = m.mode() | (parent.attr.mode() & Attrs.SET_GID);
-                return new Node(
-                    Attrs.fresh(
-                        inode,
-                        FileType.DIRECTORY,
-                        mode,
-                        m.uid(),
-                        Attrs.group(parent.attr, m.gid()),
-                        2,
-                        0,
-                        "",
-                        nowNs));
-              });
+              new NewInode(FileType.DIRECTORY, m.mode() & 07777, m.uid(), m.gid(), "", 0));
       case Command.Mknod m ->
           create(
               m.parent(),
               m.name(),
-              (parent, inode, nowNs) ->
-                  new Node(
-                      Attrs.fresh(
-                          inode,
-                          FileType.FILE,
-                          m.mode(),
-                          m.uid(),
-                          Attrs.group(parent.attr, m.gid()),
-                          1,
-                          0,
-                          parent.policy,
-                          nowNs)));
+              new NewInode(FileType.FILE, m.mode() & 07777, m.uid(), m.gid(), "", 0));
       case Command.Symlink m -> symlink(m);
       case PosixCommand.MakeSpecial m -> special(m);
       case Command.HardLink m -> link(m);
@@ -152,11 +128,35 @@ final class DelegatedTree {
     };
   }
 
-  private interface NodeFactory {
-    Node create(Node parent, long inode, long nowNs);
+  /**
+   * @param target that of a symbolic link, else empty
+   * @param rdev the number of a device, which is stored as its version
+   */
+  private record NewInode(FileType type, int mode, int uid, int gid, String target, long rdev) {
+    Node in(Node parent, long inode, long nowNs) {
+      boolean directory = type == FileType.DIRECTORY;
+      Node node =
+          new Node(
+              new Attr(
+                  inode,
+                  type,
+                  directory ? mode | (parent.attr.mode() & Attrs.SET_GID) : mode,
+                  uid,
+                  Attrs.group(parent.attr, gid),
+                  directory ? 2 : 1,
+                  FileNames.toBytes(target).length,
+                  rdev,
+                  nowNs,
+                  nowNs,
+                  nowNs,
+                  type == FileType.FILE ? parent.policy : ""));
+      node.policy = parent.policy;
+      node.target = target;
+      return node;
+    }
   }
 
-  private @Nullable Plan create(long directory, String name, NodeFactory factory)
+  private @Nullable Plan create(long directory, String name, NewInode created)
       throws AshlarException {
     Node parent = directory(directory);
     if (parent == null || parent.depth >= MAX_DEPTH) {
@@ -168,8 +168,7 @@ final class DelegatedTree {
         null,
         true,
         (inode, nowNs) -> {
-          Node node = factory.create(parent, inode, nowNs);
-          node.policy = parent.policy;
+          Node node = created.in(parent, inode, nowNs);
           nodes.put(inode, node);
           attach(parent, name, node, nowNs);
           return node;
@@ -187,22 +186,7 @@ final class DelegatedTree {
     return create(
         m.parent(),
         m.name(),
-        (parent, inode, nowNs) -> {
-          Node node =
-              new Node(
-                  Attrs.fresh(
-                      inode,
-                      FileType.SYMLINK,
-                      0777,
-                      m.uid(),
-                      Attrs.group(parent.attr, m.gid()),
-                      1,
-                      target.length,
-                      "",
-                      nowNs));
-          node.target = m.target();
-          return node;
-        });
+        new NewInode(FileType.SYMLINK, 0777, m.uid(), m.gid(), m.target(), 0));
   }
 
   private @Nullable Plan special(PosixCommand.MakeSpecial m) throws AshlarException {
@@ -211,24 +195,12 @@ final class DelegatedTree {
     if (!type.isSpecial() || m.rdev() >>> Integer.SIZE != 0) {
       return null;
     }
+    int mode = type.modeBits() | (file.mode() & 07777);
+    long rdev = type.isDevice() ? m.rdev() : 0;
     return create(
         file.parent(),
         file.name(),
-        (parent, inode, nowNs) ->
-            new Node(
-                new Attr(
-                    inode,
-                    FileType.FILE,
-                    type.modeBits() | (file.mode() & 07777),
-                    file.uid(),
-                    Attrs.group(parent.attr, file.gid()),
-                    1,
-                    0,
-                    type.isDevice() ? m.rdev() : 0,
-                    nowNs,
-                    nowNs,
-                    nowNs,
-                    parent.policy)));
+        new NewInode(FileType.FILE, mode, file.uid(), file.gid(), "", rdev));
   }
 
   private @Nullable Plan link(Command.HardLink m) throws AshlarException {

@@ -32,7 +32,7 @@ public final class FileCloner {
       ClientServices services, long sourceInode, PutOptions options, LongSupplier modifiedNs)
       throws AshlarException {
     services.level().requireExtents("Cloning a file");
-    try (StripedReader source = StripedReader.open(services, "file " + sourceInode, sourceInode)) {
+    try (StripedReader source = StripedReader.open(services, sourceInode)) {
       String policy = options.policy().isEmpty() ? source.attr().policy() : options.policy();
       return compose(
           services,

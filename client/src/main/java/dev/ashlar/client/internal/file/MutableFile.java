@@ -65,22 +65,8 @@ public final class MutableFile implements WritableFile {
   /** The last hole that was published ahead of the other changes. Guarded by {@code commitLock}. */
   private long freedSequence;
 
-  /** Takes over the lease on a file whose current version is {@code attr}. */
-  public MutableFile(
-      ClientServices services, String name, Lease lease, Attr attr, Throttle throttle) {
-    this(
-        services,
-        name,
-        lease,
-        attr,
-        throttle,
-        services.world()::wallNs,
-        null,
-        new ChunkAllocator(services, lease));
-  }
-
   /** Continues a file that has no name yet, whose current version is {@code attr}. */
-  MutableFile(ClientServices services, String name, StagingFile file, Attr attr) {
+  public MutableFile(ClientServices services, String name, StagingFile file, Attr attr) {
     this(
         services,
         name,

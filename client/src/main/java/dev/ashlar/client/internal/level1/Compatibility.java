@@ -12,6 +12,7 @@ import dev.ashlar.client.internal.session.ClusterLevel;
 import dev.ashlar.client.internal.session.CommitSender;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.client.internal.stripe.ChunkAllocator;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
@@ -41,7 +42,15 @@ public record Compatibility(ClientServices services) {
     Lease lease = new Lease(services, opened);
     try {
       return extents
-          ? new MutableFile(services, name, lease, opened.attr(), new WriterThrottle(services))
+          ? new MutableFile(
+              services,
+              name,
+              lease,
+              opened.attr(),
+              new WriterThrottle(services),
+              services.world()::wallNs,
+              null,
+              new ChunkAllocator(services, lease))
           : new AppendOnlyFile(services, name, lease, opened.attr());
     } catch (Throwable e) { // even for OutOfMemoryError, or the lease would be renewed forever
       lease.closeInBackground();

@@ -33,8 +33,7 @@ record FixedChunkAllocator(ClientServices services, Lease lease) implements Chun
   /** Bytes past the committed end of the file are zeros. */
   @Override
   public void readCommitted(long offset, ByteBuffer target) throws AshlarException {
-    try (StripedReader committed =
-        StripedReader.open(services, "file " + lease.inode(), lease.inode())) {
+    try (StripedReader committed = StripedReader.open(services, lease.inode())) {
       var _ = committed.read(offset, target);
       target.put(new byte[target.remaining()]);
     }

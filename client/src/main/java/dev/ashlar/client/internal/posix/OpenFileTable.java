@@ -115,12 +115,10 @@ public final class OpenFileTable {
     return open(inode, writable, null);
   }
 
-  /** Opens a file for reading. {@code sender} sends the request for its extents. */
-  public SharedHandle open(long inode, ExtentPage.Sender sender) throws AshlarException {
-    return open(inode, false, sender);
-  }
-
-  private SharedHandle open(long inode, boolean writable, ExtentPage.@Nullable Sender sender)
+  /**
+   * @param sender if not null, sends the request for the extents of a file to read
+   */
+  public SharedHandle open(long inode, boolean writable, ExtentPage.@Nullable Sender sender)
       throws AshlarException {
     lease.checkOpen();
     SharedFile file = use(inode);

@@ -38,7 +38,7 @@ public final class CommittedFile implements ReadableFile {
 
   /** Pins the current version now. */
   public static CommittedFile open(ClientServices services, long inode) throws AshlarException {
-    return of(services, StripedReader.open(services, "file " + inode, inode));
+    return of(services, StripedReader.open(services, inode));
   }
 
   /** Like {@link #open(ClientServices, long)}, with another way to send the request. */
@@ -133,7 +133,7 @@ public final class CommittedFile implements ReadableFile {
       throw ReadableFile.released(attr.inode());
     }
     if (current == null) {
-      current = new Shared(StripedReader.open(services, "file " + attr.inode(), attr.inode()));
+      current = new Shared(StripedReader.open(services, attr.inode()));
     }
     current.users().incrementAndGet();
     return current;

@@ -56,12 +56,11 @@ public final class StripedReader implements AutoCloseable {
     services.keepAlive().pin(pin); // last, or a failure would leave it to be renewed forever
   }
 
-  /** Opens the current version. {@code name} is for messages. */
-  public static StripedReader open(ClientServices services, String name, long inode)
-      throws AshlarException {
+  /** Opens the current version of an inode. */
+  public static StripedReader open(ClientServices services, long inode) throws AshlarException {
     return open(
         services,
-        name,
+        "file " + inode,
         ExtentPage.pinned(services.masters(), inode, ExtentCommand.LATEST, 0, ExtentPage.SMALL));
   }
 
