@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.apache.commons.cli.CommandLine;
 import org.apache.commons.cli.DefaultParser;
 import org.apache.commons.cli.MissingArgumentException;
@@ -90,7 +91,7 @@ public final class Program {
     String word = arguments.removeFirst();
     Optional<CliCommand> command = find(word);
     if (command.isEmpty()) {
-      return usage(NAME, "Unknown command '" + word + "'" + similar(word), NAME + " help");
+      return unknown(word);
     }
     arguments.addAll(0, leading);
     return run(command.get(), arguments);
@@ -131,30 +132,29 @@ public final class Program {
     }
     Optional<CliCommand> command = find(words.getFirst());
     if (command.isEmpty()) {
-      return usage(
-          NAME,
-          "Unknown command '" + words.getFirst() + "'" + similar(words.getFirst()),
-          NAME + " help");
+      return unknown(words.getFirst());
     }
     HelpPage.print(Description.of(command.get(), words.subList(1, words.size())), terminal.out());
     return ExitCode.GOOD;
   }
 
-  private Optional<CliCommand> find(String word) {
-    return sections.stream()
-        .flatMap(s -> s.commands().stream())
-        .filter(c -> c.name().equals(ALIASES.getOrDefault(word, word)))
-        .findFirst();
+  private Stream<CliCommand> commands() {
+    return sections.stream().flatMap(s -> s.commands().stream());
   }
 
-  private String similar(String word) {
-    return sections.stream()
-        .flatMap(s -> s.commands().stream())
-        .map(CliCommand::name)
-        .filter(n -> TypoMatcher.isSimilar(n, word))
-        .findFirst()
-        .map(n -> "; did you mean '" + n + "'?")
-        .orElse("");
+  private Optional<CliCommand> find(String word) {
+    return commands().filter(c -> c.name().equals(ALIASES.getOrDefault(word, word))).findFirst();
+  }
+
+  private int unknown(String word) {
+    String hint =
+        commands()
+            .map(CliCommand::name)
+            .filter(n -> TypoMatcher.isSimilar(n, word))
+            .findFirst()
+            .map(n -> "; did you mean '" + n + "'?")
+            .orElse("");
+    return usage(NAME, "Unknown command '" + word + "'" + hint, NAME + " help");
   }
 
   private void overview(PrintStream out) {

@@ -1,105 +1,62 @@
 package dev.ashlar.cli.command;
 
+import dev.ashlar.cli.Json;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The output of {@code status --json}. Each random 64-bit id also appears as a hexadecimal string,
  * because tools such as jq round large numbers.
  */
-record StatusJson(
-    long cluster,
-    String clusterHex,
-    String policy,
-    String answeredBy,
-    String leader,
-    long term,
-    HealthView health,
-    List<ClusterStatus.Master> masters,
-    List<ClusterStatus.Server> servers,
-    List<Disk> disks,
-    List<Group> groups,
-    ClusterStatus.Redundancy redundancy,
-    ClusterStatus.Rebuild rebuild,
-    long files,
-    long directories,
-    long dataBytes) {
+final class StatusJson {
+  private StatusJson() {}
 
-  record Disk(
-      long id,
-      String idHex,
-      String server,
-      String path,
-      String state,
-      long capacityBytes,
-      long usedBytes,
-      long freeBytes,
-      long blocks,
-      String error) {
-    static Disk of(ClusterStatus.Disk d) {
-      return new Disk(
-          d.id(),
-          DiskName.id(d.id()),
-          d.server(),
-          d.path(),
-          d.state(),
-          d.capacityBytes(),
-          d.usedBytes(),
-          d.freeBytes(),
-          d.blocks(),
-          d.error());
-    }
+  static Map<String, @Nullable Object> of(ClusterStatus status, HealthView health) {
+    Map<String, @Nullable Object> fields =
+        extend(
+            status,
+            Map.of(
+                "cluster",
+                Map.of("clusterHex", Long.toHexString(status.cluster())),
+                "term",
+                Map.of("health", health)));
+    fields.put("disks", status.disks().stream().map(StatusJson::disk).toList());
+    fields.put("groups", status.groups().stream().map(StatusJson::group).toList());
+    return fields;
   }
 
-  record Group(
-      long id,
-      String policy,
-      long epoch,
-      long[] disks,
-      List<String> disksHex,
-      long[] replacements,
-      List<String> replacementsHex,
-      int missing,
-      int crowded,
-      long chunks) {
-    static Group of(ClusterStatus.Group g) {
-      return new Group(
-          g.id(),
-          g.policy(),
-          g.epoch(),
-          g.disks(),
-          hex(g.disks()),
-          g.replacements(),
-          hex(g.replacements()),
-          g.missing(),
-          g.crowded(),
-          g.chunks());
-    }
-
-    private static List<String> hex(long[] disks) {
-      return Arrays.stream(disks).mapToObj(disk -> disk == 0 ? "" : DiskName.id(disk)).toList();
-    }
+  private static Object disk(ClusterStatus.Disk disk) {
+    return extend(disk, Map.of("id", Map.of("idHex", DiskName.id(disk.id()))));
   }
 
-  static StatusJson of(ClusterStatus s, HealthView health) {
-    return new StatusJson(
-        s.cluster(),
-        Long.toHexString(s.cluster()),
-        s.policy(),
-        s.answeredBy(),
-        s.leader(),
-        s.term(),
-        health,
-        s.masters(),
-        s.servers(),
-        s.disks().stream().map(Disk::of).toList(),
-        s.groups().stream().map(Group::of).toList(),
-        s.redundancy(),
-        s.rebuild(),
-        s.files(),
-        s.directories(),
-        s.dataBytes());
+  private static Object group(ClusterStatus.Group group) {
+    return extend(
+        group,
+        Map.of(
+            "disks",
+            Map.of("disksHex", hex(group.disks())),
+            "replacements",
+            Map.of("replacementsHex", hex(group.replacements()))));
+  }
+
+  private static List<String> hex(long[] disks) {
+    return Arrays.stream(disks).mapToObj(disk -> disk == 0 ? "" : DiskName.id(disk)).toList();
+  }
+
+  /** The fields of a record, each followed by the field that {@code after} has for its name. */
+  private static Map<String, @Nullable Object> extend(
+      Record record, Map<String, Map<String, Object>> after) {
+    Map<String, @Nullable Object> fields = new LinkedHashMap<>();
+    Json.fields(record)
+        .forEach((name, value) -> {
+          fields.put(name, value);
+          fields.putAll(after.getOrDefault(name, Map.of()));
+        });
+    return fields;
   }
 }

@@ -12,6 +12,8 @@ import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +45,7 @@ record ChunkChecker(FsckCluster cluster, DiskListings listings) {
   /** Marks the chunk's blocks as referenced, and returns its confirmed problems. */
   List<Problem> check(ChunkUse use, ChunkPlace chunk) throws IOException {
     ChunkPlace seen = chunk;
-    List<Fault> faults = checkListings(use, chunk);
+    List<Fault> faults = faults(chunk, use.storedBlocks(chunk), i -> checkListing(use, chunk, i));
     // The chunk may have changed since the listing, and may change again during a recheck.
     for (int attempt = 0; attempt < MAX_ATTEMPTS && !faults.isEmpty(); attempt++) {
       ChunkPlace now = cluster.inspect(chunk.group(), chunk.chunk());
@@ -54,50 +56,34 @@ record ChunkChecker(FsckCluster cluster, DiskListings listings) {
       if (attempt > 0 && !changed) {
         break;
       }
-      faults =
-          checkServers(
-              use,
-              now,
-              changed ? use.storedBlocks(now) : faults.stream().map(Fault::block).toList());
+      List<Integer> blocks =
+          changed ? use.storedBlocks(now) : faults.stream().map(Fault::block).toList();
+      faults = faults(now, blocks, i -> checkServer(use, now, i));
       seen = now;
     }
     return problems(use, seen, faults);
   }
 
-  private List<Fault> checkListings(ChunkUse use, ChunkPlace chunk) {
-    List<Fault> faults = new ArrayList<>();
-    for (int i : use.storedBlocks(chunk)) {
-      BlockPlace place = chunk.blocks().get(i);
-      Fault fault =
-          !place.exists()
-              ? Fault.unplaced(i)
-              : !listings.contains(place.disk())
-                  ? Fault.unreachable(i)
-                  : compare(use, chunk, i, listings.reference(place.disk(), key(chunk, i)));
-      if (fault != null) {
-        faults.add(fault);
-      }
-    }
-    return faults;
+  private static List<Fault> faults(
+      ChunkPlace chunk, List<Integer> blocks, IntFunction<@Nullable Fault> check) {
+    return blocks.stream()
+        .map(i -> chunk.blocks().get(i).exists() ? check.apply(i) : Fault.unplaced(i))
+        .filter(Objects::nonNull)
+        .toList();
   }
 
-  private List<Fault> checkServers(ChunkUse use, ChunkPlace chunk, List<Integer> blocks) {
-    List<Fault> faults = new ArrayList<>();
-    for (int i : blocks) {
-      BlockPlace place = chunk.blocks().get(i);
-      Fault fault =
-          !place.exists()
-              ? Fault.unplaced(i)
-              : !place.reachable() ? Fault.unreachable(i) : checkServer(use, chunk, i);
-      if (fault != null) {
-        faults.add(fault);
-      }
-    }
-    return faults;
+  private @Nullable Fault checkListing(ChunkUse use, ChunkPlace chunk, int i) {
+    long disk = chunk.blocks().get(i).disk();
+    return listings.contains(disk)
+        ? compare(use, chunk, i, listings.reference(disk, key(chunk, i)))
+        : Fault.unreachable(i);
   }
 
   private @Nullable Fault checkServer(ChunkUse use, ChunkPlace chunk, int i) {
     BlockPlace place = chunk.blocks().get(i);
+    if (!place.reachable()) {
+      return Fault.unreachable(i);
+    }
     BlockKey key = key(chunk, i);
     try {
       ChunkReply.BlockInfo b = cluster.statBlock(place.server(), place.disk(), key);

@@ -17,6 +17,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -58,7 +59,7 @@ final class StripeVerifier {
       blocks[i] = new Block(c, i, BlockLayout.blockLength(policy, c.storedLength(), i));
     }
     try (Arena arena = Arena.ofShared()) {
-      int window = (int) Math.min(WINDOW, roundUp(blocks[0].length));
+      int window = Math.min(WINDOW, BlockLayout.slices(blocks[0].length) * SLICE);
       @Nullable MemorySegment[] memory = new @Nullable MemorySegment[blocks.length];
       for (int i = 0; i < blocks.length; i++) {
         memory[i] = blocks[i].length == 0 ? null : arena.allocate(Math.max(1, window), 64);
@@ -71,10 +72,6 @@ final class StripeVerifier {
       b.checkRoot(problems);
     }
     return problems;
-  }
-
-  private static long roundUp(long length) {
-    return (length + SLICE - 1) / SLICE * SLICE;
   }
 
   private void window(
@@ -97,11 +94,11 @@ final class StripeVerifier {
       return; // the read failure is already reported
     }
     long length = Math.min(window, blocks[0].length - offset);
-    @Nullable MemorySegment[] data = new @Nullable MemorySegment[policy.k()];
-    @Nullable MemorySegment[] parity = new @Nullable MemorySegment[policy.m()];
-    System.arraycopy(memory, 0, data, 0, policy.k());
-    System.arraycopy(memory, policy.k(), parity, 0, policy.m());
-    int bad = code.firstBadParity(data, parity, length);
+    int bad =
+        code.firstBadParity(
+            Arrays.copyOf(memory, policy.k()),
+            Arrays.copyOfRange(memory, policy.k(), policy.width()),
+            length);
     if (bad >= 0) {
       problems.add(
           "parity block "

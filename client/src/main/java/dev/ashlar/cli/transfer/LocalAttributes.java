@@ -17,14 +17,6 @@ import java.util.concurrent.TimeUnit;
 
 /** Converts modes and times between local files and the cluster's format. */
 final class LocalAttributes {
-  private static final PosixFilePermission[] BITS = {
-    PosixFilePermission.OWNER_READ, PosixFilePermission.OWNER_WRITE,
-        PosixFilePermission.OWNER_EXECUTE,
-    PosixFilePermission.GROUP_READ, PosixFilePermission.GROUP_WRITE,
-        PosixFilePermission.GROUP_EXECUTE,
-    PosixFilePermission.OTHERS_READ, PosixFilePermission.OTHERS_WRITE,
-        PosixFilePermission.OTHERS_EXECUTE
-  };
 
   // Every common file system can store times from 1981 to 2038. FAT rounds them to two seconds.
   private static final Instant PORTABLE_FROM = Instant.ofEpochSecond(347_155_200);
@@ -49,10 +41,12 @@ final class LocalAttributes {
   /** Permissions without the set-id and sticky bits, as a new file can be given them. */
   static Set<PosixFilePermission> permissions(int mode) {
     Set<PosixFilePermission> set = EnumSet.noneOf(PosixFilePermission.class);
-    for (int i = 0; i < BITS.length; i++) {
-      if ((mode & 0400 >> i) != 0) {
-        set.add(BITS[i]);
+    int bit = 0400;
+    for (PosixFilePermission permission : PosixFilePermission.values()) {
+      if ((mode & bit) != 0) {
+        set.add(permission);
       }
+      bit >>= 1;
     }
     return set;
   }
