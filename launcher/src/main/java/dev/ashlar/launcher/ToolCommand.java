@@ -3,11 +3,12 @@ package dev.ashlar.launcher;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.internal.DescribedCommand;
 import java.util.List;
 import org.apache.commons.cli.Options;
 
 /** A help entry for a tool that {@code bin/ashlar} starts itself, outside this launcher. */
-record ToolCommand(String name, String summary) implements CliCommand {
+final class ToolCommand extends DescribedCommand {
   static final List<CliCommand> ALL =
       List.of(
           new ToolCommand("simulate", "run simulated clusters with seeded faults"),
@@ -16,9 +17,8 @@ record ToolCommand(String name, String summary) implements CliCommand {
           new ToolCommand("csi", "run the driver for Kubernetes volumes"),
           new ToolCommand("prepare", "record caches that make an installed package start faster"));
 
-  @Override
-  public String arguments() {
-    return "[OPTION]...";
+  private ToolCommand(String name, String summary) {
+    super(name + " [OPTION]...", summary, "", "bin/ashlar " + name + " --help");
   }
 
   @Override
@@ -27,12 +27,7 @@ record ToolCommand(String name, String summary) implements CliCommand {
   }
 
   @Override
-  public List<String> examples() {
-    return List.of("bin/ashlar " + name + " --help");
-  }
-
-  @Override
   public int run(Invocation in) throws FailedException {
-    throw new FailedException("This tool is not in launcher.jar: run 'bin/ashlar " + name + "'");
+    throw new FailedException("This tool is not in launcher.jar: run 'bin/ashlar " + name() + "'");
   }
 }

@@ -17,10 +17,17 @@ import dev.ashlar.cli.transfer.Put;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.launcher.local.LocalCredentials;
 import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Restorer;
+import dev.ashlar.replication.Trees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,8 +36,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 
 /** Runs the steps of {@code ashlar demo}, and stops at the first failure. Not thread-safe. */
@@ -95,10 +103,11 @@ final class Demo {
 
   private void runSteps() throws IOException, InterruptedException {
     long t = begin("start the cluster" + (cluster.settings().secure() ? " with mutual TLS" : ""));
-    CompletableFuture<ExpectedFiles> gathering = gather();
+    Future<ExpectedFiles> gathering = start("gather", this::gather);
     cluster.up();
     ExpectedFiles expected = await(gathering);
-    try (AshlarFileSystem fs = cluster.connect()) {
+    try (AshlarFileSystem fs =
+        new LocalCredentials(cluster.directory(), cluster.settings()).connect()) {
       end(
           t,
           "leader "
@@ -123,28 +132,25 @@ final class Demo {
     }
   }
 
-  private CompletableFuture<ExpectedFiles> gather() {
-    return CompletableFuture.supplyAsync(
-        () -> {
-          try {
-            DemoFiles files = DemoFiles.gather(cluster.dir().resolve("source"));
-            return new ExpectedFiles(
-                files,
-                DemoFiles.bytes(files.tree()) + Files.size(files.big()),
-                DemoFiles.digests(files.tree()),
-                DemoFiles.sha256(files.big()));
-          } catch (IOException e) {
-            throw new CompletionException(e);
-          }
-        },
-        task -> new WorkerThread("gather").start(task::run));
+  private ExpectedFiles gather() throws IOException {
+    DemoFiles files = DemoFiles.gather(cluster.dir().resolve("source"));
+    return new ExpectedFiles(
+        files,
+        DemoFiles.bytes(files.tree()) + Files.size(files.big()),
+        DemoFiles.digests(files.tree()),
+        DemoFiles.sha256(files.big()));
   }
 
-  private static ExpectedFiles await(CompletableFuture<ExpectedFiles> gathering)
-      throws IOException {
+  private static <T> Future<T> start(String name, Calls.Call<T, IOException> work) {
+    FutureTask<T> task = new FutureTask<>(work::run);
+    new WorkerThread(name).start(task::run);
+    return task;
+  }
+
+  private static <T> T await(Future<T> work) throws IOException, InterruptedException {
     try {
-      return gathering.join();
-    } catch (CompletionException e) {
+      return work.get();
+    } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException io
           ? io
           : new IOException(String.valueOf(e.getCause()), e);
@@ -166,7 +172,13 @@ final class Demo {
   private void undelete(AshlarFileSystem fs, ExpectedFiles expected) throws IOException {
     String path = "/demo/tree/jdk";
     long t = begin("snapshot a directory, rm -r " + path + ", and restore it");
-    String summary = new DemoSnapshot(fs).deleteAndRestore(path);
+    MasterReply.Resolved tree = fs.resolve(path);
+    long snapshotStartNs = System.nanoTime();
+    TreeReply.Snapshot snapshot = fs.snapshots().create(tree.parent(), "before-rm");
+    long snapshotMs = (System.nanoTime() - snapshotStartNs) / 1_000_000;
+    String summary = snapshot.path() + "@" + snapshot.name() + " took " + snapshotMs + " ms";
+    new Trees(fs, RealWorld.INSTANCE).delete(tree.parent(), tree.name());
+    Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(tree.name()), _ -> {});
     Path source = expected.files.tree().resolve("jdk");
     Path target = Files.createDirectory(cluster.dir().resolve("restored"));
     get(fs, List.of(path), target);
@@ -316,16 +328,10 @@ final class Demo {
     long t = begin("kill -9 the leading master, " + leader + ", in the middle of a put");
     long size = Files.size(expected.files.big());
     Progress progress = silentProgress();
-    CompletableFuture<Void> put =
-        CompletableFuture.runAsync(
-            () -> {
-              try {
-                put(fs, List.of(expected.files.big()), "/demo/again", progress);
-              } catch (IOException e) {
-                throw new CompletionException(e);
-              }
-            },
-            task -> new WorkerThread("put").start(task::run));
+    Future<Boolean> put =
+        start(
+            "put",
+            Calls.asCall(() -> put(fs, List.of(expected.files.big()), "/demo/again", progress)));
     while (progress.doneBytes() < size / 3 && !put.isDone()) {
       TimeUnit.MILLISECONDS.sleep(1);
       if (System.nanoTime() - t > PUT_LIMIT.toNanos()) {
@@ -336,13 +342,7 @@ final class Demo {
       throw new FailedException("The put was over before the leader could be killed");
     }
     cluster.kill(leader);
-    try {
-      put.join();
-    } catch (CompletionException e) {
-      throw e.getCause() instanceof IOException io
-          ? io
-          : new IOException(String.valueOf(e.getCause()), e);
-    }
+    await(put);
     Attr stored = fs.resolve("/demo/again").attr();
     if (stored.size() != size) {
       throw new FailedException("/demo/again has " + stored.size() + " bytes instead of " + size);
@@ -376,10 +376,8 @@ final class Demo {
     readBack(fs, expected, "read everything once more", "final");
     t = begin("read the file that was written during the failover");
     Path secondCopy = cluster.dir().resolve("again");
-    try (Get get = new Get(new ClusterFiles(fs), new Tasks(1, _ -> {}), silentProgress())) {
-      get.copy(List.of("/demo/again"), LocalDestination.of(secondCopy.toString()), false);
-    }
-    if (!Files.exists(secondCopy) || !DemoFiles.sha256(secondCopy).equals(expected.big)) {
+    get(fs, List.of("/demo/again"), secondCopy);
+    if (!DemoFiles.sha256(secondCopy).equals(expected.big)) {
       throw new FailedException("/demo/again differs from its source");
     }
     end(t, "identical (SHA-256)");

@@ -3,14 +3,11 @@ package dev.ashlar.launcher.demo;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.process.PidFile;
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.ClusterSettings;
 import dev.ashlar.launcher.local.FreePorts;
 import dev.ashlar.launcher.local.LocalCluster;
-import dev.ashlar.launcher.local.LocalCredentials;
 import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.launcher.local.ServerSettings;
 import dev.ashlar.linux.LocalFiles;
@@ -23,12 +20,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /** Starts, kills and cleans up the demo's multi-process cluster in a temporary directory. */
-final class DemoCluster {
+record DemoCluster(Path dir, boolean keep, ClusterDirectory directory, ClusterSettings settings) {
   static final int SERVERS = 10;
   static final String POLICY = "rs-6-3";
 
@@ -37,17 +31,10 @@ final class DemoCluster {
 
   private static final int MASTERS = 3;
   private static final Duration KILL_TIMEOUT = Duration.ofSeconds(10);
-  private final Path dir;
-  private final boolean keep;
-  private final ClusterDirectory directory;
-  private final ClusterSettings settings;
 
-  DemoCluster(Path dir, boolean keep, boolean secure) throws IOException {
-    this.dir = dir;
-    this.keep = keep;
-    directory = new ClusterDirectory(dir.resolve("cluster"));
+  static DemoCluster of(Path dir, boolean keep, boolean secure) throws IOException {
     int port = FreePorts.base(ClusterSettings.PORTS_FOR_MASTERS + SERVERS);
-    settings =
+    ClusterSettings settings =
         new ClusterSettings(
             ClusterSettings.firstNames(MASTERS),
             SERVERS,
@@ -60,24 +47,7 @@ final class DemoCluster {
             false,
             secure,
             HttpOption.OFF);
-  }
-
-  Path dir() {
-    return dir;
-  }
-
-  ClusterDirectory directory() {
-    return directory;
-  }
-
-  ClusterSettings settings() {
-    return settings;
-  }
-
-  AshlarFileSystem connect() throws IOException {
-    return AshlarFileSystem.connect(
-        ClientConfig.of(settings.masterAddresses()),
-        new LocalCredentials(directory, settings).admin());
+    return new DemoCluster(dir, keep, new ClusterDirectory(dir.resolve("cluster")), settings);
   }
 
   /**
@@ -106,13 +76,8 @@ final class DemoCluster {
             .process()
             .orElseThrow(() -> new FailedException(name + " is not running"));
     process.destroyForcibly();
-    try {
-      process.onExit().get(KILL_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
-    } catch (ExecutionException | TimeoutException e) {
-      throw new FailedException(name + " did not exit", e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new FailedException("Interrupted", e);
+    if (!Processes.ended(process, KILL_TIMEOUT.toNanos())) {
+      throw new FailedException(name + " did not exit");
     }
   }
 

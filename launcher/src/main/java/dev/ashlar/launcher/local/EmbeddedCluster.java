@@ -64,7 +64,6 @@ public final class EmbeddedCluster implements AutoCloseable {
       throws IOException, InterruptedException {
     EmbeddedCluster cluster =
         new EmbeddedCluster(new PidFile(directory.pid(LocalCluster.EMBEDDED)));
-    boolean started = false;
     try {
       cluster.pid
           .claim(); // first: opening a disk may take minutes, and 'down' must find this process
@@ -74,12 +73,10 @@ public final class EmbeddedCluster implements AutoCloseable {
         cluster.serveHttp(http, members.size());
       }
       cluster.startAll(members.stream().filter(m -> !m.master()).toList(), formed, terminal);
-      started = true;
       return cluster;
-    } finally {
-      if (!started) {
-        cluster.close();
-      }
+    } catch (Throwable e) {
+      cluster.close();
+      throw e;
     }
   }
 

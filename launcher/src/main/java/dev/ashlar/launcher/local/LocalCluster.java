@@ -7,7 +7,6 @@ import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.WorkerThread;
@@ -160,8 +159,7 @@ public final class LocalCluster {
   /** Creates the stored parts of {@code --busy}, if the cluster is ready. */
   void makeBusy() throws IOException {
     if (startFailure.isEmpty()) {
-      try (AshlarFileSystem fs =
-          AshlarFileSystem.connect(ClientConfig.of(settings.address()), credentials().admin())) {
+      try (AshlarFileSystem fs = credentials().connect()) {
         BusyWorkload.prepare(fs);
       }
       terminal
@@ -190,7 +188,6 @@ public final class LocalCluster {
   private Started separate(Map<String, ProcessHandle> running, List<Integer> wiped, boolean detach)
       throws IOException, InterruptedException {
     Map<String, Process> processes = new LinkedHashMap<>();
-    boolean started = false;
     try {
       for (int i : wiped) {
         terminal
@@ -213,12 +210,12 @@ public final class LocalCluster {
         settings.store(directory.settings());
       }
       awaitReady(processes);
-      started = true;
       return new Started(detach, processes, null);
-    } finally {
-      if (!started && !settings.formed()) {
+    } catch (Throwable e) {
+      if (!settings.formed()) {
         stop(processes);
       }
+      throw e;
     }
   }
 
@@ -226,17 +223,14 @@ public final class LocalCluster {
   private Map<String, Process> startReplacement(int index, String old)
       throws IOException, InterruptedException {
     Map<String, Process> fresh = new LinkedHashMap<>();
-    boolean taken = false;
     try {
       launch(List.of(members().joining(index)), fresh);
       MasterDirectories.replace(
           settings, credentials().admin(), index, old, () -> describeExited(fresh));
-      taken = true;
       return fresh;
-    } finally {
-      if (!taken) {
-        stop(fresh);
-      }
+    } catch (Throwable e) {
+      stop(fresh);
+      throw e;
     }
   }
 
@@ -291,24 +285,20 @@ public final class LocalCluster {
     if (detach) {
       return background();
     }
-    Logs.toFile(directory.log(EMBEDDED));
-    EmbeddedCluster embedded =
-        EmbeddedCluster.start(
-            directory,
-            members().all(),
-            settings.formed(),
-            new LocalHttp(settings).shared(),
-            terminal);
-    boolean started = false;
+    EmbeddedCluster embedded = startEmbedded();
     try {
       awaitReady(Map.of());
-      started = true;
       return new Started(false, Map.of(), embedded);
-    } finally {
-      if (!started) {
-        embedded.close();
-      }
+    } catch (Throwable e) {
+      embedded.close();
+      throw e;
     }
+  }
+
+  private EmbeddedCluster startEmbedded() throws IOException, InterruptedException {
+    Logs.toFile(directory.log(EMBEDDED));
+    return EmbeddedCluster.start(
+        directory, members().all(), settings.formed(), new LocalHttp(settings).shared(), terminal);
   }
 
   private Started background() throws IOException, InterruptedException {
@@ -321,15 +311,12 @@ public final class LocalCluster {
     command.add(command.indexOf("-cp"), "-D" + BACKGROUND + "=true");
     Map<String, Process> process =
         Map.of(EMBEDDED, Processes.start(command, directory.console(EMBEDDED)));
-    boolean started = false;
     try {
       awaitReady(process);
-      started = true;
       return new Started(true, Map.of(), null);
-    } finally {
-      if (!started) {
-        stop(process);
-      }
+    } catch (Throwable e) {
+      stop(process);
+      throw e;
     }
   }
 
@@ -338,14 +325,7 @@ public final class LocalCluster {
    * waits for readiness.
    */
   int serveInBackground() throws IOException, InterruptedException {
-    Logs.toFile(directory.log(EMBEDDED));
-    EmbeddedCluster embedded =
-        EmbeddedCluster.start(
-            directory,
-            members().all(),
-            settings.formed(),
-            new LocalHttp(settings).shared(),
-            terminal);
+    EmbeddedCluster embedded = startEmbedded();
     ShutdownHook.await(embedded::close);
     return ExitCode.GOOD;
   }

@@ -1,5 +1,7 @@
 package dev.ashlar.launcher.local;
 
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.security.Credentials;
@@ -52,6 +54,11 @@ public record LocalCredentials(ClusterDirectory directory, ClusterSettings setti
   /** Null for a plain cluster. */
   public @Nullable Credentials admin() throws AshlarException {
     return settings.secure() ? Credentials.load(directory.credentials(ADMIN)) : null;
+  }
+
+  /** Connects to the cluster as its administrator. */
+  public AshlarFileSystem connect() throws AshlarException {
+    return AshlarFileSystem.connect(ClientConfig.of(settings.masterAddresses()), admin());
   }
 
   /** A server's flag. The empty value keeps ASHLAR_CREDENTIALS away from a plain cluster. */

@@ -5,7 +5,6 @@ import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.PidFile;
 import dev.ashlar.client.AccessKeys;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.ClientConfig;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.message.AccessKey;
 import java.io.IOException;
@@ -84,10 +83,7 @@ record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
   /** Keeps the stored key while the cluster has it. */
   private List<String> provideKey(String endpoint) throws IOException {
     List<String> stored = wasUsed() ? Files.readAllLines(environment()) : List.of();
-    try (AshlarFileSystem fs =
-        AshlarFileSystem.connect(
-            ClientConfig.of(settings.address()),
-            new LocalCredentials(directory, settings).admin())) {
+    try (AshlarFileSystem fs = new LocalCredentials(directory, settings).connect()) {
       List<AccessKey> keys = fs.accessKeys().list();
       if (keys.stream().anyMatch(key -> stored.contains(KEY_VARIABLE + key.id()))) {
         return stored;

@@ -120,7 +120,8 @@ public final class Processes {
     return killed;
   }
 
-  private static boolean ended(ProcessHandle process, long waitNs) throws IOException {
+  /** Waits for a process to exit, and returns whether it has. */
+  public static boolean ended(ProcessHandle process, long waitNs) throws IOException {
     try {
       process.onExit().get(Math.max(0, waitNs), TimeUnit.NANOSECONDS);
       return true;

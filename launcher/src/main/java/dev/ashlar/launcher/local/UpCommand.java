@@ -10,7 +10,6 @@ import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.host.server.HttpOption;
-import dev.ashlar.protocol.Policy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -141,12 +140,7 @@ public final class UpCommand extends DescribedCommand {
       throw new UsageException(
           "--masters must be 1, 3 or 5: an even number tolerates no more failures than the odd number below it");
     }
-    String policy;
-    try {
-      policy = Policy.parse(in.text("policy", "rs-6-3")).toString();
-    } catch (IllegalArgumentException e) {
-      throw new UsageException("--policy: " + e.getMessage(), e);
-    }
+    String policy = CommandOptions.policy("--policy", in.text("policy", "rs-6-3"));
     return new ClusterSettings(
         ClusterSettings.firstNames(masters),
         in.integer("servers", SERVERS, 1, ClusterSettings.MAX_SERVERS),
