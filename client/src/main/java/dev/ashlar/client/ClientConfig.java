@@ -118,18 +118,18 @@ public record ClientConfig(
   }
 
   public ClientConfig withMasterDeadline(Duration d) {
-    return withLimits(d, blockTimeout, memoryBytes);
+    return with(d, blockTimeout, memoryBytes, uid, gid);
   }
 
   public ClientConfig withBlockTimeout(Duration d) {
-    return withLimits(masterDeadline, d, memoryBytes);
+    return with(masterDeadline, d, memoryBytes, uid, gid);
   }
 
   public ClientConfig withMemoryBytes(long bytes) {
-    return withLimits(masterDeadline, blockTimeout, bytes);
+    return with(masterDeadline, blockTimeout, bytes, uid, gid);
   }
 
-  private ClientConfig withLimits(Duration deadline, Duration timeout, long memory) {
+  private ClientConfig with(Duration deadline, Duration timeout, long memory, int user, int group) {
     return new ClientConfig(
         masters,
         deadline,
@@ -138,25 +138,14 @@ public record ClientConfig(
         memory,
         readAheadBytes,
         hedgeShare,
-        uid,
-        gid,
+        user,
+        group,
         packBytes,
         packFiles);
   }
 
   public ClientConfig withOwner(int newUid, int newGid) {
-    return new ClientConfig(
-        masters,
-        masterDeadline,
-        masterTry,
-        blockTimeout,
-        memoryBytes,
-        readAheadBytes,
-        hedgeShare,
-        newUid,
-        newGid,
-        packBytes,
-        packFiles);
+    return with(masterDeadline, blockTimeout, memoryBytes, newUid, newGid);
   }
 
   /** With the uid and gid of the credentials, if they have them. */

@@ -163,13 +163,11 @@ public final class EmbeddedCluster implements AutoCloseable {
   static RunningMaster started(
       RunningMaster master, Duration timeout, boolean formed, boolean onlyMaster)
       throws IOException {
-    boolean good = false;
     try {
       master.server().awaitStarted(timeout);
-      good = true;
-      return master;
-    } catch (AshlarException e) {
-      if (!formed || e.code() != ErrorCode.TIMEOUT) {
+    } catch (Throwable e) {
+      if (!formed || !(e instanceof AshlarException known && known.code() == ErrorCode.TIMEOUT)) {
+        master.close();
         throw e;
       }
       LOG.warn("{}; start-up continues in the background", e.getMessage());
@@ -184,13 +182,8 @@ public final class EmbeddedCluster implements AutoCloseable {
                   LOG.error("A master did not start", failure);
                 }
               });
-      good = true;
-      return master;
-    } finally {
-      if (!good) {
-        master.close();
-      }
     }
+    return master;
   }
 
   private static ServerArguments arguments(

@@ -79,6 +79,8 @@ public final class MutableFile implements WritableFile {
   }
 
   /**
+   * Takes over the lease on a file whose current version is {@code attr}.
+   *
    * @param modifiedClock supplies the modification time for each commit
    * @param smallFiles if not null, publishes the file while it is small
    */
