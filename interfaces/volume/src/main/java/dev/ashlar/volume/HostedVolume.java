@@ -118,9 +118,9 @@ final class HostedVolume {
               fragmented,
               revoked,
               mode == Mode.SHARED);
-      opened =
-          new Parts(
-              registration, host.writeThrough ? new WriteThrough(shared) : shared, shared, null);
+      BlockDevice device =
+          host.writeThrough ? new WriteThrough(shared, attacher.catalog().world) : shared;
+      opened = new Parts(registration, device, shared, null);
     }
     parts = opened;
     Parts watched = opened;

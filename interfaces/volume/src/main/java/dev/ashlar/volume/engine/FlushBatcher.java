@@ -1,9 +1,9 @@
 package dev.ashlar.volume.engine;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -32,7 +32,7 @@ final class FlushBatcher {
   private final Calls.Action<AshlarException> flush;
   private final LongSupplier clock;
   private final ReentrantLock lock = new ReentrantLock();
-  private final Condition changed = lock.newCondition();
+  private final World.Signal changed;
   private final FlushBatchSize size = new FlushBatchSize();
   private @Nullable Batch open;
   private int flushingWriters;
@@ -41,7 +41,8 @@ final class FlushBatcher {
   /** A moving average. */
   private long flushNs;
 
-  FlushBatcher(Calls.Action<AshlarException> flush, LongSupplier clock) {
+  FlushBatcher(Calls.Action<AshlarException> flush, LongSupplier clock, World.Signal changed) {
+    this.changed = changed;
     this.flush = flush;
     this.clock = clock;
   }
@@ -60,7 +61,7 @@ final class FlushBatcher {
       if (leads) {
         gather(batch);
       } else if (batch.writers >= size.wanted()) {
-        changed.signal();
+        changed.raise();
       }
     } finally {
       lock.unlock();
@@ -85,7 +86,12 @@ final class FlushBatcher {
         if (leftNs <= 0) {
           break;
         }
-        var _ = changed.awaitNanos(leftNs);
+        lock.unlock();
+        try {
+          var _ = changed.await(leftNs);
+        } finally {
+          lock.lock();
+        }
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -111,7 +117,7 @@ final class FlushBatcher {
         flushNs += (lastEventNs - startNs - flushNs) / 4;
         flushingWriters -= batch.writers;
         size.committed(batch.writers, lastEventNs);
-        changed.signal();
+        changed.raise();
       } finally {
         lock.unlock();
       }

@@ -1,6 +1,8 @@
 package dev.ashlar.volume.engine;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,8 +42,12 @@ public final class WriteThrough implements BlockDevice {
   }
 
   public WriteThrough(BlockDevice device) {
+    this(device, RealWorld.INSTANCE);
+  }
+
+  public WriteThrough(BlockDevice device, World world) {
     this.device = device;
-    commits = new FlushBatcher(device::flush, System::nanoTime);
+    commits = new FlushBatcher(device::flush, world::nanoTime, world.signal());
   }
 
   /** Applies a change that stays within a range, and makes it durable. */

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -33,7 +34,8 @@ final class FlushBatcherTest {
 
   private volatile boolean failing;
   private long nowNs;
-  private final FlushBatcher commits = new FlushBatcher(this::flush, this::frozenClock);
+  private final FlushBatcher commits =
+      new FlushBatcher(this::flush, this::frozenClock, RealWorld.INSTANCE.signal());
 
   private record Writer(Thread thread, FutureTask<Boolean> isDurable) {
     ErrorCode failure() {
