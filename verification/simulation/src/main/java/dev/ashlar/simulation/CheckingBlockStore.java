@@ -225,6 +225,7 @@ final class CheckingBlockStore implements BlockStore {
 
       @Override
       public CompletableFuture<ChunkReply.JournalEnd> fence(long journal) {
+        machine.scheduler().trace().count(Coverage.JOURNAL_FENCE);
         return durable("A fence", real.fence(journal));
       }
 

@@ -20,6 +20,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.BiConsumer;
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds the simulated machines and injects faults into them. Machines are numbered in this order:
- * masters, chunk servers, clients, the compactor.
+ * masters, chunk servers, clients, volume gateways, the compactor.
  */
 final class Cluster {
   /** Small enough that block reports are split into parts. */
@@ -64,6 +65,9 @@ final class Cluster {
   private final List<Workload> loads = new ArrayList<>();
   private final Map<String, Machine> byName = new LinkedHashMap<>();
   private final List<ObjectWorkload> objectLoads = new ArrayList<>();
+  private final List<VersionWorkload> versions = new ArrayList<>();
+  private final List<Workload> versionLoads = new ArrayList<>();
+  private final VolumeWorkload volume;
   private final SnapshotWorkload snapshots;
   private final BackupWorkload backups = new BackupWorkload();
   private final ClientConfig clientConfig;
@@ -146,13 +150,35 @@ final class Cluster {
             new ObjectWorkload("c" + i, chance, plan.takesSnapshots() ? snapshots : null);
         Workload load = newLoad.apply("c" + i + "o", chance);
         objectLoads.add(objects);
-        works.add((fs, world) -> load.serveObjects(objects, fs, world));
+        works.add(
+            (fs, world) -> load.repeat("serve objects", () -> objects.step(fs, world), world));
+        VersionWorkload versioned =
+            new VersionWorkload("c" + i, /* locks= */ i == 1, chance, scheduler, this::leader);
+        Workload versionLoad = newLoad.apply("c" + i + "v", chance);
+        versions.add(versioned);
+        versionLoads.add(versionLoad);
+        works.add(
+            (fs, world) -> versionLoad.repeat("change versions", () -> versioned.step(fs), world));
       }
       // Half of the clients pack even a single small file.
       ClientConfig config = clientConfig.withPacking(clientConfig.packBytes(), 1 + i % 2);
       add(client("c" + i, config, works));
     }
+    volume = new VolumeWorkload(new Random(random.nextLong()), scheduler.trace());
+    for (int i = 1; plan.servesVolume() && i <= VolumeWorkload.GATEWAYS; i++) {
+      addGateway("g" + i, newLoad.apply("g" + i, new Random(random.nextLong())));
+    }
     add(client("repacker", clientConfig, List.of(Cluster::repack)));
+  }
+
+  private void addGateway(String name, Workload load) {
+    BiConsumer<AshlarFileSystem, SimWorld> work =
+        (fs, world) -> {
+          VolumeWorkload.Gateway gateway = volume.new Gateway(fs, world);
+          Machine machine = Objects.requireNonNull(byName.get(name));
+          load.repeat("serve the volume", () -> gateway.step(machine), world);
+        };
+    add(client(name, clientConfig.withMemoryBytes(64 << 20), List.of(work)));
   }
 
   /** Runs the leader's background compaction, without a minimum age for packs. */
@@ -248,6 +274,19 @@ final class Cluster {
 
   List<ObjectWorkload> objectLoads() {
     return objectLoads;
+  }
+
+  List<VersionWorkload> versions() {
+    return versions;
+  }
+
+  /** The threads that run {@link #versions}. */
+  List<Workload> versionLoads() {
+    return versionLoads;
+  }
+
+  VolumeWorkload volume() {
+    return volume;
   }
 
   SnapshotWorkload snapshots() {
@@ -452,6 +491,12 @@ final class Cluster {
       s.slots().forEach(b -> damagedDisks.add(b.disk().disk()));
       s.wipe();
     }
+  }
+
+  /** Replaces a disk with an empty one. */
+  void destroyDisk(ServerMachine.DiskSlot slot) {
+    damagedDisks.add(slot.disk().disk());
+    slot.wipe();
   }
 
   boolean wasDamaged(long disk) {

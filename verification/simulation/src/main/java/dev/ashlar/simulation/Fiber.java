@@ -1,27 +1,37 @@
 package dev.ashlar.simulation;
 
 import java.util.Arrays;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A thread of a simulated process. It is a virtual thread that runs only while the scheduler waits
- * for it, so exactly one thread of the simulation runs at a time. It may block only through its
- * {@link SimWorld}; blocking anywhere else fails the simulation.
+ * A thread of a simulated process. It is a virtual thread that runs inside an event of the {@link
+ * Scheduler}, so exactly one thread of the simulation runs at a time.
+ *
+ * <p>It may wait for the JDK's locks and futures, because only another fiber or an event releases
+ * those. A timed wait must use the {@link SimWorld}, and a monitor must not be contended: the JDK
+ * would wake the fiber at a real time, which fails the simulation. In a process {@linkplain
+ * SimProcess#allowRealThreads with real threads}, simulated time stands still during a JDK wait.
  */
 final class Fiber {
+  private static final long STUCK_SECONDS = 60;
+
   private final Scheduler scheduler;
   private final SimProcess process;
   private final String name;
   private final long id;
   private final Thread thread;
-  private volatile boolean scheduled;
-  private volatile @Nullable Thread schedulerThread;
-  private volatile boolean ended;
-  private volatile @Nullable Throwable failure;
-  private boolean started;
-  private boolean interrupted;
-  private @Nullable Waiter waiter;
+
+  /** While the thread is runnable, holds the task that runs it until it blocks. */
+  private final BlockingQueue<Runnable> continuation = new LinkedBlockingQueue<>();
+
+  /** The wait in the {@link SimWorld} that blocks the fiber, if any. */
+  private volatile @Nullable Waiter waiter;
+
+  private boolean ended;
 
   /** A single wait, which ends on a wake-up or a timeout. */
   final class Waiter {
@@ -52,7 +62,11 @@ final class Fiber {
     this.process = process;
     this.name = name;
     this.id = scheduler.nextFiber();
-    thread = Thread.ofVirtual().name(name).unstarted(() -> run(task));
+    thread = VirtualThreads.unstarted(name, this::schedule, () -> run(task));
+  }
+
+  void start() {
+    thread.start();
   }
 
   private void run(Runnable task) {
@@ -63,11 +77,11 @@ final class Fiber {
     } catch (ProcessKilled e) {
       // the process was killed
     } catch (Throwable e) {
-      failure = e;
+      if (!process.dead()) {
+        scheduler.fail(new Violation(name + " died: " + e, e));
+      }
     } finally {
       ended = true;
-      scheduled = false;
-      LockSupport.unpark(schedulerThread);
     }
   }
 
@@ -80,11 +94,27 @@ final class Fiber {
     return process;
   }
 
-  boolean ended() {
-    return ended;
+  Thread thread() {
+    return thread;
   }
 
-  /** Runs the fiber until it blocks or ends. Only the scheduler may call this. */
+  /** Called by the JDK, on the thread that has made this one runnable. */
+  private void schedule(Runnable next) {
+    boolean inWorld = waiter != null;
+    continuation.add(next);
+    if (inWorld) {
+      return; // the waiter schedules the fiber
+    }
+    if (!scheduler.runsCallingThread()) {
+      if (!process.hasRealThreads()) {
+        scheduler.fail(new Violation(name + " was woken by " + Thread.currentThread()));
+      }
+    } else if (scheduler.current() != this) {
+      scheduler.after(0, this::resume);
+    }
+  }
+
+  /** Runs the fiber until it blocks or ends. Only an event may call this. */
   void resume() {
     if (ended) {
       return;
@@ -95,37 +125,34 @@ final class Fiber {
     }
     scheduler.trace().note(scheduler.nowNs());
     scheduler.trace().note(id);
-    schedulerThread = Thread.currentThread();
     scheduler.current(this);
-    scheduled = true;
-    if (started) {
-      LockSupport.unpark(thread);
-    } else {
-      started = true;
-      thread.start();
-    }
-    while (scheduled) {
-      LockSupport.park(this);
-      if (scheduled && scheduler.stuck()) {
-        throw new IllegalStateException(
-            name + " is stuck at " + Arrays.toString(thread.getStackTrace()));
-      }
-    }
+    LockSupport.unpark(thread);
+    do {
+      awaitContinuation().run();
+    } while (!ended && waiter == null && (process.hasRealThreads() || !continuation.isEmpty()));
     scheduler.current(null);
     if (ended) {
       process.ended(this);
-      Throwable cause = failure;
-      if (cause != null && !process.dead()) {
-        scheduler.fail(new Violation(name + " died: " + cause, cause));
+    }
+  }
+
+  private Runnable awaitContinuation() {
+    try {
+      Runnable next = continuation.poll(STUCK_SECONDS, TimeUnit.SECONDS);
+      if (next == null) {
+        throw new IllegalStateException(
+            name + " is stuck at " + Arrays.toString(thread.getStackTrace()));
       }
+      return next;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException(e);
     }
   }
 
   /** Creates a wait that can be woken. Call {@link #sleep} next. */
   Waiter waiter() {
-    Waiter w = new Waiter();
-    waiter = w;
-    return w;
+    return new Waiter();
   }
 
   /**
@@ -138,33 +165,27 @@ final class Fiber {
     if (scheduler.current() != this) {
       throw new IllegalStateException("A wait outside of its thread");
     }
-    if (interrupted) {
-      interrupted = false;
-      w.completed = true;
-      throw new InterruptedException();
-    }
-    if (ns >= 0 && !w.completed) {
+    if (ns >= 0) {
       // Even a zero timeout advances the clock, so that a polling loop cannot stop time.
       scheduler.after(Math.max(1_000, ns), w::timeout);
     }
-    scheduled = false;
-    LockSupport.unpark(schedulerThread);
-    while (!scheduled) {
+    waiter = w;
+    while (!w.completed && !process.dead() && !thread.isInterrupted()) {
       LockSupport.park(this);
     }
     waiter = null;
+    w.completed = true;
     if (process.dead()) {
       throw new ProcessKilled();
     }
-    if (interrupted) {
-      interrupted = false;
+    if (Thread.interrupted()) {
       throw new InterruptedException();
     }
     return w.woken;
   }
 
   void interrupt() {
-    interrupted = true;
+    thread.interrupt();
     Waiter w = waiter;
     if (w != null) {
       w.wake();

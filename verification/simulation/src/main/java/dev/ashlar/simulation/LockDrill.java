@@ -4,12 +4,14 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Random;
 import org.jspecify.annotations.NullMarked;
 
 /**
  * Checks that a snapshot lock lasts its whole term, and ends soon after, while leaders are killed
- * and their wall clocks jump by up to ten years. The chunk servers keep the correct time.
+ * and their wall clocks jump by up to ten years. The chunk servers keep the correct time. Clients
+ * go on locking and deleting object versions meanwhile.
  */
 @NullMarked
 record LockDrill(Cluster cluster, Scheduler scheduler, AuditClient auditor, Random random) {
@@ -27,12 +29,14 @@ record LockDrill(Cluster cluster, Scheduler scheduler, AuditClient auditor, Rand
     }
 
     long endNs = startNs + TERM.toNanos() * 98 / 100; // clocks also drift
+    cluster.versionLoads().forEach(load -> load.setPaused(false));
     for (int step = 0; scheduler.nowNs() < endNs - 2 * SECOND; step++) {
       disturbLeader(step < 10);
       scheduler.runUntil(scheduler.nowNs() + SECOND);
       auditor.runJob((fs, world) -> requireLocked(fs, snapshot, endNs), SECOND);
     }
 
+    cluster.versionLoads().forEach(load -> load.setPaused(true));
     cluster.clearFaults();
     scheduler.runUntil(scheduler.nowNs() + TERM.toNanos());
     if (!Boolean.TRUE.equals(
@@ -40,6 +44,15 @@ record LockDrill(Cluster cluster, Scheduler scheduler, AuditClient auditor, Rand
             (fs, world) -> snapshots.verifyAll(fs, world) && snapshots.deleteAll(fs, world),
             600 * SECOND))) {
       throw new Violation("A snapshot cannot be read and deleted after the end of its lock");
+    }
+    // A leader that began its term with a clock in the past ends no lock by its date.
+    Objects.requireNonNull(cluster.leader()).crash(false, SECOND);
+    scheduler.runUntil(scheduler.nowNs() + 20 * SECOND);
+    for (VersionWorkload versions : cluster.versions()) {
+      if (auditor.runJob((fs, _) -> versions.verifyAll(fs) && versions.deleteAll(fs), 600 * SECOND)
+          == null) {
+        throw new Violation("A healthy cluster fails to read and delete object versions");
+      }
     }
   }
 

@@ -42,6 +42,7 @@ final class MasterMachine extends Machine {
 
   @Override
   void run(SimWorld world) {
+    world.process().allowRealThreads(); // one reads the pages of a backup
     EmbeddedMaster m = new EmbeddedMaster(config, world);
     network.listen(config.clientAddress(), world.process(), m.handler());
     master = m;

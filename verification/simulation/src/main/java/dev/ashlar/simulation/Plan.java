@@ -60,7 +60,7 @@ record Plan(
     int width = policies.stream().mapToInt(Policy::width).max().orElse(1);
     int masters = random.nextInt(5) == 0 ? 5 : 3;
     Hardware hardware = Hardware.draw(width, random);
-    if (seed % 3 == 0) { // SSDs for journals, and in half of these runs for the second policy too
+    if (hasSsds(seed)) { // SSDs for journals, and in half of these runs for the second policy too
       boolean storesData = random.nextBoolean();
       policies = List.of(policies.getFirst(), policies.getLast().withSsd(storesData));
       hardware =
@@ -69,7 +69,7 @@ record Plan(
     }
     List<Fault> faults = new ArrayList<>();
     for (int round = 0; round < rounds; round++) {
-      addFaults(faults, round, masters, hardware, 2, random);
+      addFaults(faults, round, masters, hardware, 2 + gateways(seed), random);
       for (int i = random.nextInt(2); i < 2; i++) {
         Fault.Kind kind = OPERATIONS.get(random.nextInt(OPERATIONS.size()));
         faults.add(
@@ -102,6 +102,23 @@ record Plan(
   /** Whether clients also do the work of an S3 gateway. */
   boolean servesObjects() {
     return seed % 5 != 0;
+  }
+
+  /** Whether gateways share a volume. The other seeds have shared files or write-back instead. */
+  boolean servesVolume() {
+    return gateways(seed) > 0;
+  }
+
+  private static int gateways(long seed) {
+    return seed % 2 == 1 ? VolumeWorkload.GATEWAYS : 0;
+  }
+
+  boolean hasSsds() {
+    return hasSsds(seed);
+  }
+
+  private static boolean hasSsds(long seed) {
+    return seed % 3 == 0;
   }
 
   private static Fault operation(int round, Fault.Kind kind, int target, Random random) {

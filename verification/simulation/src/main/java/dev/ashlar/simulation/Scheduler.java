@@ -1,12 +1,12 @@
 package dev.ashlar.simulation;
 
 import java.util.PriorityQueue;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The event queue and clock of the simulation. Simultaneous events run in scheduling order. Only
- * one thing runs at a time: an event, or the {@link Fiber} that it resumed.
+ * one thing runs at a time: an event, or the {@link Fiber} that it resumed. Both run on the
+ * platform thread that has created the scheduler.
  */
 final class Scheduler {
   private final PriorityQueue<Event> queue = new PriorityQueue<>();
@@ -15,9 +15,8 @@ final class Scheduler {
   private long sequence;
   private long fibers;
   private @Nullable Fiber current;
-  private @Nullable RuntimeException failure;
-  private final AtomicLong steps = new AtomicLong();
-  private volatile boolean stuck;
+  private volatile @Nullable RuntimeException failure;
+  private final Thread thread = Thread.currentThread();
 
   private record Event(long atNs, long number, Runnable action) implements Comparable<Event> {
     @Override
@@ -70,18 +69,11 @@ final class Scheduler {
     }
   }
 
-  /** Returns the number of events so far. Thread-safe. */
-  long steps() {
-    return steps.get();
-  }
-
-  /** Whether the watchdog found a thread blocked outside the simulation. */
-  boolean stuck() {
-    return stuck;
-  }
-
-  void markStuck() {
-    stuck = true;
+  /** Whether the caller is an event or a fiber, and not a thread outside the simulation. */
+  boolean runsCallingThread() {
+    Fiber fiber = current;
+    Thread caller = Thread.currentThread();
+    return caller.equals(thread) || (fiber != null && caller.equals(fiber.thread()));
   }
 
   /** Runs the events that are due, even after a failure, and discards the rest. */
@@ -102,7 +94,6 @@ final class Scheduler {
       }
       queue.remove();
       nowNs = next.atNs;
-      steps.lazySet(steps.get() + 1);
       next.action.run();
     }
     if (failure != null) {

@@ -175,6 +175,9 @@ final class ServerMachine extends Machine {
       b.store = null;
       b.refused = "";
       if (power) {
+        if (b.disk.appendsToSpare()) {
+          scheduler().trace().count(Coverage.POWER_CUT_IN_SPARE);
+        }
         b.disk.powerCut();
       } else {
         b.disk.killed();
@@ -225,7 +228,8 @@ final class ServerMachine extends Machine {
       DiskSlot slot = slots.get(config.disks().indexOf(dir));
       SimDisk disk = slot.disk;
       known.accept(disk.disk());
-      SimIo io = new SimIo(disk, world, ServerMachine.this::io);
+      SimIo io =
+          new SimIo(disk, world, slot.ssd() ? 0 : options.segmentBytes(), ServerMachine.this::io);
       try {
         BlockStore opened = DiskStore.open(new SimHome(disk, io, dir.path()), options, world);
         BlockStore watched = watch.wrap(ServerMachine.this, disk, opened, io);

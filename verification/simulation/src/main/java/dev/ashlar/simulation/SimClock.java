@@ -3,7 +3,7 @@ package dev.ashlar.simulation;
 /** A machine's monotonic clock, which drifts, and its wall clock, which can also jump. */
 final class SimClock {
   /** 2026-01-01. */
-  private static final long EPOCH_MS = 1_767_225_600_000L;
+  static final long EPOCH_MS = 1_767_225_600_000L;
 
   private final Scheduler scheduler;
   private final double rate;

@@ -165,6 +165,10 @@ final class SimDisk {
     return file;
   }
 
+  boolean appendsToSpare() {
+    return files.values().stream().anyMatch(file -> file.prefilledBytes() > 0);
+  }
+
   void delete(String name) {
     SimFile file = files.remove(name);
     if (file != null && durable.contains(name)) {
@@ -183,6 +187,7 @@ final class SimDisk {
    * commit.
    */
   void killed() {
+    files.values().forEach(SimFile::writerDied);
     if (index != null) {
       index.rollback();
     }

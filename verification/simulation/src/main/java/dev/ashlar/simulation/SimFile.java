@@ -37,12 +37,36 @@ final class SimFile {
   private byte[] data = new byte[4096];
   private int size;
 
+  /** The zeros of a spare that lie beyond the appends of the running process. */
+  private int prefilledBytes;
+
+  /** Makes an empty file a spare segment: durable zeros that appends overwrite. */
+  void prefill(int bytes) {
+    data = new byte[bytes];
+    size = bytes;
+    prefilledBytes = bytes;
+  }
+
+  int prefilledBytes() {
+    return prefilledBytes;
+  }
+
+  /** Notes the end of an append. */
+  void appended(long end) {
+    prefilledBytes = Math.clamp(size - end, 0, prefilledBytes);
+  }
+
+  /** The next process cannot tell the remaining zeros from the segment's content. */
+  void writerDied() {
+    prefilledBytes = 0;
+  }
+
   int size() {
     return size;
   }
 
   long allocated() {
-    return Math.max(0, size - (long) holes.size() * PAGE);
+    return Math.max(0, size - prefilledBytes - (long) holes.size() * PAGE);
   }
 
   int read(byte[] into, int offset, int length, long position) {
@@ -121,6 +145,7 @@ final class SimFile {
 
   void truncate(long to) {
     int end = (int) to;
+    prefilledBytes = 0;
     if (end < size) {
       unwrittenPages.tailMap(end / PAGE, true).clear();
       unsynced.add(new Change(end, Arrays.copyOfRange(data, end, size), new byte[0], size, end));

@@ -33,12 +33,15 @@ final class SimIo implements DiskIo {
   private final SimDisk disk;
   private final SimWorld world;
   private final Runnable beforeEach;
+  private final int spareBytes;
   private boolean syncFailed;
 
   /**
+   * @param spareBytes the size of the spares that most new segments are made of; 0 for none
    * @param beforeEach run before each I/O; may kill the process
    */
-  SimIo(SimDisk disk, SimWorld world, Runnable beforeEach) {
+  SimIo(SimDisk disk, SimWorld world, int spareBytes, Runnable beforeEach) {
+    this.spareBytes = spareBytes;
     this.disk = disk;
     this.world = world;
     this.beforeEach = beforeEach;
@@ -99,7 +102,11 @@ final class SimIo implements DiskIo {
     if (disk.freeBytes() < 4096) {
       throw full();
     }
-    return new Segment(name, disk.create(name));
+    SimFile file = disk.create(name);
+    if (spareBytes > 0 && disk.random().nextInt(4) > 0) {
+      file.prefill(spareBytes);
+    }
+    return new Segment(name, file);
   }
 
   @Override
@@ -192,6 +199,7 @@ final class SimIo implements DiskIo {
         throw full();
       }
       put(position, data);
+      file.appended(position + bytes);
     }
 
     private void put(long position, byte[] data) {
@@ -299,7 +307,18 @@ final class SimIo implements DiskIo {
     }
 
     @Override
-    public void endWriting() {}
+    public boolean isPrefilled() {
+      return file.prefilledBytes() > 0;
+    }
+
+    /** Cuts the remaining zeros off a spare, as the real appender does. */
+    @Override
+    public void endWriting() throws IOException {
+      if (isPrefilled()) {
+        truncate(file.size() - file.prefilledBytes());
+        sync();
+      }
+    }
 
     @Override
     public FileChannel channel() {

@@ -3,6 +3,7 @@ package dev.ashlar.simulation;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecordCodec;
@@ -317,6 +318,9 @@ final class SimNetwork {
       if (message instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
         scheduler.fail(
             new Violation(packet.to() + " answers " + requestName + " with a bug: " + e.detail()));
+      }
+      if (message instanceof ExtentReply.VersionLeased leased && leased.version() >= 0) {
+        scheduler.trace().count(Coverage.VERSION_LEASE);
       }
       if (sender == null) {
         return;

@@ -12,6 +12,7 @@ final class SimProcess {
   private final Set<Fiber> fibers = new LinkedHashSet<>();
   private final List<Runnable> onExit = new ArrayList<>();
   private boolean dead;
+  private boolean realThreads;
   private long pausedUntilNs;
 
   SimProcess(Scheduler scheduler, String name) {
@@ -32,6 +33,15 @@ final class SimProcess {
     return pausedUntilNs;
   }
 
+  /** Declares that fibers wait for threads outside the simulation, and never for each other. */
+  void allowRealThreads() {
+    realThreads = true;
+  }
+
+  boolean hasRealThreads() {
+    return realThreads;
+  }
+
   void pause(long ns) {
     pausedUntilNs = Math.max(pausedUntilNs, scheduler.nowNs() + ns);
   }
@@ -42,7 +52,7 @@ final class SimProcess {
     }
     Fiber fiber = new Fiber(scheduler, this, name + "/" + thread, task);
     fibers.add(fiber);
-    scheduler.after(0, fiber::resume);
+    fiber.start();
     return fiber;
   }
 

@@ -6,7 +6,9 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import java.io.PrintStream;
+import java.util.EnumMap;
 import java.util.Locale;
+import java.util.Map;
 import org.apache.commons.cli.Options;
 
 /**
@@ -56,37 +58,38 @@ public final class SimulateCommand extends DescribedCommand {
     boolean verbose = in.has("verbose");
     boolean stopAtFailure = in.has("first");
     PrintStream out = in.terminal().out();
-    return SimulationThread.inOneThread(() -> {
-      long startNs = System.nanoTime();
-      long simulated = 0;
-      int broken = 0;
-      int completed = 0;
-      while (completed < seeds) {
-        Simulation.Outcome o =
-            Simulation.run(Plan.of(first + completed, rounds), verbose ? out : null);
-        completed++;
-        simulated += o.simulatedNs();
-        out.println(o.line());
-        if (o.violation() != null) {
-          broken++;
-          if (stopAtFailure) {
-            break;
-          }
-          explain(o, out);
+    long startNs = System.nanoTime();
+    long simulated = 0;
+    int broken = 0;
+    int completed = 0;
+    Map<Coverage, Integer> coverage = new EnumMap<>(Coverage.class);
+    while (completed < seeds) {
+      Simulation.Outcome o =
+          Simulation.run(Plan.of(first + completed, rounds), verbose ? out : null);
+      completed++;
+      simulated += o.simulatedNs();
+      o.coverage().forEach((situation, count) -> coverage.merge(situation, count, Integer::sum));
+      out.println(o.line());
+      if (o.violation() != null) {
+        broken++;
+        if (stopAtFailure) {
+          break;
         }
-        out.flush();
+        explain(o, out);
       }
-      double minutes = (System.nanoTime() - startNs) / 60e9;
-      out.printf(
-          Locale.ROOT,
-          "%d seeds, %d broken; %.1f simulated hours in %.1f minutes: %.1f per minute%n",
-          completed,
-          broken,
-          simulated / 3.6e12,
-          minutes,
-          simulated / 3.6e12 / minutes);
-      return broken == 0 ? ExitCode.GOOD : ExitCode.FAILED;
-    });
+      out.flush();
+    }
+    out.println("Exercised: " + coverage);
+    double minutes = (System.nanoTime() - startNs) / 60e9;
+    out.printf(
+        Locale.ROOT,
+        "%d seeds, %d broken; %.1f simulated hours in %.1f minutes: %.1f per minute%n",
+        completed,
+        broken,
+        simulated / 3.6e12,
+        minutes,
+        simulated / 3.6e12 / minutes);
+    return broken == 0 ? ExitCode.GOOD : ExitCode.FAILED;
   }
 
   private static void explain(Simulation.Outcome o, PrintStream out) {

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -24,6 +25,12 @@ final class Simulation {
 
   /** The maximum number of lost files that the masters list. */
   private static final int NAMED_LOSSES = 100;
+
+  static {
+    System.setProperty("ashlar.erasure.kernel", "scalar");
+    // A killed process drops its buffers without releasing them.
+    System.setProperty("io.netty.leakDetection.level", "disabled");
+  }
 
   private final Plan plan;
   private final Trace trace;
@@ -48,7 +55,8 @@ final class Simulation {
       long simulatedNs,
       long writes,
       long reads,
-      long failed) {
+      long failed,
+      Map<Coverage, Integer> coverage) {
     String line() {
       return String.format(
           Locale.ROOT,
@@ -79,7 +87,7 @@ final class Simulation {
   }
 
   /**
-   * Runs a plan to its end or to the first violation.
+   * Runs a plan to its end or to the first violation. The caller must be a platform thread.
    *
    * @param out receives a line for each event; may be null
    */
@@ -87,7 +95,7 @@ final class Simulation {
     Simulation s = new Simulation(plan, out);
     Throwable broken = null;
     ErrorLogDetector alarm = new ErrorLogDetector(s.scheduler);
-    try (Watchdog _ = new Watchdog(s.scheduler)) {
+    try {
       s.runRounds();
     } catch (RuntimeException | AssertionError e) {
       broken = e;
@@ -103,7 +111,8 @@ final class Simulation {
         s.scheduler.nowNs(),
         s.counts.writes,
         s.counts.reads,
-        s.counts.failed);
+        s.counts.failed,
+        s.trace.coverage());
   }
 
   private void end() {
@@ -186,7 +195,13 @@ final class Simulation {
     cluster
         .objectLoads()
         .forEach(load -> require("read the objects", (fs, _) -> load.verifyAll(fs)));
+    for (VersionWorkload versions : cluster.versions()) {
+      require("read the versions", (fs, _) -> versions.verifyAll(fs));
+    }
     require("remove the quotas", (fs, _) -> QuotaWorkload.removeAll(fs));
+    if (plan.servesVolume()) {
+      require("read and write the volume", cluster.volume()::verifyAll);
+    }
     if (plan.takesSnapshots()) {
       require("pin a backup", cluster.backups()::backUp);
     }
@@ -194,8 +209,12 @@ final class Simulation {
     if (round == plan.seed() % plan.rounds()) {
       health.drill(checks);
       awaitHealed(replace);
-      new JournalDrill(cluster, scheduler, auditor, plan.seed()).run();
+      new JournalDrill(cluster, scheduler, auditor, plan.seed(), /* large= */ false).run();
       awaitHealed(replace);
+      if (plan.hasSsds()) {
+        new JournalDrill(cluster, scheduler, auditor, plan.seed(), /* large= */ true).run();
+        awaitHealed(replace);
+      }
     }
     if (plan.takesSnapshots() && round == plan.rounds() - 1) {
       require("delete the snapshots", cluster.snapshots()::deleteAll);

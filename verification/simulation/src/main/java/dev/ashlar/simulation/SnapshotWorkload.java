@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
@@ -35,6 +36,9 @@ final class SnapshotWorkload {
   private static final int FILES_PER_STEP = 4;
   private static final Duration LOCK = Duration.ofSeconds(30);
   private static final long NEVER = Long.MAX_VALUE;
+
+  /** The log of a volume is listed but not read, because its holes make it huge. */
+  private static final String VOLUMES = VolumeFiles.DIRECTORY + "/";
 
   private final Model model;
   private final WriteBackWorkload trees;
@@ -172,7 +176,7 @@ final class SnapshotWorkload {
       walk(fs, snapshot.root(), taken.directory, listing);
       checkListing(taken, listing, reader);
       List<Map.Entry<String, Attr>> files = new ArrayList<>(listing.entrySet());
-      files.removeIf(file -> file.getValue().isDirectory());
+      files.removeIf(file -> file.getValue().isDirectory() || file.getKey().startsWith(VOLUMES));
       Collections.shuffle(files, world.random());
       for (Map.Entry<String, Attr> file : files.subList(0, Math.min(limit, files.size()))) {
         checkContent(taken, file.getKey(), read(fs, file.getValue()), reader);

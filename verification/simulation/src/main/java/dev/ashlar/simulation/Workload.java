@@ -110,12 +110,8 @@ final class Workload {
         world);
   }
 
-  /** Like {@link #run}, for a thread that does the work of an S3 gateway. */
-  void serveObjects(ObjectWorkload objects, AshlarFileSystem fs, SimWorld world) {
-    repeat("serve objects", () -> objects.step(fs, world), world);
-  }
-
-  private void repeat(String operation, Change step, SimWorld world) {
+  /** Like {@link #run}, for a thread that repeats one kind of step. */
+  void repeat(String operation, Change step, SimWorld world) {
     while (true) {
       busy = false;
       world.pause(random.nextInt(2_000_000_000));
@@ -286,7 +282,7 @@ final class Workload {
   }
 
   /** The library guarantees that any other error changed nothing. */
-  private static boolean unknown(AshlarException e) {
+  static boolean unknown(AshlarException e) {
     return e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.SESSION_EXPIRED;
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.simulation;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -12,7 +13,7 @@ class ShrinkerTest {
   private static final Fault CAUSE = PLAN.faults().get(PLAN.faults().size() / 2);
 
   private static Simulation.Outcome outcome(Plan plan, @Nullable Throwable violation) {
-    return new Simulation.Outcome(plan, violation, 0, 0, 0, 0, 0, 0);
+    return new Simulation.Outcome(plan, violation, 0, 0, 0, 0, 0, 0, Map.of());
   }
 
   private static Violation mixed(int faults) {

@@ -2,46 +2,59 @@ package dev.ashlar.simulation;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 
-import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the simulation with fixed seeds. {@code ashlar simulate} runs any others. */
 class SimulationTest {
-  private static List<Simulation.Outcome> run(List<Long> seeds) {
-    List<Simulation.Outcome> outcomes = new ArrayList<>();
-    int _ =
-        SimulationThread.inOneThread(() -> {
-          seeds.forEach(s -> outcomes.add(Simulation.run(Plan.of(s, 1), null)));
-          return 0;
-        });
-    return outcomes;
+  /** Has a volume, SSDs, an upgrade, snapshots, objects and the drill of locks. */
+  private static final long BROADEST_SEED = 9;
+
+  /** These add write-back, shared files, a loss of data, and a volume without snapshots. */
+  private static final List<Long> FURTHER_SEEDS = List.of(2L, 4L, 13L);
+
+  private static final Map<Long, Simulation.Outcome> OUTCOMES = new HashMap<>();
+
+  private static Simulation.Outcome run(long seed) {
+    Simulation.Outcome outcome = Simulation.run(Plan.of(seed, 1), null);
+    System.out.println(outcome.line() + "\n  " + outcome.coverage());
+    if (outcome.violation() != null) {
+      fail(outcome.line(), outcome.violation());
+    }
+    assertTrue(outcome.writes() > 20, outcome::line);
+    return outcome;
   }
 
-  private static void assertNoViolation(List<Simulation.Outcome> outcomes) {
-    for (Simulation.Outcome o : outcomes) {
-      System.out.println(o.line());
-      assertNull(o.violation(), o::line);
-      assertTrue(o.writes() > 20, o::line);
-    }
+  private static Simulation.Outcome runOnce(long seed) {
+    return OUTCOMES.computeIfAbsent(seed, SimulationTest::run);
   }
 
   @Test
-  void seedsViolateNoInvariant() {
-    assertNoViolation(run(List.of(1L, 2L)));
+  void broadestSeedViolatesNoInvariant() {
+    var _ = runOnce(BROADEST_SEED);
   }
 
   @Test
   @Tag("extended")
-  void furtherSeedsViolateNoInvariantAndDetermineTheirRuns() {
-    List<Simulation.Outcome> runs = run(List.of(13L, 13L, 4L, 18L));
-    assertNoViolation(runs);
-    assertEquals(runs.get(0).hash(), runs.get(1).hash());
-    assertEquals(runs.get(0).events(), runs.get(1).events());
-    assertNotEquals(runs.get(0).hash(), runs.get(2).hash());
+  void seedsViolateNoInvariantAndExerciseEverySituation() {
+    Set<Coverage> missing = EnumSet.allOf(Coverage.class);
+    missing.removeAll(runOnce(BROADEST_SEED).coverage().keySet());
+    FURTHER_SEEDS.forEach(seed -> missing.removeAll(runOnce(seed).coverage().keySet()));
+    assertEquals(Set.of(), missing, "Choose seeds that exercise these situations");
+  }
+
+  @Test
+  @Tag("extended")
+  void seedDeterminesItsRun() {
+    assertEquals(runOnce(BROADEST_SEED), run(BROADEST_SEED));
+    assertNotEquals(runOnce(BROADEST_SEED).hash(), runOnce(FURTHER_SEEDS.getFirst()).hash());
   }
 }
