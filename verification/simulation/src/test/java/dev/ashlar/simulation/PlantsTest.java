@@ -37,10 +37,7 @@ class PlantsTest {
     for (Path patch : patches()) {
       String header = Files.readAllLines(patch).get(1);
       Matcher test = Pattern.compile("caught by: test (\\S+) (\\w+)").matcher(header);
-      if (!test.find()) {
-        assertTrue(header.startsWith("# caught by: simulate"), patch::toString);
-        continue;
-      }
+      assertTrue(test.find(), () -> patch + " names no test, so CI would not catch its bug");
       List<Path> roots = new ArrayList<>(List.of(Path.of(test.group(1), "src", "test")));
       if (test.group(1).endsWith("cluster-tests")) {
         roots.addAll(List.of(Path.of("interfaces/mount/src/it"), Path.of("interfaces/s3/src/it")));
