@@ -23,7 +23,10 @@
   </plugin><plugin>
     <!-- Three classes share the cores, so each takes up to three times as long as it would alone. -->
     <artifactId>maven-surefire-plugin</artifactId><configuration>
-      <systemPropertyVariables><ashlar.patience>3</ashlar.patience></systemPropertyVariables>
+      <systemPropertyVariables>
+        <ashlar.patience>3</ashlar.patience>
+        <java.util.logging.config.file>${project.build.testOutputDirectory}/logging.properties</java.util.logging.config.file>
+      </systemPropertyVariables>
     </configuration>
   </plugin></plugins></build>
 </project>

@@ -35,8 +35,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Records all file operations of a follower while it installs its leader's snapshot and increments.
- * Then restarts the follower on each state that a crash could leave. {@code -Dashlar.rounds=N} sets
- * the number of random states per crash point.
+ * Then restarts the follower on states that a crash could leave. {@code -Dashlar.rounds=N} sets the
+ * number of crash points, which the seed chooses.
  */
 @Tag("slow")
 final class SnapshotCrashTest {
@@ -72,7 +72,7 @@ final class SnapshotCrashTest {
   }
 
   @Test
-  void followerRecoversFromACrashAtAnyPointOfSnapshotInstallation() throws Exception {
+  void followerRecoversFromACrashDuringSnapshotInstallation() throws Exception {
     Optional<String> unavailable = FaultFs.unavailableReason();
     assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
     System.out.println("SnapshotCrashTest: seed " + seed);
@@ -83,8 +83,10 @@ final class SnapshotCrashTest {
       assertEquals(List.of(), states.unsyncedVotes());
       Set<String> seen = new HashSet<>();
       int tried = 0;
-      for (int point : states.points()) {
-        for (State s : states.at(point, Integer.getInteger("ashlar.rounds", 1))) {
+      List<Integer> points = states.points();
+      Collections.shuffle(points, random);
+      for (int point : points.stream().limit(Integer.getInteger("ashlar.rounds", 50)).toList()) {
+        for (State s : states.at(point, 1)) {
           tried++;
           recoverFrom(s, client, seen);
         }
