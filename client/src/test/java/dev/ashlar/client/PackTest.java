@@ -45,6 +45,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the packing of small files into shared chunks. */
+@Tag("extended")
 class PackTest {
   private static final Policy POLICY = Policy.parse("rs-3-2-16k");
 
@@ -62,7 +63,6 @@ class PackTest {
     "rs-2-1-16k-64k,true",
     "rs-2-1-16k-64k,false"
   })
-  @Tag("extended")
   void concurrentlyPutFilesAreReadBack(String policy, boolean extents) throws Exception {
     long seed = Seed.value();
     Policy p = Policy.parse(policy);
@@ -211,7 +211,6 @@ class PackTest {
 
   /** A lost pack blocks neither its batch nor later packs. */
   @Test
-  @Tag("extended")
   void lostPackDoesNotBlockRepackingOfOthers() throws Exception {
     try (FakeCluster cluster = FakeCluster.withoutExtents(POLICY.width(), POLICY);
         AshlarFileSystem fs = connect(cluster, 1)) {

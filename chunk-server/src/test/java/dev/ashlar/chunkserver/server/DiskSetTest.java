@@ -36,11 +36,13 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongConsumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Opening and closing a server's disks when some are slow, hung or duplicated. */
+@Tag("extended")
 class DiskSetTest {
   @Test
   void ssdIsOfferedOnlyToMastersThatKnowItsClass(@TempDir Path dir) throws IOException {

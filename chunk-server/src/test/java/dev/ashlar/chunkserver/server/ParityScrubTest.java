@@ -23,10 +23,12 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Scrubs on a real server whose five disks hold all blocks of each chunk. */
+@Tag("extended")
 class ParityScrubTest {
   @TempDir Path dir;
   private ServerFixture f;

@@ -45,9 +45,11 @@ import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs each kind of command on far more rows than one log entry may touch. */
+@Tag("extended")
 final class BoundedEntriesTest {
   private static final int BUDGET = 16;
   private static final int MAX_ROWS = 1_000;

@@ -23,11 +23,13 @@ import java.util.Map;
 import java.util.Random;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Where blocks end up after reboots, failures and growth. */
+@Tag("extended")
 final class ConvergenceTest {
   private static final long GIB = PlannedCluster.GIB;
 

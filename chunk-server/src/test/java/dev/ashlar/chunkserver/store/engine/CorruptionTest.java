@@ -29,6 +29,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * truncate silently, and the other blocks must survive.
  */
 @ExtendWith(QuietLog.class)
+@Tag("extended")
 class CorruptionTest {
   private static final DiskOptions OPTIONS =
       DiskOptions.DEFAULTS.withSegment(128 << 10).withReserve(0).withPunch(4096);

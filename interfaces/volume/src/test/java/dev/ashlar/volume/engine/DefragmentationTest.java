@@ -16,8 +16,10 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("extended")
 final class DefragmentationTest {
   private static final int MIB = 1 << 20;
   private static final int SIZE = 8 * MIB;

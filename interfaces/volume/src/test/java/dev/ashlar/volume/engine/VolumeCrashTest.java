@@ -18,6 +18,7 @@ import java.util.concurrent.CompletionException;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
 /**
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.TestFactory;
  *
  * <p>{@code -Dashlar.seeds=N} runs more seeds.
  */
+@Tag("extended")
 final class VolumeCrashTest {
   private static final int BLOCKS = 400;
   private static final int SIZE = BLOCKS * BLOCK_BYTES - 1000;
