@@ -12,9 +12,8 @@ import dev.ashlar.protocol.message.ChunkReply.Sealed;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -33,18 +32,13 @@ final class BlockOutput implements AutoCloseable {
   private final int[] crcs;
   private long length;
 
-  /** The range whose write is in flight. */
-  private @Nullable Range pending;
+  /** The ranges that the disk may still read, oldest first. */
+  private final Deque<ByteBuf> owned = new ArrayDeque<>();
 
-  /** The range that {@link #add} owns but has not made pending, so that close releases it. */
-  private @Nullable Range last;
+  /** Repeats the write that is in flight, which is {@link #lastOperation}. */
+  private @Nullable Supplier<CompletableFuture<Long>> pending;
 
-  private final List<ByteBuf> replacementRanges = new ArrayList<>();
   private CompletableFuture<?> lastOperation = CompletableFuture.completedFuture(null);
-
-  /** A range of the block, the means to retry its write, and the result of the first attempt. */
-  private record Range(
-      ByteBuf bytes, Supplier<CompletableFuture<Long>> write, CompletableFuture<Long> done) {}
 
   BlockOutput(RebuildPlan plan, BlockStore disk, BoundedWait wait) {
     this.wait = wait;
@@ -61,25 +55,32 @@ final class BlockOutput implements AutoCloseable {
    *     sealed then
    */
   void add(ByteBuf range) throws AshlarException {
-    int[] rangeCrcs = Checksums.slices(range.nioBuffer());
-    // A rebuild holds no lease and uses epoch 0. Any other epoch could fence out a live writer of
-    // the next version.
-    BlockWrite write =
-        new BlockWrite(plan.task().block(), plan.task().group(), 0, 0, 0, length, rangeCrcs);
-    Supplier<CompletableFuture<Long>> attempt = () -> track(disk.write(write, range.nioBuffer()));
-    last = new Range(range, attempt, CompletableFuture.completedFuture(length));
+    owned.add(range);
+    long offset = length;
+    BlockWrite write = writeAt(offset, checksum(range));
     finishPending();
-    System.arraycopy(
-        rangeCrcs, 0, crcs, (int) (length / BlockLayout.SLICE_BYTES), rangeCrcs.length);
-    length += range.readableBytes();
     if (length == plan.length()) {
       requireCommittedRoot(plan, Checksums.root(crcs, crcs.length, length), "would be");
       Sealed sealed = retryWhileBusy(() -> track(disk.writeAndSeal(write, range.nioBuffer())));
       requireCommittedRoot(plan, sealed.root(), "is");
     } else {
-      last = null;
-      pending = new Range(range, attempt, attempt.get());
+      pending = () -> track(disk.write(write, range.nioBuffer()));
+      var _ = pending.get();
     }
+  }
+
+  /** Adds a range to the checksums and the length of the block, and returns its own checksums. */
+  private int[] checksum(ByteBuf range) {
+    int[] slices = Checksums.slices(range.nioBuffer());
+    System.arraycopy(slices, 0, crcs, BlockLayout.slices(length), slices.length);
+    length += range.readableBytes();
+    return slices;
+  }
+
+  private BlockWrite writeAt(long offset, int[] slices) {
+    // A rebuild holds no lease and uses epoch 0. Any other epoch could fence out a live writer of
+    // the next version.
+    return new BlockWrite(plan.task().block(), plan.task().group(), 0, 0, 0, offset, slices);
   }
 
   /** Throws CORRUPT unless the root equals the committed root. */
@@ -108,25 +109,13 @@ final class BlockOutput implements AutoCloseable {
    *     then
    */
   void replace(Deque<ByteBuf> ranges) throws AshlarException {
-    while (!ranges.isEmpty()) {
-      replacementRanges.add(ranges.remove());
-    }
-    int slices = 0;
-    for (ByteBuf range : replacementRanges) {
-      int[] rangeCrcs = Checksums.slices(range.nioBuffer());
-      System.arraycopy(rangeCrcs, 0, crcs, slices, rangeCrcs.length);
-      slices += rangeCrcs.length;
-    }
+    owned.addAll(ranges);
+    ranges.clear();
+    owned.forEach(this::checksum);
     requireCommittedRoot(plan, Checksums.root(crcs, crcs.length, plan.length()), "would be");
-    BlockWrite write = new BlockWrite(plan.task().block(), plan.task().group(), 0, 0, 0, 0, crcs);
-    Sealed sealed =
-        retryWhileBusy(() ->
-            track(
-                disk.replace(
-                    write,
-                    replacementRanges.stream()
-                        .map(ByteBuf::nioBuffer)
-                        .toArray(ByteBuffer[]::new))));
+    Supplier<ByteBuffer[]> parts =
+        () -> owned.stream().map(ByteBuf::nioBuffer).toArray(ByteBuffer[]::new);
+    Sealed sealed = retryWhileBusy(() -> track(disk.replace(writeAt(0, crcs), parts.get())));
     requireCommittedRoot(plan, sealed.root(), "is");
   }
 
@@ -136,15 +125,14 @@ final class BlockOutput implements AutoCloseable {
   }
 
   private void finishPending() throws AshlarException {
-    Range p = pending;
-    if (p == null) {
+    if (pending == null) {
       return;
     }
-    if (!Calls.attempt(() -> wait.await(p.done()), ErrorCode.RETRY)) {
-      retryWhileBusy(p.write());
+    if (!Calls.attempt(() -> wait.await(lastOperation), ErrorCode.RETRY)) {
+      retryWhileBusy(pending);
     }
     pending = null;
-    p.bytes().release();
+    owned.remove().release();
   }
 
   /** Retries an operation that the disk rejected because its queue was full. */
@@ -156,16 +144,6 @@ final class BlockOutput implements AutoCloseable {
   /** Releases the buffers as soon as the disk no longer reads them. */
   @Override
   public void close() {
-    for (ByteBuf range : replacementRanges) {
-      var _ = lastOperation.whenComplete((_, _) -> range.release());
-    }
-    replacementRanges.clear();
-    for (Range r : new @Nullable Range[] {pending, last}) {
-      if (r != null) {
-        var _ = lastOperation.whenComplete((_, _) -> r.bytes().release());
-      }
-    }
-    pending = null;
-    last = null;
+    var _ = lastOperation.whenComplete((_, _) -> owned.forEach(ByteBuf::release));
   }
 }

@@ -295,7 +295,6 @@ public final class Rebuild {
    */
   private ByteBuf decodeBySlice(RangeRead range, List<Source> from) throws AshlarException {
     ByteBuf output = PooledByteBufAllocator.DEFAULT.directBuffer(range.length, range.length);
-    boolean done = false;
     try {
       while (output.isWritable()) {
         long offset = range.offset + output.writerIndex();
@@ -304,12 +303,9 @@ public final class Rebuild {
           decodeBySlice(slice, from, output);
         }
       }
-      done = true;
-      return output;
+      return output.retain();
     } finally {
-      if (!done) {
-        output.release();
-      }
+      output.release();
     }
   }
 
@@ -359,7 +355,6 @@ public final class Rebuild {
     }
     List<ByteBuf> padded = new ArrayList<>();
     ByteBuf output = PayloadPool.buffer(length);
-    boolean done = false;
     try {
       bytes.forEach((index, taken) -> {
         present[index] = true;
@@ -369,13 +364,10 @@ public final class Rebuild {
       shards[wanted] = MemorySegment.ofBuffer(output.nioBuffer(0, length));
       code.reconstruct(shards, present, new int[] {wanted}, length);
       output.writerIndex(length);
-      done = true;
-      return output;
+      return output.retain();
     } finally {
       padded.forEach(ByteBuf::release);
-      if (!done) {
-        output.release();
-      }
+      output.release();
     }
   }
 

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.MasterReply;
@@ -29,29 +30,28 @@ import org.slf4j.LoggerFactory;
  * again, so a wrong correction replaces no block: the rebuild fails and corrects the roots back.
  * Thread-safe.
  */
-public final class ParityRepair {
+public record ParityRepair(ParityVerifier verifier, Leader leader, Supplier<String> ownAddress) {
   private static final Logger LOG = LoggerFactory.getLogger(ParityRepair.class);
 
   /** Sends a request to the leading master. */
   public interface Leader {
     MasterReply call(MasterRequest request) throws AshlarException;
-  }
 
-  private final ParityVerifier verifier;
-  private final Leader leader;
-  private final Supplier<String> ownAddress;
-
-  public ParityRepair(ParityVerifier verifier, Leader leader, Supplier<String> ownAddress) {
-    this.verifier = verifier;
-    this.leader = leader;
-    this.ownAddress = ownAddress;
+    /** Fails with INTERNAL if the reply has another type. */
+    default <T> T call(MasterRequest request, Class<T> type) throws AshlarException {
+      MasterReply reply = call(request);
+      if (!type.isInstance(reply)) {
+        throw new AshlarException(
+            ErrorCode.INTERNAL,
+            "The master answered %s with %s"
+                .formatted(request.getClass().getSimpleName(), reply.getClass().getSimpleName()));
+      }
+      return type.cast(reply);
+    }
   }
 
   ScrubReply.Located locate(long group, long chunk) throws AshlarException {
-    if (leader.call(new ScrubRequest.Locate(group, chunk)) instanceof ScrubReply.Located located) {
-      return located;
-    }
-    throw new AshlarException(ErrorCode.INTERNAL, "Unexpected answer to a chunk lookup");
+    return leader.call(new ScrubRequest.Locate(group, chunk), ScrubReply.Located.class);
   }
 
   /**
@@ -68,13 +68,9 @@ public final class ParityRepair {
       LOG.error("The parity of chunk {} came out differently twice: test this host's memory", name);
       throw new AshlarException(ErrorCode.INTERNAL, "Cannot compute the parity of chunk " + name);
     }
-    try {
-      leader.call(
-          new ScrubRequest.CorrectParity(chunk.group(), chunk.chunk(), chunk.version(), roots));
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        throw e;
-      }
+    var correction =
+        new ScrubRequest.CorrectParity(chunk.group(), chunk.chunk(), chunk.version(), roots);
+    if (!Calls.attempt(() -> leader.call(correction), ErrorCode.UNSUPPORTED_VERSION)) {
       LOG.error(
           "The parity of chunk {} does not match its data. {}", name, ScrubReport.MISMATCH_REMEDY);
       return false;

@@ -24,10 +24,10 @@ final class BackgroundReads {
     threads = new PerDiskExecutor(world, server + "-background", THREADS_PER_DISK, QUEUE_PER_DISK);
   }
 
-  /** Queues a read as {@link PerDiskExecutor#execute} does. */
-  void execute(long disk, Runnable read) {
+  /** Queues a read as {@link PerDiskExecutor#offer} does. */
+  boolean offer(long disk, Runnable read) {
     long queuedAtNs = world.nanoTime();
-    threads.execute(
+    return threads.offer(
         disk,
         () -> {
           awaitWindow(queuedAtNs);

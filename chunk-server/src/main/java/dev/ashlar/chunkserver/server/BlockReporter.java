@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.rebuild.BoundedWait;
+import dev.ashlar.chunkserver.scrub.ParityRepair.Leader;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -25,44 +26,24 @@ import org.slf4j.LoggerFactory;
  * unreferenced. Per-group digests go first, so that only differing groups are listed. A verdict
  * applies to the blocks as reported: a block that another lease or a rebuild has rewritten since is
  * kept. Used by one thread per disk.
+ *
+ * @param maxBlocks the maximum number of blocks in one report, exceeded only to complete the last
+ *     chunk
  */
-final class BlockReporter {
+record BlockReporter(String server, Leader master, TaskRunner tasks, World world, int maxBlocks) {
   private static final Logger LOG = LoggerFactory.getLogger(BlockReporter.class);
   private static final long DELETE_SECONDS = 60;
 
   /** The size of a deletion batch; the disk's other operations wait for it. */
   private static final int DELETE_BATCH = 500;
 
-  private final String server;
-  private final Master master;
-  private final TaskRunner tasks;
-  private final World world;
-  private final int maxBlocks;
-
-  /** Sends a request to the leader and waits for the reply. */
-  interface Master {
-    MasterReply call(MasterRequest request) throws AshlarException;
-  }
-
-  /**
-   * @param maxBlocks the maximum number of blocks in one report, exceeded only to complete the last
-   *     chunk
-   */
-  BlockReporter(String server, Master master, TaskRunner tasks, World world, int maxBlocks) {
-    this.world = world;
-    this.maxBlocks = maxBlocks;
-    this.server = server;
-    this.master = master;
-    this.tasks = tasks;
-  }
-
   /** Reports one disk. Blocks until the report is done. */
   void report(BlockStore store) throws AshlarException {
     long disk = store.diskId();
-    MasterReply reply = master.call(new MasterRequest.BlockDigests(server, disk, store.digests()));
-    if (!(reply instanceof MasterReply.ReportWanted wanted)) {
-      throw unexpected(reply);
-    }
+    MasterReply.ReportWanted wanted =
+        master.call(
+            new MasterRequest.BlockDigests(server, disk, store.digests()),
+            MasterReply.ReportWanted.class);
     for (long group : wanted.groups()) {
       report(store, group, wanted.number());
     }
@@ -74,22 +55,14 @@ final class BlockReporter {
     long from = 0;
     do {
       BlockStore.Part part = store.blocksOf(group, from, maxBlocks);
-      MasterReply reply =
+      MasterReply.Verdict verdict =
           master.call(
               new MasterRequest.BlockReport(
-                  server, store.diskId(), group, part.blocks(), number, from, part.next()));
-      if (!(reply instanceof MasterReply.Verdict verdict)) {
-        throw unexpected(reply);
-      }
+                  server, store.diskId(), group, part.blocks(), number, from, part.next()),
+              MasterReply.Verdict.class);
       drop(store, part.blocks(), verdict.delete(), rebuildSequence);
       from = part.next();
     } while (from != 0);
-  }
-
-  private static AshlarException unexpected(MasterReply reply) {
-    return new AshlarException(
-        ErrorCode.INTERNAL,
-        "The master answered a block report with " + reply.getClass().getSimpleName());
   }
 
   private void drop(

@@ -3,7 +3,6 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.scrub.ParityRepair;
 import dev.ashlar.chunkserver.scrub.ParityVerifier;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
-import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
@@ -11,6 +10,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RevocationFeed;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterReply;
@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
+import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -137,11 +138,8 @@ public final class ChunkServer implements AutoCloseable {
     try {
       // Bind the port first, so that a second server with the same settings fails before it touches
       // the disks.
-      ChunkServerEnvironment.Port rpc =
-          environment.listen(config.bind(), config.name(), this::handle);
-      closeOnShutdown(rpc);
-      port = rpc;
-      address = rpc.address();
+      port = closeOnShutdown(environment.listen(config.bind(), config.name(), this::handle));
+      address = port.address();
       if (config.advertise().isEmpty() && address.getAddress().isAnyLocalAddress()) {
         throw new IOException(
             "Chunk server "
@@ -149,13 +147,9 @@ public final class ChunkServer implements AutoCloseable {
                 + " listens on all addresses: set --advertise to the HOST:PORT that others should use");
       }
       warnIfNameIsLoopback();
-      ChunkServerEnvironment.Sender masters = environment.masters(config.name());
-      closeOnShutdown(masters);
-      ChunkServerEnvironment.Sender others = environment.servers(config.name());
-      closeOnShutdown(others);
-      ChunkServerEnvironment.Sender probes = environment.servers(config.name());
-      closeOnShutdown(probes);
-      prober = new PeerProber(probes);
+      RpcSender masters = closeOnShutdown(environment.masters(config.name()));
+      RpcSender others = closeOnShutdown(environment.servers(config.name()));
+      prober = new PeerProber(closeOnShutdown(environment.servers(config.name())));
       disks =
           DiskSet.open(
               config.name(), config.disks(), environment::inspect, environment::open, world);
@@ -241,11 +235,12 @@ public final class ChunkServer implements AutoCloseable {
     boolean stop() throws Exception;
   }
 
-  private void closeOnShutdown(AutoCloseable part) {
+  private <T extends AutoCloseable> T closeOnShutdown(T part) {
     parts.add(() -> {
       part.close();
       return true;
     });
+    return part;
   }
 
   /** Reports every later request to the observer. */
@@ -431,26 +426,20 @@ public final class ChunkServer implements AutoCloseable {
    * the block finds the damage again.
    */
   private void reportSuspectSource(BadBlock block) {
-    boolean taken =
-        tasks.submitMaintenance(
-            PerDiskExecutor.NO_DISK,
-            () -> {
-              try {
-                master()
-                    .call(new MasterRequest.ReportBad(block.block(), block.disk(), block.reason()));
-              } catch (AshlarException e) {
-                LOG.info(
-                    "Cannot report damaged block {} on disk {} to the leader: {}",
-                    block.block(),
-                    DiskName.id(block.disk()),
-                    e.getMessage());
-              }
-            });
-    if (!taken) {
-      LOG.info(
-          "Queue full: not reporting damaged block {} on disk {}",
-          block.block(),
-          DiskName.id(block.disk()));
+    var report = new MasterRequest.ReportBad(block.block(), block.disk(), block.reason());
+    String what = "report damaged block " + block.block() + " on disk " + DiskName.id(block.disk());
+    if (!tasks.submitMaintenance(
+        PerDiskExecutor.NO_DISK, () -> attempt(what, () -> master().call(report)))) {
+      LOG.info("Cannot {} now: the queue is full", what);
+    }
+  }
+
+  /** Runs work that is repeated later if it fails. */
+  private static void attempt(String what, Calls.Action<AshlarException> work) {
+    try {
+      work.run();
+    } catch (AshlarException e) {
+      LOG.info("Cannot {} now: {}", what, e.getMessage());
     }
   }
 
@@ -459,27 +448,23 @@ public final class ChunkServer implements AutoCloseable {
     if (suspects.size() >= MAX_SUSPECTS || !suspects.add(b)) {
       return;
     }
-    boolean taken =
-        tasks.submitMaintenance(
-            b.disk(),
-            () -> {
-              try {
-                for (BadBlock found : disks.serving(b.disk()).verify(List.of(b.block()))) {
-                  outbox.bad(found);
-                  disks.damaged(found);
-                }
-              } catch (AshlarException e) {
-                LOG.info(
-                    "{} on disk {} could not be checked: {}",
-                    b.block(),
-                    DiskName.id(b.disk()),
-                    e.getMessage());
-              } finally {
-                suspects.remove(b);
-              }
-            });
-    if (!taken) {
+    Runnable job =
+        () -> {
+          try {
+            attempt("check " + b.block() + " on disk " + DiskName.id(b.disk()), () -> verify(b));
+          } finally {
+            suspects.remove(b);
+          }
+        };
+    if (!tasks.submitMaintenance(b.disk(), job)) {
       suspects.remove(b);
+    }
+  }
+
+  private void verify(BlockReads.DiskBlock b) throws AshlarException {
+    for (BadBlock found : disks.serving(b.disk()).verify(List.of(b.block()))) {
+      outbox.bad(found);
+      disks.damaged(found);
     }
   }
 
@@ -492,18 +477,9 @@ public final class ChunkServer implements AutoCloseable {
   }
 
   private void report(long disk) {
+    String what = "send the block report of disk " + DiskName.id(disk);
     submitOnce(
-        reportingDisks,
-        disk,
-        () -> {
-          try {
-            BlockStore store = disks.serving(disk);
-            reporter.report(store);
-          } catch (AshlarException e) {
-            LOG.info(
-                "The block report of disk {} is postponed: {}", DiskName.id(disk), e.getMessage());
-          }
-        });
+        reportingDisks, disk, () -> attempt(what, () -> reporter.report(disks.serving(disk))));
   }
 
   /**

@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -357,14 +358,7 @@ final class DiskSet implements AutoCloseable {
    * is missing from both lists.
    */
   List<BlankDisk> blank() {
-    List<BlankDisk> paths = new ArrayList<>();
-    for (Opening opening : openings) {
-      BlankDisk path = opening.blank();
-      if (path != null) {
-        paths.add(path);
-      }
-    }
-    return paths;
+    return openings.stream().map(Opening::blank).filter(Objects::nonNull).toList();
   }
 
   /**
@@ -513,9 +507,7 @@ final class DiskSet implements AutoCloseable {
   List<DiskReport> allReports() {
     List<DiskReport> reports = new ArrayList<>();
     openings.forEach(o -> reports.add(o.report()));
-    for (ServedDisk d : disks) {
-      reports.add(d.report());
-    }
+    disks.forEach(d -> reports.add(d.report()));
     return reports;
   }
 

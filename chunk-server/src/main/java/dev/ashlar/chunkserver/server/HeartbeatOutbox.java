@@ -3,7 +3,6 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.TaskResult;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -72,14 +71,7 @@ final class HeartbeatOutbox {
   }
 
   private static <V> List<V> first(Map<?, V> map) {
-    List<V> batch = new ArrayList<>(Math.min(BATCH, map.size()));
-    for (V v : map.values()) {
-      if (batch.size() == BATCH) {
-        break;
-      }
-      batch.add(v);
-    }
-    return batch;
+    return map.values().stream().limit(BATCH).toList();
   }
 
   /** Removes a batch that the master has acknowledged. Returns whether entries remain. */

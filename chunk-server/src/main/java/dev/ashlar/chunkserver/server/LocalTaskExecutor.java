@@ -96,12 +96,9 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
       throws AshlarException {
     try {
       for (RebuildPlan other : plan.alternatives()) {
-        try {
-          return run(other);
-        } catch (AshlarException e) {
-          if (e.code() != ErrorCode.CORRUPT) {
-            throw e;
-          }
+        Long bytes = Calls.orNull(() -> run(other), ErrorCode.CORRUPT);
+        if (bytes != null) {
+          return bytes;
         }
       }
       throw failure;

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.scrub.ParityRepair.Leader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -23,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * server keeps serving without a leader. Runs its own thread; {@link #requestHeartbeat} and {@link
  * #call} are thread-safe.
  */
-final class MasterLink implements AutoCloseable, BlockReporter.Master {
+final class MasterLink implements AutoCloseable, Leader {
   private static final Logger LOG = LoggerFactory.getLogger(MasterLink.class);
 
   private static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(3);
@@ -128,17 +129,12 @@ final class MasterLink implements AutoCloseable, BlockReporter.Master {
       String master = finder.current();
       try {
         MasterRequest.Heartbeat sent = heartbeat.apply(batch);
-        MasterReply reply =
-            messageOf(
-                master,
-                n == 0
-                    ? failover.call(master, sent, HEARTBEAT_TIMEOUT)
-                    : client.call(world, master, sent, HEARTBEAT_TIMEOUT));
-        if (!(reply instanceof MasterReply.Orders o)) {
-          throw new AshlarException(
-              ErrorCode.INTERNAL,
-              "The master answered a heartbeat with " + reply.getClass().getSimpleName());
-        }
+        Leader candidate =
+            n == 0
+                ? request -> messageOf(master, failover.call(master, request, HEARTBEAT_TIMEOUT))
+                : request ->
+                    messageOf(master, client.call(world, master, request, HEARTBEAT_TIMEOUT));
+        MasterReply.Orders o = candidate.call(sent, MasterReply.Orders.class);
         finder.answered(o.masters());
         if (!master.equals(leader)) {
           LOG.info("{} connected to the leader at {}", server, master);

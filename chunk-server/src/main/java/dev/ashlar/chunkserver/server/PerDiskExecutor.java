@@ -7,7 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.Predicate;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 
 /**
  * One thread pool per disk for work that may block on I/O, so that a hung disk delays no other.
@@ -16,6 +17,8 @@ import java.util.function.Predicate;
 final class PerDiskExecutor {
   /** A pseudo disk id for work that touches no disk. */
   static final long NO_DISK = 0;
+
+  private static final long STOP_SECONDS = 10;
 
   private final World world;
   private final String name;
@@ -39,10 +42,15 @@ final class PerDiskExecutor {
    * Queues a job behind the earlier jobs of the same disk. Does not block.
    *
    * @param disk must be a disk of this server, because its pool is never removed
-   * @throws RejectedExecutionException if the queue is full or the executor is shut down
+   * @return false if the queue is full or the executor is shut down
    */
-  void execute(long disk, Runnable job) {
-    pool(disk).execute(job);
+  boolean offer(long disk, Runnable job) {
+    try {
+      pool(disk).execute(job);
+      return true;
+    } catch (RejectedExecutionException | OutOfMemoryError e) { // OOM: no native thread
+      return false;
+    }
   }
 
   private synchronized ExecutorService pool(long disk) {
@@ -53,17 +61,21 @@ final class PerDiskExecutor {
         disk, d -> world.pool(name + "-" + DiskName.id(d), threads, waiting));
   }
 
-  /** Shuts down every pool with {@link ExecutorShutdown#stop}. */
+  /**
+   * Discards queued jobs and waits a limited time for running ones. It does not interrupt them,
+   * because an interrupt closes file channels that other readers share. Returns whether all threads
+   * have ended.
+   */
   boolean stop() {
-    return shutDownPools(ExecutorShutdown::stop);
+    return shutDown(true);
   }
 
-  /** Shuts down every pool with {@link ExecutorShutdown#finish}. */
+  /** As {@link #stop}, but the queued jobs still run. */
   boolean finish() {
-    return shutDownPools(ExecutorShutdown::finish);
+    return shutDown(false);
   }
 
-  private boolean shutDownPools(Predicate<ExecutorService> shutdown) {
+  private boolean shutDown(boolean discardQueued) {
     List<ExecutorService> all;
     synchronized (this) {
       ended = true;
@@ -71,7 +83,16 @@ final class PerDiskExecutor {
     }
     boolean done = true;
     for (ExecutorService pool : all) {
-      done &= shutdown.test(pool);
+      pool.shutdown();
+      if (discardQueued && pool instanceof ThreadPoolExecutor executor) {
+        executor.getQueue().clear();
+      }
+      try {
+        done &= pool.awaitTermination(STOP_SECONDS, TimeUnit.SECONDS);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        done &= pool.isTerminated();
+      }
     }
     return done;
   }

@@ -30,28 +30,10 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The production environment: real sockets, file systems and clocks. */
-final class RealChunkServerEnvironment implements ChunkServerEnvironment {
-  private final @Nullable Credentials credentials;
-
-  private final boolean requiresEncryption;
-
+record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean requiresEncryption)
+    implements ChunkServerEnvironment {
   RealChunkServerEnvironment() {
     this(null, false);
-  }
-
-  RealChunkServerEnvironment(@Nullable Credentials credentials, boolean requiresEncryption) {
-    this.credentials = credentials;
-    this.requiresEncryption = requiresEncryption;
-  }
-
-  @Override
-  public boolean requiresEncryption() {
-    return requiresEncryption;
-  }
-
-  @Override
-  public @Nullable Credentials credentials() {
-    return credentials;
   }
 
   @Override

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.AuditLog;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.RateLimitedLog;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
@@ -11,8 +12,6 @@ import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -52,51 +51,41 @@ final class RequestRunner {
     backgroundReads = new BackgroundReads(server, window, world);
   }
 
-  /** A request handler that reads an index. */
-  interface Lookup {
-    void run() throws AshlarException;
-  }
-
   /**
    * Rejects a disk that is out of service before queueing, because its threads may be stuck
    * forever.
    */
-  void lookUp(RpcRequest request, long disk, Lookup job) throws AshlarException {
+  void lookUp(RpcRequest request, long disk, Calls.Action<AshlarException> job)
+      throws AshlarException {
     var _ = disks.inService(disk);
     run(request, disk, job);
   }
 
-  void run(RpcRequest request, long disk, Lookup job) {
-    BiConsumer<Long, Runnable> threads =
+  void run(RpcRequest request, long disk, Calls.Action<AshlarException> job) {
+    Runnable task =
+        () -> {
+          try {
+            job.run();
+          } catch (AshlarException | RuntimeException e) {
+            fail(request, e);
+          }
+        };
+    boolean queued =
         switch (request.message()) {
           case ChunkRequest.ReadBlock read when BlockReads.isBackground(read) ->
-              backgroundReads::execute;
-          case ChunkRequest.ReadBlock _, ChunkRequest.ReadBlocks _ -> this::executeClientRead;
-          case ChunkRequest.FoldJournal _ -> folds::execute;
-          default -> lookups::execute;
+              backgroundReads.offer(disk, task);
+          case ChunkRequest.ReadBlock _, ChunkRequest.ReadBlocks _ -> offerClientRead(disk, task);
+          case ChunkRequest.FoldJournal _ -> folds.offer(disk, task);
+          default -> lookups.offer(disk, task);
         };
-    try {
-      threads.accept(
-          disk,
-          () -> {
-            try {
-              job.run();
-            } catch (AshlarException e) {
-              fail(request, e);
-            } catch (RuntimeException e) {
-              LOG.error("{}: internal error while handling {}", server, request.message(), e);
-              request.fail(
-                  ErrorCode.INTERNAL, "Internal error in chunk server " + server + ": " + e);
-            }
-          });
-    } catch (RejectedExecutionException | OutOfMemoryError e) { // OOM: no native thread
+    if (!queued) {
       request.fail(ErrorCode.RETRY, "Chunk server " + server + " has too many requests waiting");
     }
   }
 
-  private void executeClientRead(long disk, Runnable read) {
+  private boolean offerClientRead(long disk, Runnable read) {
     Runnable endWait = load.beginWait();
-    lookups.execute(
+    return lookups.offer(
         disk,
         () -> {
           read.run();
@@ -136,7 +125,7 @@ final class RequestRunner {
       }
       request.fail(e);
     } else {
-      LOG.error("{}: internal error", server, cause);
+      LOG.error("{}: internal error while handling {}", server, request.message(), cause);
       request.fail(ErrorCode.INTERNAL, "Internal error in chunk server " + server + ": " + cause);
     }
   }

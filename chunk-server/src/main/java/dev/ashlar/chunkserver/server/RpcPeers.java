@@ -16,19 +16,12 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
-/** Reads blocks from other chunk servers over RPC, with a timeout on every request. Thread-safe. */
-final class RpcPeers implements Peers {
-  private final RpcSender client;
-  private final Duration limit;
-
-  /**
-   * @param client a sender for chunk servers, closed by the caller
-   */
-  RpcPeers(RpcSender client, Duration limit) {
-    this.client = client;
-    this.limit = limit;
-  }
-
+/**
+ * Reads blocks from other chunk servers over RPC, with a timeout on every request. Thread-safe.
+ *
+ * @param client a sender for chunk servers, closed by the caller
+ */
+record RpcPeers(RpcSender client, Duration limit) implements Peers {
   @Override
   public CompletableFuture<BlockInfo> stat(BlockPlace place, BlockKey block, BlockToken token) {
     return client

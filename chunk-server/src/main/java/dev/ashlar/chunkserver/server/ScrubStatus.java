@@ -7,7 +7,9 @@ import dev.ashlar.protocol.message.ScrubReport;
  */
 final class ScrubStatus {
   private long request;
-  private ScrubReport report =
+  private ScrubReport.Pass checksums = ScrubReport.Pass.UNKNOWN;
+  private long damagedBlocks;
+  private ScrubReport parity =
       new ScrubReport(ScrubReport.Pass.UNKNOWN, ScrubReport.Pass.UNKNOWN, 0, 0, new long[0]);
 
   synchronized void request(long number) {
@@ -18,27 +20,21 @@ final class ScrubStatus {
     return request;
   }
 
-  synchronized void checksums(ScrubReport.Pass pass, long damagedBlocks) {
-    report =
-        new ScrubReport(
-            pass,
-            report.parity(),
-            damagedBlocks,
-            report.skippedChunks(),
-            report.mismatchedChunks());
+  synchronized void checksums(ScrubReport.Pass pass, long damaged) {
+    checksums = pass;
+    damagedBlocks = damaged;
   }
 
   synchronized void parity(ScrubReport from) {
-    report =
-        new ScrubReport(
-            report.checksums(),
-            from.parity(),
-            report.damagedBlocks(),
-            from.skippedChunks(),
-            from.mismatchedChunks());
+    parity = from;
   }
 
   synchronized ScrubReport report() {
-    return report;
+    return new ScrubReport(
+        checksums,
+        parity.parity(),
+        damagedBlocks,
+        parity.skippedChunks(),
+        parity.mismatchedChunks());
   }
 }

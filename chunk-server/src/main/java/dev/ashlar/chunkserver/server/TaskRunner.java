@@ -5,6 +5,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.TaskResult;
 import java.util.ArrayList;
@@ -14,10 +15,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,15 +61,7 @@ final class TaskRunner {
   private final PerDiskExecutor maintenance;
   private final World world;
   private final Set<Long> knownTasks = new HashSet<>();
-  private final Map<Target, Long> recent =
-      new LinkedHashMap<>() {
-        private static final long serialVersionUID = 1L;
-
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Target, Long> eldest) {
-          return size() > RECENT;
-        }
-      };
+  private final SequencedMap<Target, Long> recent = new LinkedHashMap<>();
   private final Map<Target, List<Long>> targets = new HashMap<>();
 
   /** Blocks that are being deleted. A rebuild must not count them as present. */
@@ -108,11 +100,6 @@ final class TaskRunner {
    * @param running the target disk of each running rebuild
    */
   private record Lane(int limit, PerDiskExecutor threads, List<Long> running) {}
-
-  /** A job that returns the bytes processed. */
-  private interface Job {
-    long run() throws AshlarException;
-  }
 
   /**
    * @param slots the number of concurrent rebuilds, not counting those on hung disks
@@ -181,8 +168,10 @@ final class TaskRunner {
     Lane lane = work.blockBytes(task) <= SMALL_BLOCK_BYTES ? small : large;
     synchronized (this) {
       current = lane;
-      recent.remove(target);
-      recent.put(target, ++rebuildSequence);
+      recent.putLast(target, ++rebuildSequence);
+      if (recent.size() > RECENT) {
+        recent.pollFirstEntry();
+      }
       List<Long> running = targets.get(target);
       if (running != null) {
         running.add(task.id());
@@ -190,14 +179,14 @@ final class TaskRunner {
       }
       targets.put(target, new ArrayList<>(List.of(task.id())));
     }
-    run(
-        job -> lane.threads.execute(task.disk(), job),
-        () -> {
-          Outcome ended =
-              isBeingDeleted(target) ? Outcome.BEING_DELETED : attempt(() -> inSlot(lane, task));
-          finish(target, ended);
-        },
-        () -> finish(target, Outcome.BUSY));
+    Runnable job =
+        () ->
+            finish(
+                target,
+                isBeingDeleted(target) ? Outcome.BEING_DELETED : attempt(() -> inSlot(lane, task)));
+    if (!lane.threads.offer(task.disk(), job)) {
+      finish(target, Outcome.BUSY);
+    }
   }
 
   private long inSlot(Lane lane, Task.Rebuild task) throws AshlarException {
@@ -291,9 +280,7 @@ final class TaskRunner {
    * @param disk the disk that the job uses, or {@link PerDiskExecutor#NO_DISK}
    */
   boolean submitMaintenance(long disk, Runnable job) {
-    boolean[] taken = {true};
-    run(j -> maintenance.execute(disk, j), job, () -> taken[0] = false);
-    return taken[0];
+    return maintenance.offer(disk, job);
   }
 
   private record Outcome(String outcome, long bytes) {
@@ -302,18 +289,9 @@ final class TaskRunner {
         new Outcome("RETRY: An old copy of the block is being deleted", 0);
   }
 
-  private void submitMaintenance(long disk, long id, Job job) {
-    run(
-        j -> maintenance.execute(disk, j),
-        () -> reportResult(List.of(id), attempt(job)),
-        () -> reportResult(List.of(id), Outcome.BUSY));
-  }
-
-  private static void run(Executor pool, Runnable job, Runnable refused) {
-    try {
-      pool.execute(job);
-    } catch (RejectedExecutionException | OutOfMemoryError e) { // OOM: no native thread
-      refused.run();
+  private void submitMaintenance(long disk, long id, Calls.Call<Long, AshlarException> job) {
+    if (!maintenance.offer(disk, () -> reportResult(List.of(id), attempt(job)))) {
+      reportResult(List.of(id), Outcome.BUSY);
     }
   }
 
@@ -321,7 +299,7 @@ final class TaskRunner {
    * Turns every failure into a result, even lack of memory, so that the block and the slot are
    * released.
    */
-  private static Outcome attempt(Job job) {
+  private static Outcome attempt(Calls.Call<Long, AshlarException> job) {
     try {
       return new Outcome("", job.run());
     } catch (AshlarException e) {

@@ -173,7 +173,9 @@ final class TokenVerifier {
     final Map<Integer, TokenSigner> signers = new HashMap<>();
     private final List<TokenKey> keys;
     private final int newest;
-    private final Map<CacheKey, Boolean> verified = new ConcurrentHashMap<>();
+
+    /** By the first bytes of the signature, which are as good as random. */
+    private final Map<Long, BlockToken> verified = new ConcurrentHashMap<>();
 
     KeyRing(List<TokenKey> keys) {
       this.keys = List.copyOf(keys);
@@ -215,8 +217,8 @@ final class TokenVerifier {
       if (ranged ? t.mac().length <= 32 : t.mac().length != 32) {
         throw refused("the signature has " + t.mac().length + " bytes");
       }
-      CacheKey key = CacheKey.of(t);
-      if (verified.containsKey(key)) {
+      Long key = ByteBuffer.wrap(t.mac()).getLong();
+      if (sameToken(t, verified.get(key))) {
         return signer;
       }
       boolean good;
@@ -230,51 +232,22 @@ final class TokenVerifier {
         verified.clear();
       }
       if (!ranged) { // a grant can be large
-        verified.put(key, true);
+        verified.put(key, t);
       }
       return signer;
     }
   }
 
-  /** A cache key: a token whose signature is compared by value. */
-  private record CacheKey(
-      long chunk,
-      long version,
-      int rights,
-      long epoch,
-      long group,
-      long expiresMs,
-      int keyId,
-      ByteBuffer mac) {
-    static CacheKey of(BlockToken t) {
-      return new CacheKey(
-          t.chunk(),
-          t.version(),
-          t.rights(),
-          t.epoch(),
-          t.group(),
-          t.expiresMs(),
-          t.keyId(),
-          ByteBuffer.wrap(t.mac()));
-    }
-
-    /** Written by hand, because a record's generated method is slow without the C2 compiler. */
-    @Override
-    public boolean equals(@Nullable Object other) {
-      return other instanceof CacheKey s
-          && chunk == s.chunk
-          && version == s.version
-          && rights == s.rights
-          && epoch == s.epoch
-          && group == s.group
-          && expiresMs == s.expiresMs
-          && keyId == s.keyId
-          && mac.equals(s.mac);
-    }
-
-    @Override
-    public int hashCode() {
-      return mac.getInt(0); // a signature is as good as random
-    }
+  /** Compares the signatures by value, unlike the record's own method. */
+  private static boolean sameToken(BlockToken a, @Nullable BlockToken b) {
+    return b != null
+        && a.chunk() == b.chunk()
+        && a.version() == b.version()
+        && a.rights() == b.rights()
+        && a.epoch() == b.epoch()
+        && a.group() == b.group()
+        && a.expiresMs() == b.expiresMs()
+        && a.keyId() == b.keyId()
+        && Arrays.equals(a.mac(), b.mac());
   }
 }

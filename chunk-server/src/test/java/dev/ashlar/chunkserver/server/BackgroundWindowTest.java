@@ -96,7 +96,7 @@ class BackgroundWindowTest {
     BackgroundReads reads = new BackgroundReads("test", window, manualTime);
     CompletableFuture<Long> startedMs = new CompletableFuture<>();
     load.recordRequest(8 * MIB);
-    reads.execute(1, () -> startedMs.complete(nowMs));
+    assertTrue(reads.offer(1, () -> startedMs.complete(nowMs)));
     assertEquals(11_000, startedMs.get(30, TimeUnit.SECONDS));
     assertTrue(reads.stop());
   }

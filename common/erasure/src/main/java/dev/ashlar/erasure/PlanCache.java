@@ -3,7 +3,6 @@ package dev.ashlar.erasure;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 
 /**
@@ -13,8 +12,6 @@ import java.util.function.Function;
 final class PlanCache {
   /** Fits all 84 three-shard losses of rs-6-3, and the usual losses of wider codes. */
   static final int CAPACITY = 256;
-
-  private final ReentrantLock lock = new ReentrantLock();
 
   private final Map<Pattern, Plan> plans =
       new LinkedHashMap<>(16, 0.75f, true) {
@@ -28,31 +25,20 @@ final class PlanCache {
 
   /** The plan for {@code pattern}; two threads that miss at once both solve it. */
   Plan get(Pattern pattern, Function<Pattern, Plan> solve) {
-    lock.lock();
-    try {
+    synchronized (this) {
       Plan plan = plans.get(pattern);
       if (plan != null) {
         return plan;
       }
-    } finally {
-      lock.unlock();
     }
     Plan solved = solve.apply(pattern);
-    lock.lock();
-    try {
+    synchronized (this) {
       Plan first = plans.putIfAbsent(pattern, solved);
       return first == null ? solved : first;
-    } finally {
-      lock.unlock();
     }
   }
 
-  List<Plan> all() {
-    lock.lock();
-    try {
-      return List.copyOf(plans.values());
-    } finally {
-      lock.unlock();
-    }
+  synchronized List<Plan> all() {
+    return List.copyOf(plans.values());
   }
 }

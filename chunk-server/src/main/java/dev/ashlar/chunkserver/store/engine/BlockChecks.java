@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.store.engine;
 
 import dev.ashlar.chunkserver.store.BlockWrite;
+import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
@@ -43,10 +44,7 @@ final class BlockChecks {
   /** Validates a write and its checksums against the payload. Returns the payload's length. */
   static int payload(BlockWrite w, ByteBuffer... payload) throws AshlarException {
     key(w.block(), w.epoch(), w.base(), w.keep());
-    long bytes = 0;
-    for (ByteBuffer part : payload) {
-      bytes += part.remaining();
-    }
+    long bytes = SegmentFile.remaining(payload);
     if (w.offset() % SLICE != 0
         || w.offset() < w.keep()
         || w.offset() > BlockLayout.BLOCK_BYTES

@@ -33,7 +33,7 @@ final class BlockMover {
   /**
    * @param offset the position of the bytes in the block
    */
-  private record Piece(BlockKey key, long group, long epoch, int offset, int length, int[] crcs) {}
+  private record Piece(BlockRow row, int offset, int length) {}
 
   BlockMover(StoreState state, StoreWriter writer) {
     this.state = state;
@@ -50,12 +50,8 @@ final class BlockMover {
     List<BlockRow> rows = state.index.versions(state.index.pending(), chunk, index);
     List<StagedBlock> staged = List.copyOf(state.stagedVersions(any));
     Map<Long, Piece> pieces = new HashMap<>();
-    for (BlockRow row : rows) {
-      collect(pieces, leaving, row.key(), row.group(), row.epoch(), row.extents(), row.crcs());
-    }
-    for (StagedBlock s : staged) {
-      collect(pieces, leaving, s.key, s.group, s.epoch, s.extents(), s.crcs());
-    }
+    rows.forEach(row -> collect(pieces, leaving, row));
+    staged.forEach(s -> collect(pieces, leaving, s.row()));
     if (pieces.isEmpty()) {
       return 0;
     }
@@ -87,30 +83,14 @@ final class BlockMover {
     return copied;
   }
 
-  private static void collect(
-      Map<Long, Piece> pieces,
-      int leaving,
-      BlockKey key,
-      long group,
-      long epoch,
-      List<Extent> extents,
-      int[] crcs) {
+  private static void collect(Map<Long, Piece> pieces, int leaving, BlockRow row) {
     int offset = 0;
-    for (Extent e : extents) {
+    for (Extent e : row.extents()) {
       if (LogAddress.segment(e.address()) == leaving) {
-        Piece existing = pieces.get(e.address());
-        if (existing == null || existing.length() < e.length()) {
-          int first = offset / BlockLayout.SLICE_BYTES;
-          pieces.put(
-              e.address(),
-              new Piece(
-                  key,
-                  group,
-                  epoch,
-                  offset,
-                  e.length(),
-                  Arrays.copyOfRange(crcs, first, first + BlockLayout.slices(e.length()))));
-        }
+        pieces.merge(
+            e.address(),
+            new Piece(row, offset, e.length()),
+            (known, piece) -> known.length < piece.length ? piece : known);
       }
       offset += e.length();
     }
@@ -118,32 +98,27 @@ final class BlockMover {
 
   private void copy(long address, Piece piece, List<Extent> copies, List<Extent> touched)
       throws IOException {
+    BlockRow row = piece.row();
     for (int done = 0; done < piece.length(); done += BUFFER) {
       int bytes = Math.min(BUFFER, piece.length() - done);
-      read(address + done, bytes, piece);
-      int first = done / BlockLayout.SLICE_BYTES;
-      int[] crcs = Arrays.copyOfRange(piece.crcs(), first, first + BlockLayout.slices(bytes));
+      int offset = piece.offset() + done;
+      read(address + done, bytes, row.key());
+      int first = offset / BlockLayout.SLICE_BYTES;
+      int[] crcs = Arrays.copyOfRange(row.crcs(), first, first + BlockLayout.slices(bytes));
       if (!Arrays.equals(Checksums.slices(buffer), crcs)) {
         // Copy the bytes with the writer's checksums anyway, so that readers still detect the
         // damage.
-        state.bad(
-            piece.key(), "bytes at " + (piece.offset() + done) + " do not match their checksums");
+        state.bad(row.key(), "bytes at " + offset + " do not match their checksums");
       }
       long to =
           writer.appender.appendData(
-              piece.key(),
-              piece.epoch(),
-              piece.group(),
-              piece.offset() + (long) done,
-              crcs,
-              bytes,
-              buffer);
+              row.key(), row.epoch(), row.group(), offset, crcs, bytes, buffer);
       copies.add(new Extent(to, bytes));
       touched.add(copies.getLast());
     }
   }
 
-  private void read(long address, int bytes, Piece piece) throws IOException {
+  private void read(long address, int bytes, BlockKey key) throws IOException {
     Segment segment = state.log.segment(LogAddress.segment(address));
     try {
       if (segment != null
@@ -155,19 +130,19 @@ final class BlockMover {
     } catch (AshlarException e) {
       throw e; // out of descriptors: not a sign of damage
     } catch (IOException e) {
-      state.bad(piece.key(), "its bytes cannot be read: " + e.getMessage());
+      state.bad(key, "its bytes cannot be read: " + e.getMessage());
       throw new UnreadableException(
           "Bytes of "
-              + piece.key()
+              + key
               + " at "
               + LogAddress.text(address)
               + " cannot be read: "
               + e.getMessage(),
           e);
     }
-    state.bad(piece.key(), "its bytes at " + LogAddress.text(address) + " are missing");
+    state.bad(key, "its bytes at " + LogAddress.text(address) + " are missing");
     throw new UnreadableException(
-        "Bytes of " + piece.key() + " at " + LogAddress.text(address) + " are missing", null);
+        "Bytes of " + key + " at " + LogAddress.text(address) + " are missing", null);
   }
 
   /** Replaces each moved extent with the prefix of its copies that has the same length. */

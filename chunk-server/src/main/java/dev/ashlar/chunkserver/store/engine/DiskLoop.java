@@ -3,14 +3,11 @@ package dev.ashlar.chunkserver.store.engine;
 import dev.ashlar.chunkserver.store.engine.DiskQueue.Operation;
 import dev.ashlar.chunkserver.store.engine.DiskQueue.Outcome;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The main loop of a disk's writer thread. It takes a batch of queued operations, runs them, syncs
@@ -22,8 +19,6 @@ import org.slf4j.LoggerFactory;
  * by then.
  */
 final class DiskLoop implements Runnable {
-  private static final Logger LOG = LoggerFactory.getLogger(DiskLoop.class);
-
   private static final long IDLE_MILLIS = 500;
 
   /** The wait when the disk is idle and no background work is pending. */
@@ -97,15 +92,13 @@ final class DiskLoop implements Runnable {
       }
       requireOpen();
       writer.sync();
-      mark();
+      writer.mark();
       writer.sync();
     } catch (InterruptedException | IOException | RuntimeException | Error e) {
       AshlarException closed = queue.closed();
       AshlarException reason = closed == null ? fail.apply(e) : closed;
       urgent.forEach(o -> o.answer().completeExceptionally(reason));
-      for (Operation<?> o : batch) {
-        o.answer().completeExceptionally(reason);
-      }
+      batch.forEach(o -> o.answer().completeExceptionally(reason));
     } finally {
       busy = false;
       state.index.rollback();
@@ -173,7 +166,7 @@ final class DiskLoop implements Runnable {
         writer.sync();
       }
       if (idle && !busy) {
-        mark();
+        writer.mark();
         busy = verified && punchRate.idleNs() >= SPARES_IDLE_NS && writer.prepareSegments();
       }
     }
@@ -188,17 +181,6 @@ final class DiskLoop implements Runnable {
     if (state.checkpointer.due(world.nanoTime(), !isUnused())) {
       writer.sync();
       state.checkpointer.checkpoint();
-    }
-  }
-
-  private void mark() throws IOException {
-    try {
-      writer.mark();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NO_SPACE) {
-        throw e;
-      }
-      LOG.debug("No space for a sync mark", e);
     }
   }
 }

@@ -9,7 +9,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,7 +47,6 @@ final class DiskQueue {
   private static final int MAX_BATCH = 1024;
   private static final int MAX_URGENT = 256;
 
-  private final ReentrantLock lock = new ReentrantLock();
   private final World world;
   private final World.Signal filled;
   private final ArrayDeque<Operation<?>> waiting = new ArrayDeque<>();
@@ -76,35 +74,22 @@ final class DiskQueue {
   }
 
   /** Takes the urgent operations, without waiting. */
-  List<Operation<?>> takeUrgent() {
-    lock.lock();
-    try {
-      List<Operation<?>> taken = List.copyOf(urgent);
-      urgent.clear();
-      return taken;
-    } finally {
-      lock.unlock();
-    }
+  synchronized List<Operation<?>> takeUrgent() {
+    List<Operation<?>> taken = List.copyOf(urgent);
+    urgent.clear();
+    return taken;
   }
 
-  private <T> CompletableFuture<T> submit(
+  private synchronized <T> CompletableFuture<T> submit(
       Work<T> work, long size, boolean durable, boolean isUrgent) {
-    CompletableFuture<T> answer = new CompletableFuture<>();
-    AshlarException refusal;
-    lock.lock();
-    try {
-      refusal = refusal(size, isUrgent);
-      if (refusal == null) {
-        bytes += size;
-        (isUrgent ? urgent : waiting).add(new Operation<>(work, answer, size, durable));
-        filled.raise();
-      }
-    } finally {
-      lock.unlock();
-    }
+    AshlarException refusal = refusal(size, isUrgent);
     if (refusal != null) {
-      answer.completeExceptionally(refusal);
+      return CompletableFuture.failedFuture(refusal);
     }
+    CompletableFuture<T> answer = new CompletableFuture<>();
+    bytes += size;
+    (isUrgent ? urgent : waiting).add(new Operation<>(work, answer, size, durable));
+    filled.raise();
     return answer;
   }
 
@@ -141,89 +126,52 @@ final class DiskQueue {
         left = untilNs - world.nanoTime()) {
       var _ = filled.await(left); // the signal may be left over from an earlier batch
     }
-    lock.lockInterruptibly();
-    try {
+    synchronized (this) {
       List<Operation<?>> batch = new ArrayList<>();
       while (!waiting.isEmpty() && batch.size() < MAX_BATCH) {
         batch.add(waiting.remove());
       }
       return batch;
-    } finally {
-      lock.unlock();
     }
   }
 
-  private boolean idle() {
-    lock.lock();
-    try {
-      return waiting.isEmpty() && urgent.isEmpty() && !ended && closed == null;
-    } finally {
-      lock.unlock();
-    }
+  private synchronized boolean idle() {
+    return waiting.isEmpty() && urgent.isEmpty() && !ended && closed == null;
   }
 
   /** Releases the operations' queue capacity, and then completes their futures. */
   void answer(List<Outcome> outcomes) {
-    long sum = 0;
-    for (Outcome o : outcomes) {
-      sum += o.bytes();
+    synchronized (this) {
+      outcomes.forEach(o -> bytes -= o.bytes());
     }
-    lock.lock();
-    try {
-      bytes -= sum;
-    } finally {
-      lock.unlock();
-    }
-    for (Outcome o : outcomes) {
-      o.answer().run();
-    }
+    outcomes.forEach(o -> o.answer().run());
   }
 
   /** Rejects new operations. The queued ones still run. */
-  void end() {
-    lock.lock();
-    try {
-      ended = true;
-      filled.raise();
-    } finally {
-      lock.unlock();
-    }
+  synchronized void end() {
+    ended = true;
+    filled.raise();
   }
 
-  boolean finished() {
-    lock.lock();
-    try {
-      return ended && waiting.isEmpty() && urgent.isEmpty();
-    } finally {
-      lock.unlock();
-    }
+  synchronized boolean finished() {
+    return ended && waiting.isEmpty() && urgent.isEmpty();
   }
 
   /** The reason for closing, or null if the queue is open. */
-  @Nullable AshlarException closed() {
-    lock.lock();
-    try {
-      return closed;
-    } finally {
-      lock.unlock();
-    }
+  synchronized @Nullable AshlarException closed() {
+    return closed;
   }
 
   /** Fails all queued and future operations with this reason. */
   void close(AshlarException reason) {
     List<Operation<?>> left;
-    lock.lock();
-    try {
+    synchronized (this) {
       closed = reason;
       left = new ArrayList<>(waiting);
       left.addAll(takeUrgent());
       waiting.clear();
       filled.raise();
-    } finally {
-      lock.unlock();
     }
-    for (Operation<?> o : left) {
-      o.answer().completeExceptionally(reason);
-    }
+    left.forEach(o -> o.answer().completeExceptionally(reason));
   }
 }

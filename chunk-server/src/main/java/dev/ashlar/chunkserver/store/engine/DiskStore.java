@@ -12,6 +12,7 @@ import dev.ashlar.chunkserver.store.index.IndexException;
 import dev.ashlar.chunkserver.store.io.DiskIo;
 import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.chunkserver.store.io.RealDiskIo;
+import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.LogAddress;
 import dev.ashlar.protocol.AshlarException;
@@ -21,6 +22,7 @@ import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
@@ -37,7 +39,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -61,11 +62,11 @@ public final class DiskStore implements BlockStore {
   private final DiskOptions options;
   private final DiskQueue queue;
   private final JournalStore journals;
-  private final World world;
+
   private final DiskLoop loop;
   private final Mount mount;
   private volatile byte[] stamp;
-  private @Nullable WorkerThread thread;
+  private final WorkerThread thread;
   private volatile @Nullable AshlarException failure;
   private final AtomicBoolean closed = new AtomicBoolean();
 
@@ -77,7 +78,7 @@ public final class DiskStore implements BlockStore {
       DiskOptions options,
       World world)
       throws IOException {
-    this.world = world;
+
     this.mount = directory.mount();
     this.stamp = directory.readStamp();
     this.directory = directory;
@@ -89,10 +90,7 @@ public final class DiskStore implements BlockStore {
     this.queue = new DiskQueue(world, options.queueBytes(), options.queueOperations());
     this.journals = new DiskJournals(queue, state);
     this.loop = new DiskLoop(this::fail, queue, state, writer, world);
-  }
-
-  private void start() {
-    thread = new WorkerThread(world, "disk-" + directory.path().getFileName()).start(loop::run);
+    this.thread = new WorkerThread(world, "disk-" + directory.path().getFileName());
   }
 
   /**
@@ -114,7 +112,7 @@ public final class DiskStore implements BlockStore {
       throws IOException {
     try {
       DiskStore store = recovered(directory, options, world);
-      store.start();
+      store.thread.start(store.loop::run);
       return store;
     } catch (IOException e) {
       directory.close();
@@ -216,12 +214,12 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public CompletableFuture<Long> write(BlockWrite write, ByteBuffer... payload) {
-    return queue.submit(c -> c.write(write, payload), bytes(payload), false);
+    return queue.submit(c -> c.write(write, payload), SegmentFile.remaining(payload), false);
   }
 
   @Override
   public CompletableFuture<Sealed> writeAndSeal(BlockWrite write, ByteBuffer... payload) {
-    long bytes = bytes(payload);
+    long bytes = SegmentFile.remaining(payload);
     return queue.submit(
         c -> {
           c.write(write, payload);
@@ -245,34 +243,22 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public CompletableFuture<Sealed> replace(BlockWrite write, ByteBuffer... payload) {
-    return queue.submit(c -> c.replace(write, payload), bytes(payload), true);
+    return queue.submit(c -> c.replace(write, payload), SegmentFile.remaining(payload), true);
   }
 
   @Override
   public CompletableFuture<Void> delete(List<BlockKey> blocks) {
     List<BlockKey> keys = List.copyOf(blocks);
-    return queue
-        .submit(
-            c -> {
-              c.delete(keys);
-              return true;
-            },
-            0,
-            true)
-        .thenAccept(done -> {});
+    return change(() -> writer.delete(keys), true);
   }
 
   @Override
   public CompletableFuture<Void> unstage(BlockKey block) {
-    return queue
-        .submit(
-            c -> {
-              c.unstage(block);
-              return true;
-            },
-            0,
-            false)
-        .thenAccept(done -> {});
+    return change(() -> writer.unstage(block), false);
+  }
+
+  private CompletableFuture<Void> change(Calls.Action<IOException> action, boolean durable) {
+    return queue.submit(_ -> Calls.asCall(action).run(), 0, durable).thenAccept(_ -> {});
   }
 
   @Override
@@ -290,8 +276,8 @@ public final class DiskStore implements BlockStore {
   @Override
   public @Nullable BlockData readUncached(BlockKey block, long offset, int length, ByteBuffer into)
       throws AshlarException {
-    return reading(() -> Optional.ofNullable(reader.readUncached(block, offset, length, into)))
-        .orElse(null);
+    return this.<@Nullable BlockData>reading(
+        () -> reader.readUncached(block, offset, length, into));
   }
 
   @Override
@@ -403,8 +389,7 @@ public final class DiskStore implements BlockStore {
 
   private boolean ended() {
     queue.end();
-    WorkerThread t = thread;
-    boolean ended = t == null || t.join(CLOSE_TIMEOUT);
+    boolean ended = thread.join(CLOSE_TIMEOUT);
     queue.close(
         new AshlarException(ErrorCode.UNAVAILABLE, "Disk " + DiskName.id(diskId()) + " is closed"));
     if (!ended) {
@@ -445,15 +430,11 @@ public final class DiskStore implements BlockStore {
     }
   }
 
-  @FunctionalInterface
-  private interface Read<T> {
-    T read() throws IOException;
-  }
-
-  private <T> T reading(Read<T> read) throws AshlarException {
+  private <T extends @Nullable Object> T reading(Calls.Call<T, IOException> read)
+      throws AshlarException {
     requireHealthy();
     try {
-      return read.read();
+      return read.run();
     } catch (AshlarException e) {
       throw e;
     } catch (IndexException e) {
@@ -504,13 +485,5 @@ public final class DiskStore implements BlockStore {
       LOG.warn("Disk {}: cannot mark its index for rebuilding", DiskName.id(diskId()), e);
     }
     return reason;
-  }
-
-  private static long bytes(ByteBuffer... payload) {
-    long sum = 0;
-    for (ByteBuffer part : payload) {
-      sum += part.remaining();
-    }
-    return sum;
   }
 }

@@ -15,8 +15,8 @@ import java.util.List;
  * before it is retired.
  */
 final class EpochReclaimer<T> {
-  /** A reader's pin on a generation. Running it releases the pin, and is idempotent. */
-  final class Pin implements Runnable {
+  /** A reader's pin on a generation. Closing it releases the pin, and is idempotent. */
+  final class Pin implements AutoCloseable {
     private final Generation<T> generation;
     private boolean held = true;
 
@@ -25,7 +25,7 @@ final class EpochReclaimer<T> {
     }
 
     @Override
-    public void run() {
+    public void close() {
       synchronized (EpochReclaimer.this) {
         if (held) {
           held = false;

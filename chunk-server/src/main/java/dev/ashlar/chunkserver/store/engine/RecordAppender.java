@@ -87,13 +87,19 @@ final class RecordAppender {
     return sealed;
   }
 
-  /** Appends a record that consists of a header only: a tombstone or a fence. */
+  /** Appends a record that consists of a header only: a tombstone, a fence or a mark. */
   void appendSmall(LogRecord.Type type, BlockKey key, long epoch, long group, long a, long b)
       throws IOException {
     long address = log.place(TOMBSTONE_BYTES);
-    LogRecord.put(
-        scratch.clear(), log.disk(), address, type, key, epoch, group, log.synced(), a, b);
+    scratch.clear();
+    putSmall(address, type, key, epoch, group, a, b);
     append(scratch.flip());
+  }
+
+  private void putSmall(
+      long address, LogRecord.Type type, BlockKey key, long epoch, long group, long a, long b) {
+    int start = LogRecord.begin(scratch, type, key, epoch, group, log.synced(), a, b);
+    LogRecord.end(scratch, start, 0, log.disk(), address);
   }
 
   /** Appends tombstones for up to {@link #MAX_TOMBSTONES} blocks in one write. */
@@ -103,15 +109,12 @@ final class RecordAppender {
     for (int i = 0; i < rows.size(); i++) {
       BlockRow row = rows.get(i);
       scratch.position(i * TOMBSTONE_BYTES);
-      LogRecord.put(
-          scratch,
-          log.disk(),
+      putSmall(
           address + scratch.position(),
           LogRecord.Type.TOMBSTONE,
           row.key(),
           row.epoch(),
           row.group(),
-          log.synced(),
           row.sealFrom(),
           row.sealTo());
       while (scratch.position() < (i + 1) * TOMBSTONE_BYTES) {
@@ -121,34 +124,18 @@ final class RecordAppender {
     append(scratch.flip());
   }
 
-  /** Appends a sync mark if the whole log is synced. Skips it if no descriptor is available. */
+  /** Appends a sync mark if the whole log is synced. Skips it without a descriptor or space. */
   void tryAppendMark() throws IOException {
     try {
-      appendMark();
+      if (log.synced() == log.tail() && log.tail() > 0) {
+        appendSmall(LogRecord.Type.MARK, LogRecord.NO_BLOCK, 0, 0, 0, 0);
+        log.flush();
+      }
     } catch (AshlarException e) {
-      if (e.code() != ErrorCode.RETRY) {
+      if (e.code() != ErrorCode.RETRY && e.code() != ErrorCode.NO_SPACE) {
         throw e;
       }
       LOG.debug("Disk {}: sync mark postponed", DiskName.id(log.disk()), e);
-    }
-  }
-
-  private void appendMark() throws IOException {
-    if (log.synced() == log.tail() && log.tail() > 0) {
-      long address = log.place(LogRecord.SMALL_HEADER);
-      LogRecord.put(
-          scratch.clear(),
-          log.disk(),
-          address,
-          LogRecord.Type.MARK,
-          LogRecord.NO_BLOCK,
-          0,
-          0,
-          log.synced(),
-          0,
-          0);
-      append(scratch.flip());
-      log.flush();
     }
   }
 

@@ -8,17 +8,9 @@ import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 
 /** Starts, continues and discards the unsealed blocks of a disk. Disk's thread only. */
-final class StagingArea {
+record StagingArea(StoreState state, StoreTransaction transaction) {
   /** The limit on concurrent unsealed blocks. Each takes memory until it is sealed or deleted. */
   private static final int MAX_STAGED = 65_536;
-
-  private final StoreState state;
-  private final StoreTransaction transaction;
-
-  StagingArea(StoreState state, StoreTransaction transaction) {
-    this.state = state;
-    this.transaction = transaction;
-  }
 
   /**
    * Returns the staged block that a request continues, or starts one.

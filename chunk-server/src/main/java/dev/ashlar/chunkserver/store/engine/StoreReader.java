@@ -62,10 +62,10 @@ final class StoreReader {
    * Keeps a read's bytes pinned and its files open. Running it releases both, and is idempotent.
    */
   private static final class Hold implements Runnable {
-    private final Runnable lease;
+    private final EpochReclaimer<?>.Pin lease;
     private final List<SegmentFile> files = new ArrayList<>();
 
-    private Hold(Runnable lease) {
+    private Hold(EpochReclaimer<?>.Pin lease) {
       this.lease = lease;
     }
 
@@ -79,7 +79,7 @@ final class StoreReader {
     public synchronized void run() {
       files.forEach(SegmentFile::release);
       files.clear();
-      lease.run();
+      lease.close();
     }
   }
 
@@ -135,12 +135,9 @@ final class StoreReader {
   @Nullable BlockData readNow(BlockKey key, long offset, int length, ByteBuffer into)
       throws AshlarException {
     requireRange(key, offset, length);
-    EpochReclaimer<StoreState.Retired>.Pin lease = state.epochs.pin();
-    try {
+    try (var _ = state.epochs.pin()) {
       BlockRow row = state.rowCache.current().get(key);
       return row == null ? null : copy(Part.of(row, offset, length), into, SegmentFile::readCached);
-    } finally {
-      lease.run();
     }
   }
 
@@ -148,12 +145,9 @@ final class StoreReader {
   @Nullable BlockData readUncached(BlockKey key, long offset, int length, ByteBuffer into)
       throws IOException {
     requireRange(key, offset, length);
-    EpochReclaimer<StoreState.Retired>.Pin lease = state.epochs.pin();
-    try {
+    try (var _ = state.epochs.pin()) {
       Part part = Part.of(sealedRow(key), offset, length);
       return part.length() > into.remaining() ? null : copy(part, into, SegmentFile::readUncached);
-    } finally {
-      lease.run();
     }
   }
 
@@ -306,15 +300,12 @@ final class StoreReader {
     BlockVerifier verifier = pooled == null ? new BlockVerifier(state.log) : pooled;
     List<BadBlock> bad = new ArrayList<>();
     for (BlockKey key : keys) {
-      EpochReclaimer<StoreState.Retired>.Pin lease = state.epochs.pinForScrub();
-      try {
+      try (var _ = state.epochs.pinForScrub()) {
         BlockRow row = row(key);
         String fault = row == null ? null : verifier.fault(row);
         if (fault != null) {
           bad.add(new BadBlock(key, state.log.disk(), fault));
         }
-      } finally {
-        lease.run();
       }
     }
     verifiers.offer(verifier);
@@ -334,13 +325,7 @@ final class StoreReader {
       @Nullable BlockKey after, NavigableMap<BlockKey, BlockEntry> into, int maxBlocks) {
     for (NavigableMap<BlockKey, StagedBlock> map : List.of(state.staged, state.sealing)) {
       NavigableMap<BlockKey, StagedBlock> rest = after == null ? map : map.tailMap(after, false);
-      int n = 0;
-      for (StagedBlock s : rest.values()) {
-        if (n++ == maxBlocks) {
-          break;
-        }
-        into.put(s.key, s.entry());
-      }
+      rest.values().stream().limit(maxBlocks).forEach(s -> into.put(s.key, s.entry()));
     }
   }
 

@@ -15,8 +15,9 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.NavigableMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,7 +54,7 @@ final class StoreState {
    */
   final NavigableMap<BlockKey, StagedBlock> sealing = new ConcurrentSkipListMap<>();
 
-  private final ConcurrentLinkedQueue<BadBlock> bad = new ConcurrentLinkedQueue<>();
+  private final BlockingQueue<BadBlock> bad = new LinkedBlockingQueue<>(MAX_BAD);
 
   /** Log space that can be freed once no reader pins it. */
   sealed interface Retired {
@@ -128,16 +129,12 @@ final class StoreState {
   }
 
   void bad(BlockKey key, String reason) {
-    if (bad.size() < MAX_BAD) {
-      bad.add(new BadBlock(key, log.disk(), reason));
-    }
+    var _ = bad.offer(new BadBlock(key, log.disk(), reason));
   }
 
   List<BadBlock> takeBad() {
     List<BadBlock> taken = new ArrayList<>();
-    for (BadBlock b = bad.poll(); b != null; b = bad.poll()) {
-      taken.add(b);
-    }
+    bad.drainTo(taken);
     return taken;
   }
 }

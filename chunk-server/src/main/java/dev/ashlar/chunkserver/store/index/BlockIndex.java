@@ -38,12 +38,6 @@ public final class BlockIndex {
     boolean visit(BlockRow row) throws IOException;
   }
 
-  /** Visits entries whose key and value are both numbers. */
-  @FunctionalInterface
-  public interface LongVisitor {
-    void visit(long key, long value) throws IOException;
-  }
-
   private final CheckpointedStore store;
 
   /** The difference between the true sums of the last checkpoint and its stored summary. */
@@ -69,7 +63,16 @@ public final class BlockIndex {
     OrderedStore.View view = store.checkpointed();
     correction.addStored(view, -1);
     correction.addRows(view, IndexKeys.table(IndexKeys.BLOCK), 1);
-    fences(view, (chunk, _) -> correction.addUnusedFence(chunk, hasRow(view, chunk, 0) ? 0 : 1));
+    byte[] fences = IndexKeys.table(IndexKeys.FENCE);
+    view.scan(
+        fences,
+        fences,
+        (key, value) -> {
+          verifyChecksum(key, value);
+          long chunk = IndexKeys.longAfterTable(key);
+          correction.addUnusedFence(chunk, hasRow(view, chunk, 0) ? 0 : 1);
+          return true;
+        });
     byte[] heads = IndexKeys.meta(IndexKeys.HEAD);
     view.scan(
         heads,
@@ -271,18 +274,6 @@ public final class BlockIndex {
 
   public void dropFence(long chunk) throws IOException {
     store.delete(IndexKeys.fence(chunk));
-  }
-
-  public void fences(OrderedStore.View view, LongVisitor visitor) throws IOException {
-    view.scan(
-        IndexKeys.table(IndexKeys.FENCE),
-        (key, value) -> {
-          if (key[0] != IndexKeys.FENCE) {
-            return false;
-          }
-          visitor.visit(IndexKeys.longAfterTable(key), number(key, value, 0));
-          return true;
-        });
   }
 
   /**

@@ -25,51 +25,36 @@ public final class LinuxFiles {
    * @throws NoSpaceException if the file system has no space to record the hole
    */
   static boolean punch(Path file, long position, long length) throws IOException {
-    int error =
-        with(
-            file,
-            Libc.O_RDWR,
-            fd ->
-                Libc.fallocate(
-                    fd, Libc.FALLOC_KEEP_SIZE | Libc.FALLOC_PUNCH_HOLE, position, length));
-    if (error == Errno.ENOSYS || error == Errno.EOPNOTSUPP) {
-      return false;
-    }
-    if (error == Errno.ENOSPC || error == Errno.EDQUOT) {
+    Allocation result = fallocate(file, Libc.FALLOC_PUNCH_HOLE, position, length);
+    if (result == Allocation.FULL) {
       throw new NoSpaceException("The file system of " + file + " is too full to punch a hole");
     }
-    if (error != 0) {
-      throw new IOException(
-          "Cannot deallocate "
-              + length
-              + " bytes at "
-              + position
-              + " of "
-              + file
-              + ": errno "
-              + error);
-    }
-    return true;
+    return result == Allocation.DONE;
   }
 
-  /** The result of a preallocation. */
-  enum Reserved {
+  /** The result of fallocate(2). */
+  enum Allocation {
     DONE,
     FULL,
     UNABLE
   }
 
   /** Preallocates a range of a file without changing its size. */
-  static Reserved reserve(Path file, long position, long length) throws IOException {
-    int error =
-        with(file, Libc.O_RDWR, fd -> Libc.fallocate(fd, Libc.FALLOC_KEEP_SIZE, position, length));
+  static Allocation reserve(Path file, long position, long length) throws IOException {
+    return fallocate(file, 0, position, length);
+  }
+
+  private static Allocation fallocate(Path file, int mode, long position, long length)
+      throws IOException {
+    int flags = Libc.FALLOC_KEEP_SIZE | mode;
+    int error = with(file, Libc.O_RDWR, fd -> Libc.fallocate(fd, flags, position, length));
     return switch (error) {
-      case 0 -> Reserved.DONE;
-      case Errno.ENOSPC, Errno.EDQUOT -> Reserved.FULL;
-      case Errno.ENOSYS, Errno.EOPNOTSUPP -> Reserved.UNABLE;
+      case 0 -> Allocation.DONE;
+      case Errno.ENOSPC, Errno.EDQUOT -> Allocation.FULL;
+      case Errno.ENOSYS, Errno.EOPNOTSUPP -> Allocation.UNABLE;
       default ->
           throw new IOException(
-              "Cannot preallocate "
+              (mode == 0 ? "Cannot preallocate " : "Cannot deallocate ")
                   + length
                   + " bytes at "
                   + position

@@ -96,10 +96,7 @@ public final class RealSegmentFile implements SegmentFile {
 
   @Override
   public void write(long position, ByteBuffer... parts) throws IOException {
-    long left = 0;
-    for (ByteBuffer part : parts) {
-      left += part.remaining();
-    }
+    long left = SegmentFile.remaining(parts);
     if (!decided) {
       decided = true;
       reserved = Math.max(position, spareBytes); // earlier ranges may have been punched out
@@ -132,9 +129,7 @@ public final class RealSegmentFile implements SegmentFile {
       if (reserve(end)) {
         return DirectAppender.open(path, owner.memory(), spareBytes);
       }
-    } catch (UnsupportedOperationException e) {
-      LOG.debug("No direct writing to {}", path, e);
-    } catch (FileSystemException e) {
+    } catch (UnsupportedOperationException | FileSystemException e) {
       // Some file systems reject O_DIRECT. A broken one will fail the buffered write too.
       LOG.debug("No direct writing to {}", path, e);
     }
@@ -356,21 +351,16 @@ public final class RealSegmentFile implements SegmentFile {
 
   @Override
   public void endWriting() throws IOException {
-    FileChannel channel = writer;
-    writer = null;
     DirectAppender direct = appender;
     appender = null;
     decided = false;
     spareBytes = 0;
-    try {
+    try (FileChannel _ = writer) {
+      writer = null;
       if (direct != null) {
         direct.close();
       }
       releasePreallocation();
-    } finally {
-      if (channel != null) {
-        channel.close();
-      }
     }
   }
 
@@ -392,12 +382,8 @@ public final class RealSegmentFile implements SegmentFile {
       endCached();
     }
     owner.readers().remove(this);
-    try {
+    try (channel) {
       endWriting();
-    } finally {
-      if (channel != null) {
-        channel.close();
-      }
     }
   }
 }

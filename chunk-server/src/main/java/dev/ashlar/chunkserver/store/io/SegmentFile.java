@@ -10,6 +10,15 @@ import java.nio.channels.FileChannel;
  * process is out of descriptors. Nothing was done then, and the file is not at fault.
  */
 public interface SegmentFile extends AutoCloseable {
+  /** The remaining bytes of all parts of a write. */
+  static long remaining(ByteBuffer... parts) {
+    long sum = 0;
+    for (ByteBuffer part : parts) {
+      sum += part.remaining();
+    }
+    return sum;
+  }
+
   long size() throws IOException;
 
   /** The bytes allocated on disk, which is less than the size if holes were punched. */

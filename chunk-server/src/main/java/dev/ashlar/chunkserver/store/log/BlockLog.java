@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -139,15 +140,11 @@ public final class BlockLog {
    */
   public void append(ByteBuffer... parts) throws IOException {
     Segment segment = requireNonNull(active);
-    long bytes = 0;
-    for (ByteBuffer part : parts) {
-      bytes += part.remaining();
-    }
+    long bytes = SegmentFile.remaining(parts);
     int pad = (int) (LogRecord.align(bytes) - bytes);
     ByteBuffer[] all = parts;
     if (pad > 0) {
-      all = new ByteBuffer[parts.length + 1];
-      System.arraycopy(parts, 0, all, 0, parts.length);
+      all = Arrays.copyOf(parts, parts.length + 1);
       all[parts.length] = padding[pad].clear();
     }
     long position = LogAddress.position(tail);
@@ -155,10 +152,7 @@ public final class BlockLog {
       segment.file().write(position, all);
     } catch (NoSpaceException e) {
       segment.file().truncate(position);
-      throw new AshlarException(
-          ErrorCode.NO_SPACE,
-          "The file system of disk " + DiskName.id(disk) + " is full: delete files or add disks",
-          e);
+      throw full(e);
     }
     tail += bytes + pad;
     dirty = true;
@@ -189,10 +183,7 @@ public final class BlockLog {
     try {
       file = io.create(SegmentName.of(id));
     } catch (NoSpaceException e) {
-      throw new AshlarException(
-          ErrorCode.NO_SPACE,
-          "The file system of disk " + DiskName.id(disk) + " is full: delete files or add disks",
-          e);
+      throw full(e);
     }
     try {
       file.write(0, fileHeader(disk, id, synced));
@@ -201,10 +192,7 @@ public final class BlockLog {
       throw e;
     } catch (NoSpaceException e) {
       discard(file, id);
-      throw new AshlarException(
-          ErrorCode.NO_SPACE,
-          "The file system of disk " + DiskName.id(disk) + " is full: delete files or add disks",
-          e);
+      throw full(e);
     }
     io.syncDirectory();
     Segment next = new Segment(id, file, false);
@@ -212,6 +200,13 @@ public final class BlockLog {
     active = next;
     tail = LogAddress.of(id, FILE_HEADER);
     dirty = true;
+  }
+
+  private AshlarException full(NoSpaceException cause) {
+    return new AshlarException(
+        ErrorCode.NO_SPACE,
+        "The file system of disk " + DiskName.id(disk) + " is full: delete files or add disks",
+        cause);
   }
 
   /** See {@link DiskIo#prepareFiles}. */

@@ -104,22 +104,6 @@ public record LogRecord(
     return align(address + headerBytes + payloadBytes);
   }
 
-  /** Encodes a complete header with an empty extra field. */
-  public static void put(
-      ByteBuffer out,
-      long disk,
-      long address,
-      Type type,
-      BlockKey key,
-      long epoch,
-      long group,
-      long synced,
-      long a,
-      long b) {
-    int start = begin(out, type, key, epoch, group, synced, a, b);
-    end(out, start, 0, disk, address);
-  }
-
   /**
    * Encodes the header up to the extra field. The caller adds that field and then calls {@link
    * #end}. Returns the header's start position in the buffer.
