@@ -9,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.util.List;
 import org.apache.commons.cli.Option;
+import org.apache.commons.cli.Options;
 
 /** Helpers that declare options and validate common operands. */
 public final class CommandOptions {
@@ -22,6 +23,12 @@ public final class CommandOptions {
   /** An option without a value, by its long name only. */
   public static Option flag(String name, String description) {
     return Option.builder().longOpt(name).desc(description).get();
+  }
+
+  /** Appends options in their order, and returns the list. */
+  public static Options add(Options list, Option... options) {
+    List.of(options).forEach(list::addOption);
+    return list;
   }
 
   public static Option stale() {

@@ -8,6 +8,7 @@ import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.RecoveryReply;
@@ -63,9 +64,9 @@ public final class BusyWorkload {
                     .recovery(
                         new RecoveryRequest.ReadBackup(BACKUP_ID, page),
                         RecoveryReply.BackupPage.class));
-    long deadline = System.nanoTime() + TIMEOUT.toNanos();
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, TIMEOUT);
     while (fs.leaseHolder(volumes.identity(VOLUME)).isEmpty()) {
-      if (System.nanoTime() - deadline > 0 || !pause(POLL.dividedBy(10))) {
+      if (!deadline.pause()) {
         throw new FailedException("The maintenance process has not attached the volume " + NAME);
       }
     }
@@ -95,24 +96,16 @@ public final class BusyWorkload {
         try (PosixFileSystem posix = new PosixFileSystem(fs);
             ChangeWatcher watcher = posix.watch(Attr.ROOT, ChangeWatcher.Scope.TREE, false);
             AttachedVolume volume = volumes.attach(VOLUME, () -> VOLUME_BYTES)) {
-          while (proceed.getAsBoolean() && !volume.isFenced() && pause(POLL)) {
+          while (proceed.getAsBoolean() && !volume.isFenced()) {
+            Thread.sleep(POLL);
             var _ = watcher.poll(Duration.ofSeconds(1));
           }
         }
       }
     } catch (AshlarException e) {
       LOG.debug("The clients of the busy cluster failed, will retry: {}", e.getMessage());
-    }
-  }
-
-  /** Returns false if the thread was interrupted. */
-  private static boolean pause(Duration time) {
-    try {
-      Thread.sleep(time);
-      return true;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      return false;
     }
   }
 

@@ -48,78 +48,62 @@ public final class ChunkServerCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    Options options = ServerArguments.common();
-    options.addOption(
-        CommandOptions.value("name", "NAME", "unique server name; keep it across restarts"));
-    options.addOption(
-        CommandOptions.value("listen", "HOST:PORT", "address to listen on (default port 7430)"));
-    options.addOption(
+    return CommandOptions.add(
+        ServerArguments.common(),
+        CommandOptions.value("name", "NAME", "unique server name; keep it across restarts"),
+        CommandOptions.value("listen", "HOST:PORT", "address to listen on (default port 7430)"),
         CommandOptions.value(
             "advertise",
             "HOST:PORT",
-            "address that clients and other servers connect to (default: --listen, as written)"));
-    options.addOption(
+            "address that clients and other servers connect to (default: --listen, as written)"),
         CommandOptions.value(
-            "masters", "HOST:PORT,...", "client addresses of the masters (default port 7420)"));
-    options.addOption(
+            "masters", "HOST:PORT,...", "client addresses of the masters (default port 7420)"),
         CommandOptions.value(
             "masters-file",
             "FILE",
-            "keep the present masters' addresses in this file, and try them too at the next start"));
-    options.addOption(
+            "keep the present masters' addresses in this file, and try them too at the next start"),
         Option.builder()
             .longOpt("disk")
             .hasArgs()
             .argName("DIR[=SIZE]")
             .desc(
                 "data directory, created if missing; repeat for each disk, or use a range: /disk{1...4}")
-            .get());
-    options.addOption(
+            .get(),
         Option.builder()
             .longOpt("ssd")
             .hasArgs()
             .argName("DIR[=SIZE]")
             .desc("like --disk, for an SSD: it stores journals and the policies that end in @ssd")
-            .get());
-    options.addOption(
+            .get(),
         CommandOptions.value(
             "domain",
             "LABEL",
-            "failure domain, such as a host or rack; blocks are spread across domains (default: the name)"));
-    options.addOption(CommandOptions.value("heartbeat", "TIME", "heartbeat interval (default 1s)"));
-    options.addOption(
+            "failure domain, such as a host or rack; blocks are spread across domains (default: the name)"),
+        CommandOptions.value("heartbeat", "TIME", "heartbeat interval (default 1s)"),
         CommandOptions.value(
-            "disk-check", "TIME", "interval between checks of each disk's directory (default 1s)"));
-    options.addOption(
+            "disk-check", "TIME", "interval between checks of each disk's directory (default 1s)"),
         CommandOptions.value(
-            "disk-hang", "TIME", "fail a disk that does not respond for this long (default 2m)"));
-    options.addOption(
+            "disk-hang", "TIME", "fail a disk that does not respond for this long (default 2m)"),
         CommandOptions.value(
             "scrub-period",
             "TIME",
-            "verify every block, and new parity, within this period (default 14d)"));
-    options.addOption(
+            "verify every block, and new parity, within this period (default 14d)"),
         CommandOptions.value(
             "scrub-rate",
             "SIZE",
-            "read limit per disk in bytes per second, for checksums and for parity each (default 64m)"));
-    options.addOption(
+            "read limit per disk in bytes per second, for checksums and for parity each (default 64m)"),
         CommandOptions.value(
-            "rebuild-slots", "N", "number of concurrent block rebuilds (default 2)"));
-    options.addOption(
+            "rebuild-slots", "N", "number of concurrent block rebuilds (default 2)"),
         CommandOptions.value(
             "rebuild-rate",
             "SIZE",
-            "rebuild limit of this server in bytes per second (default 1g)"));
-    options.addOption(
+            "rebuild limit of this server in bytes per second (default 1g)"),
         CommandOptions.value(
             "rebuild-busy-rate",
             "SIZE",
-            "rebuild limit while clients are being served (default 256m)"));
-    options.addOption(
+            "rebuild limit while clients are being served (default 256m)"),
         CommandOptions.value(
             "host", "LABEL", "the machine it runs on (default: host name and machine id)"));
-    return options;
   }
 
   @Override

@@ -51,116 +51,86 @@ public final class MasterCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    Options options = ServerArguments.common();
-    options.addOption(
+    return CommandOptions.add(
+        ServerArguments.common(),
         CommandOptions.value(
-            "name", "NAME", "unique master name, permanently bound to its directory"));
-    options.addOption(
+            "name", "NAME", "unique master name, permanently bound to its directory"),
         CommandOptions.value(
             "dir",
             "DIR",
-            "directory for the Raft log and metadata; use a fast device with power-loss protection"));
-    options.addOption(
+            "directory for the Raft log and metadata; use a fast device with power-loss protection"),
         CommandOptions.value(
             "client",
             "HOST:PORT",
-            "address for clients, chunk servers and other masters (default port 7420)"));
-    options.addOption(
+            "address for clients, chunk servers and other masters (default port 7420)"),
         CommandOptions.value(
-            "raft", "HOST:PORT", "address for Raft traffic between masters (default port 7425)"));
-    options.addOption(
+            "raft", "HOST:PORT", "address for Raft traffic between masters (default port 7425)"),
         CommandOptions.value(
             "peers",
             "NAME=RAFT/CLIENT,...",
-            "all masters with both their addresses; optional for a single master"));
-    options.addOption(
+            "all masters with both their addresses; optional for a single master"),
         CommandOptions.flag(
             "join",
-            "join a running cluster; takes effect after 'masters add' or 'masters replace'"));
-    options.addOption(
+            "join a running cluster; takes effect after 'masters add' or 'masters replace'"),
         CommandOptions.value(
             "policy",
             "POLICY",
-            "redundancy of a new cluster (default " + MasterConfig.DEFAULT_POLICY + ")"));
-    options.addOption(
+            "redundancy of a new cluster (default " + MasterConfig.DEFAULT_POLICY + ")"),
         CommandOptions.value(
             "suspect-after",
             "TIME",
-            "stop writing to a chunk server after this long without a heartbeat (default 10s)"));
-    options.addOption(
+            "stop writing to a chunk server after this long without a heartbeat (default 10s)"),
         CommandOptions.value(
             "down-after",
             "TIME",
-            "rebuild a chunk server's blocks elsewhere after this long without a heartbeat (default 10m)"));
-    options.addOption(
+            "rebuild a chunk server's blocks elsewhere after this long without a heartbeat (default 10m)"),
         CommandOptions.value(
             "lease-timeout",
             "TIME",
-            "close a client's leases after this long without contact (default 15s)"));
-    options.addOption(
+            "close a client's leases after this long without contact (default 15s)"),
         CommandOptions.value(
-            "session-timeout",
-            "TIME",
-            "expire a client session after this idle time (default 1h)"));
-    options.addOption(
+            "session-timeout", "TIME", "expire a client session after this idle time (default 1h)"),
         CommandOptions.value(
             "report-period",
             "TIME",
-            "interval between comparisons of each disk with the metadata (default 5m)"));
-    options.addOption(
-        CommandOptions.value("token-life", "TIME", "lifetime of a read token (default 1d)"));
-    options.addOption(
+            "interval between comparisons of each disk with the metadata (default 5m)"),
+        CommandOptions.value("token-life", "TIME", "lifetime of a read token (default 1d)"),
         CommandOptions.value(
-            "key-age", "TIME", "interval between token key rotations (default 1d)"));
-    options.addOption(
-        CommandOptions.value("max-lock", "TIME", "longest term of a snapshot lock (default 366d)"));
-    options.addOption(
+            "key-age", "TIME", "interval between token key rotations (default 1d)"),
+        CommandOptions.value("max-lock", "TIME", "longest term of a snapshot lock (default 366d)"),
         CommandOptions.value(
             "max-limited-lock",
             "TIME",
-            "longest term of a lock by limited credentials (default 31d)"));
-    options.addOption(
+            "longest term of a lock by limited credentials (default 31d)"),
         CommandOptions.value(
             "balance",
             "STRATEGY",
-            "how a new chunk's placement group is chosen: random, round-robin or two-choices (default)"));
-    options.addOption(
+            "how a new chunk's placement group is chosen: random, round-robin or two-choices (default)"),
         CommandOptions.value(
             "rebalance-rate",
             "SIZE",
-            "bytes per second that rebalancing may write to one chunk server, or 'off' (default 32m)"));
-    options.addOption(
+            "bytes per second that rebalancing may write to one chunk server, or 'off' (default 32m)"),
         CommandOptions.value(
             "rebuild-rate",
             "SIZE",
-            "limit on rebuild writes per chunk server in bytes per second (default: no limit)"));
-    options.addOption(
+            "limit on rebuild writes per chunk server in bytes per second (default: no limit)"),
         CommandOptions.value(
-            "repack-every", "TIME", "interval between background compaction runs (default 1m)"));
-    options.addOption(backupOption());
-    options.addOption(
-        CommandOptions.value("election-min", "TIME", "shortest election timeout (default 800ms)"));
-    options.addOption(
-        CommandOptions.value("election-max", "TIME", "longest election timeout (default 1100ms)"));
-    options.addOption(
+            "repack-every", "TIME", "interval between background compaction runs (default 1m)"),
+        backupOption(),
+        CommandOptions.value("election-min", "TIME", "shortest election timeout (default 800ms)"),
+        CommandOptions.value("election-max", "TIME", "longest election timeout (default 1100ms)"),
         CommandOptions.value(
             "snapshot-entries",
             "N",
-            "log entries between copies of a small store (default 500000)"));
-    options.addOption(
-        CommandOptions.value(
-            "map-size", "SIZE", "maximum size of the metadata store (default 1t)"));
-    options.addOption(
+            "log entries between copies of a small store (default 500000)"),
+        CommandOptions.value("map-size", "SIZE", "maximum size of the metadata store (default 1t)"),
         CommandOptions.flag(
             "no-read-lease",
-            "confirm every read through the log; for machines that may be suspended or live-migrated"));
-    options.addOption(
+            "confirm every read through the log; for machines that may be suspended or live-migrated"),
         CommandOptions.flag(
             "accept-torn-end",
-            "start although the end of the log is unreadable; only if a power failure left no majority"));
-    options.addOption(
+            "start although the end of the log is unreadable; only if a power failure left no majority"),
         CommandOptions.flag(BusyWorkload.NAME, "for trials: run the clients of 'up --busy'"));
-    return options;
   }
 
   @Override

@@ -56,17 +56,15 @@ public final class ServerArguments {
 
   /** Options that every server has. */
   static Options common() {
-    return new Options()
-        .addOption(
+    return CommandOptions.add(
+            new Options(),
             CommandOptions.value(
                 CONFIG,
                 "FILE",
-                "file of KEY=VALUE lines, with these flags as keys; flags override it"))
-        .addOption(
+                "file of KEY=VALUE lines, with these flags as keys; flags override it"),
             CommandOptions.flag(
-                CHECK_CONFIG, "print the effective settings and exit without starting"))
-        .addOption(CredentialsOption.option())
-        .addOption(
+                CHECK_CONFIG, "print the effective settings and exit without starting"),
+            CredentialsOption.option(),
             CommandOptions.flag(REQUIRE_ENCRYPTION, "refuse a directory that is not on LUKS"))
         .addOptions(HttpOption.INSTANCE.options())
         .addOption(CommandOptions.value(PID_FILE, "FILE", "write the process id to this file"))

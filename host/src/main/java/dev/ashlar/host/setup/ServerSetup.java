@@ -80,30 +80,26 @@ final class ServerSetup {
   }
 
   static Options options() {
-    return new Options()
-        .addOption(
-            Option.builder()
-                .longOpt("disk")
-                .hasArg()
-                .type(List.class)
-                .argName("DISK")
-                .desc("a blank device, which is formatted, or a directory; repeat for each disk")
-                .get())
-        .addOption(SSD)
-        .addOption(
-            CommandOptions.value(
-                "master-disk",
-                "DISK",
-                "a blank device or a directory for the metadata, best on an SSD (default: the system's disk)"))
-        .addOption(
-            CommandOptions.value(
-                "address",
-                "HOST",
-                "the fixed address at which others reach this host (default: detected)"))
-        .addOption(
-            CommandOptions.flag(
-                "encrypt", "put the disks and the metadata on LUKS, and refuse others"))
-        .addOption(Plan.DRY_RUN);
+    return CommandOptions.add(
+        new Options(),
+        Option.builder()
+            .longOpt("disk")
+            .hasArg()
+            .type(List.class)
+            .argName("DISK")
+            .desc("a blank device, which is formatted, or a directory; repeat for each disk")
+            .get(),
+        SSD,
+        CommandOptions.value(
+            "master-disk",
+            "DISK",
+            "a blank device or a directory for the metadata, best on an SSD (default: the system's disk)"),
+        CommandOptions.value(
+            "address",
+            "HOST",
+            "the fixed address at which others reach this host (default: detected)"),
+        CommandOptions.flag("encrypt", "put the disks and the metadata on LUKS, and refuse others"),
+        Plan.DRY_RUN);
   }
 
   /** The disks in {@code texts}, and then those of --ssd, which are appended to the list. */

@@ -56,26 +56,23 @@ final class CsiCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    return Connection.options()
-        .addOption(CommandOptions.value("endpoint", "unix://PATH", "the socket to serve"))
-        .addOption(null, "controller", false, "create, attach and delete volumes and snapshots")
-        .addOption(
-            CommandOptions.value("node", "NAME", "mount volumes on this node, which has that name"))
-        .addOption(
-            CommandOptions.value(
-                "mounter", "unix://PATH", "with --node: let this mounter start the processes"))
-        .addOption(
-            CommandOptions.value(
-                "max-volumes",
-                "N",
-                "with --node: the limit that the scheduler keeps, 0 for none; default "
-                    + DEFAULT_MAX_VOLUMES))
-        .addOption(
-            CommandOptions.value(
-                "io-timeout",
-                "DURATION",
-                "how long a volume's I/O waits for the cluster; default: no limit"))
-        .addOption(null, "serve-mounter", false, "be that mounter, instead of a plugin");
+    return CommandOptions.add(
+        Connection.options(),
+        CommandOptions.value("endpoint", "unix://PATH", "the socket to serve"),
+        CommandOptions.flag("controller", "create, attach and delete volumes and snapshots"),
+        CommandOptions.value("node", "NAME", "mount volumes on this node, which has that name"),
+        CommandOptions.value(
+            "mounter", "unix://PATH", "with --node: let this mounter start the processes"),
+        CommandOptions.value(
+            "max-volumes",
+            "N",
+            "with --node: the limit that the scheduler keeps, 0 for none; default "
+                + DEFAULT_MAX_VOLUMES),
+        CommandOptions.value(
+            "io-timeout",
+            "DURATION",
+            "how long a volume's I/O waits for the cluster; default: no limit"),
+        CommandOptions.flag("serve-mounter", "be that mounter, instead of a plugin"));
   }
 
   @Override

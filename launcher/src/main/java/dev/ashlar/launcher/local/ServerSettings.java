@@ -81,37 +81,26 @@ public record ServerSettings(SortedMap<String, String> values) {
   }
 
   static void addTo(Options options) {
-    options
-        .addOption(
-            CommandOptions.value(
-                CAPACITY,
-                "SIZE",
-                "capacity limit of each disk (default: the size of its file system)"))
-        .addOption(
-            CommandOptions.value(
-                SSD,
-                "DIR[=SIZE]",
-                "give each chunk server an SSD in DIR/SERVER; stays on for later starts"))
-        .addOption(
-            CommandOptions.value(
-                "scrub-period",
-                "TIME",
-                "verify every block, and new parity, within this period (default 14d)"))
-        .addOption(
-            CommandOptions.value(
-                "scrub-rate",
-                "SIZE",
-                "scrub read limit per disk in bytes per second (default 64m)"))
-        .addOption(
-            CommandOptions.value(
-                "rebuild-rate",
-                "SIZE",
-                "rebuild limit per server in bytes per second (default 1g)"))
-        .addOption(MasterCommand.backupOption())
-        .addOption(
-            CommandOptions.flag(
-                BusyWorkload.NAME,
-                "add a watcher, an attached volume, a snapshot, a quota and a backup pin; stays on for later starts"));
+    CommandOptions.add(
+        options,
+        CommandOptions.value(
+            CAPACITY, "SIZE", "capacity limit of each disk (default: the size of its file system)"),
+        CommandOptions.value(
+            SSD,
+            "DIR[=SIZE]",
+            "give each chunk server an SSD in DIR/SERVER; stays on for later starts"),
+        CommandOptions.value(
+            "scrub-period",
+            "TIME",
+            "verify every block, and new parity, within this period (default 14d)"),
+        CommandOptions.value(
+            "scrub-rate", "SIZE", "scrub read limit per disk in bytes per second (default 64m)"),
+        CommandOptions.value(
+            "rebuild-rate", "SIZE", "rebuild limit per server in bytes per second (default 1g)"),
+        MasterCommand.backupOption(),
+        CommandOptions.flag(
+            BusyWorkload.NAME,
+            "add a watcher, an attached volume, a snapshot, a quota and a backup pin; stays on for later starts"));
   }
 
   static ServerSettings of(Invocation in) throws UsageException {

@@ -46,55 +46,44 @@ public final class UpCommand extends DescribedCommand {
   @Override
   public Options options() {
     Options options =
-        new Options()
-            .addOption(
-                CommandOptions.value(
-                    "dir",
-                    "D",
-                    "directory for data, settings and logs (default ./"
-                        + ClusterDirectory.DEFAULT
-                        + ")"))
-            .addOption(
-                CommandOptions.value(
-                    "masters", "N", "1, 3 or 5 masters (default 1; with --processes 3)"))
-            .addOption(
-                CommandOptions.value("servers", "N", "chunk servers (default " + SERVERS + ")"))
-            .addOption(
-                CommandOptions.value(
-                    "disks", "N", "disks (directories) per chunk server (default 1)"))
-            .addOption(
-                CommandOptions.value(
-                    "policy", "POLICY", "redundancy: rs-K-M, xor-K-1 or mirror-N (default rs-6-3)"))
-            .addOption(
-                CommandOptions.value(
-                    "port",
-                    "P",
-                    "client port on loopback; the servers use the ports after it (default "
-                        + ClientConfig.DEFAULT_PORT
-                        + ")"))
-            .addOption(
-                CommandOptions.value(
-                    "down-after",
-                    "TIME",
-                    "rebuild a server's data after it has been unreachable this long (default "
-                        + Durations.exact(DOWN_AFTER)
-                        + ")"))
-            .addOption(
-                CommandOptions.value(
-                    HttpOption.NAME,
-                    "HOST:PORT",
-                    "address of the console and metrics, or 'off' (default 'auto': loopback, port P+9 if free)"))
-            .addOption(
-                CommandOptions.flag(
-                    "s3",
-                    "also start an S3 gateway on port P-1, and print a key; stays on for later starts"))
-            .addOption(CommandOptions.flag("processes", "run each server in a separate process"))
-            .addOption(
-                CommandOptions.flag(
-                    "secure", "require mutual TLS; an administrator is in D/credentials/admin"))
-            .addOption(
-                CommandOptions.flag(
-                    "detach", "run in the background; return when the cluster is ready"));
+        CommandOptions.add(
+            new Options(),
+            CommandOptions.value(
+                "dir",
+                "D",
+                "directory for data, settings and logs (default ./"
+                    + ClusterDirectory.DEFAULT
+                    + ")"),
+            CommandOptions.value(
+                "masters", "N", "1, 3 or 5 masters (default 1; with --processes 3)"),
+            CommandOptions.value("servers", "N", "chunk servers (default " + SERVERS + ")"),
+            CommandOptions.value("disks", "N", "disks (directories) per chunk server (default 1)"),
+            CommandOptions.value(
+                "policy", "POLICY", "redundancy: rs-K-M, xor-K-1 or mirror-N (default rs-6-3)"),
+            CommandOptions.value(
+                "port",
+                "P",
+                "client port on loopback; the servers use the ports after it (default "
+                    + ClientConfig.DEFAULT_PORT
+                    + ")"),
+            CommandOptions.value(
+                "down-after",
+                "TIME",
+                "rebuild a server's data after it has been unreachable this long (default "
+                    + Durations.exact(DOWN_AFTER)
+                    + ")"),
+            CommandOptions.value(
+                HttpOption.NAME,
+                "HOST:PORT",
+                "address of the console and metrics, or 'off' (default 'auto': loopback, port P+9 if free)"),
+            CommandOptions.flag(
+                "s3",
+                "also start an S3 gateway on port P-1, and print a key; stays on for later starts"),
+            CommandOptions.flag("processes", "run each server in a separate process"),
+            CommandOptions.flag(
+                "secure", "require mutual TLS; an administrator is in D/credentials/admin"),
+            CommandOptions.flag(
+                "detach", "run in the background; return when the cluster is ready"));
     ServerSettings.addTo(options);
     return options;
   }

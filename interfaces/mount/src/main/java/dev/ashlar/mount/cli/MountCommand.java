@@ -64,34 +64,24 @@ public final class MountCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    return Connection.options()
-        .addOptions(http.options())
-        .addOption(CommandOptions.value("path", "REMOTE", "the directory to mount; default /"))
-        .addOption(null, "read-only", false, "refuse changes")
-        .addOption(null, "allow-other", false, "admit other users, subject to file permissions")
-        .addOption(
-            null, "writeback", false, "queue changes to new directories, which is much faster")
-        .addOption(
-            null,
-            "cache-names",
-            false,
-            "walk paths faster, but see others' renames up to 0.5s late")
-        .addOption(null, "foreground", false, "keep running until unmounted")
-        .addOption(null, "wait", false, "wait without a time limit until the masters answer")
-        .addOption(
-            null,
-            "wait-in-background",
-            false,
-            "like --wait, but return if they do not answer within 5s")
-        .addOption(
-            CommandOptions.value(
-                "options", "LIST", "any of suid,dev,noexec; default nosuid,nodev,exec"))
-        .addOption(
-            CommandOptions.value(
-                "io-timeout", "DURATION", "wait for the cluster before EIO; default 60s"))
-        .addOption(
-            CommandOptions.value(
-                "log", "FILE", "default ~/.local/state/ashlar/, or stderr with --foreground"));
+    return CommandOptions.add(
+        Connection.options().addOptions(http.options()),
+        CommandOptions.value("path", "REMOTE", "the directory to mount; default /"),
+        CommandOptions.flag("read-only", "refuse changes"),
+        CommandOptions.flag("allow-other", "admit other users, subject to file permissions"),
+        CommandOptions.flag("writeback", "queue changes to new directories, which is much faster"),
+        CommandOptions.flag(
+            "cache-names", "walk paths faster, but see others' renames up to 0.5s late"),
+        CommandOptions.flag("foreground", "keep running until unmounted"),
+        CommandOptions.flag("wait", "wait without a time limit until the masters answer"),
+        CommandOptions.flag(
+            "wait-in-background", "like --wait, but return if they do not answer within 5s"),
+        CommandOptions.value(
+            "options", "LIST", "any of suid,dev,noexec; default nosuid,nodev,exec"),
+        CommandOptions.value(
+            "io-timeout", "DURATION", "wait for the cluster before EIO; default 60s"),
+        CommandOptions.value(
+            "log", "FILE", "default ~/.local/state/ashlar/, or stderr with --foreground"));
   }
 
   @Override

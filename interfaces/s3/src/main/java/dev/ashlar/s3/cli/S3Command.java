@@ -64,38 +64,26 @@ public final class S3Command extends CompoundCommand {
   @Override
   public List<Action> subcommands() {
     Options gateway =
-        http.options()
-            .addOption(
-                CommandOptions.value(
-                    "listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS))
-            .addOption(
-                CommandOptions.value(
-                    "root",
-                    "DIR",
-                    "the directory of the buckets; default " + S3Gateway.DEFAULT_ROOT))
-            .addOption(
-                CommandOptions.value(
-                    "domain", "NAME", "also serve each bucket at the host BUCKET.NAME"))
-            .addOption(
-                CommandOptions.value(
-                    "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM"))
-            .addOption(
-                CommandOptions.value("tls-key", "FILE", "the certificate's private key, in PEM"))
-            .addOption(
-                CommandOptions.flag(
-                    "allow-public", "serve unsigned reads that a bucket policy or an ACL allows"))
-            .addOption(
-                CommandOptions.value(
-                    "storage-class",
-                    "NAME=POLICY,...",
-                    "offer these storage classes besides STANDARD"))
-            .addOption(
-                CommandOptions.value(
-                    "upload-expiry",
-                    "DURATION",
-                    "abort multipart uploads that get no part for this long; default "
-                        + S3Gateway.DEFAULT_UPLOAD_EXPIRY.toDays()
-                        + "d"));
+        CommandOptions.add(
+            http.options(),
+            CommandOptions.value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS),
+            CommandOptions.value(
+                "root", "DIR", "the directory of the buckets; default " + S3Gateway.DEFAULT_ROOT),
+            CommandOptions.value(
+                "domain", "NAME", "also serve each bucket at the host BUCKET.NAME"),
+            CommandOptions.value(
+                "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM"),
+            CommandOptions.value("tls-key", "FILE", "the certificate's private key, in PEM"),
+            CommandOptions.flag(
+                "allow-public", "serve unsigned reads that a bucket policy or an ACL allows"),
+            CommandOptions.value(
+                "storage-class", "NAME=POLICY,...", "offer these storage classes besides STANDARD"),
+            CommandOptions.value(
+                "upload-expiry",
+                "DURATION",
+                "abort multipart uploads that get no part for this long; default "
+                    + S3Gateway.DEFAULT_UPLOAD_EXPIRY.toDays()
+                    + "d"));
     Option json = CommandOptions.flag("json", "print JSON");
     return List.of(
         Action.of("", "run a gateway", this::serve, gateway.getOptions().toArray(Option[]::new)),

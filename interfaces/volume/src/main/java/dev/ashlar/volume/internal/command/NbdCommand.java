@@ -60,37 +60,30 @@ public final class NbdCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    return Connection.options()
-        .addOptions(http.options())
-        .addOption(
-            CommandOptions.value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS))
-        .addOption(CommandOptions.value("socket", "PATH", "listen on a Unix socket instead"))
-        .addOption(
-            null,
-            "no-tls",
-            false,
-            "with --socket: rely on its file permissions instead of certificates")
-        .addOption(
-            null, "read-only", false, "refuse writes; serve each volume as it was when attached")
-        .addOption(
-            CommandOptions.value(
-                "cache",
-                "MODE",
-                "writethrough (default) answers a write once it is durable; writeback answers from"
-                    + " memory and is unsafe with a client that reconnects"))
-        .addOption(
-            CommandOptions.value(
-                "memory",
-                "SIZE",
-                "for write buffers and map caches; default "
-                    + Sizes.human(Volumes.DEFAULT_MEMORY_BYTES)))
-        .addOption(
-            CommandOptions.value(
-                "io-timeout",
-                "DURATION",
-                "how long I/O waits for unavailable servers; default "
-                    + DEFAULT_IO_TIMEOUT.toMinutes()
-                    + "m"));
+    return CommandOptions.add(
+        Connection.options().addOptions(http.options()),
+        CommandOptions.value("listen", "HOST:PORT", "TCP address; default " + DEFAULT_ADDRESS),
+        CommandOptions.value("socket", "PATH", "listen on a Unix socket instead"),
+        CommandOptions.flag(
+            "no-tls", "with --socket: rely on its file permissions instead of certificates"),
+        CommandOptions.flag(
+            "read-only", "refuse writes; serve each volume as it was when attached"),
+        CommandOptions.value(
+            "cache",
+            "MODE",
+            "writethrough (default) answers a write once it is durable; writeback answers from"
+                + " memory and is unsafe with a client that reconnects"),
+        CommandOptions.value(
+            "memory",
+            "SIZE",
+            "for write buffers and map caches; default "
+                + Sizes.human(Volumes.DEFAULT_MEMORY_BYTES)),
+        CommandOptions.value(
+            "io-timeout",
+            "DURATION",
+            "how long I/O waits for unavailable servers; default "
+                + DEFAULT_IO_TIMEOUT.toMinutes()
+                + "m"));
   }
 
   @Override
