@@ -7,9 +7,9 @@ import dev.ashlar.linux.Errno;
 import dev.ashlar.mount.fuse.DirectoryOperations;
 import dev.ashlar.mount.fuse.DirectoryReply;
 import dev.ashlar.mount.fuse.NodeInfo;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.util.function.Predicate;
@@ -49,15 +49,13 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
     if (offset == endOffset) {
       return;
     }
-    try {
-      addDots(offset, reply);
-      addNames(Math.max(DOTS, offset), reply);
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      // Another client has removed the directory, so it is empty.
-    }
+    // If another client has removed the directory, it is empty.
+    Calls.attempt(
+        () -> {
+          addDots(offset, reply);
+          addNames(Math.max(DOTS, offset), reply);
+        },
+        ErrorCode.NOT_FOUND);
   }
 
   private void addDots(long offset, DirectoryReply reply) throws IOException {

@@ -7,7 +7,6 @@ import dev.ashlar.mount.fuse.AttributeOperations;
 import dev.ashlar.mount.fuse.FileOperations;
 import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.fuse.NameOperations;
-import dev.ashlar.mount.fuse.NewNode;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -104,33 +103,4 @@ record DiskFile(String name, LoopDriver.Disk disk, long size)
 
   @Override
   public void release(long handle) {}
-
-  @Override
-  public CreateReply create(NewNode node, int flags) {
-    throw fixed();
-  }
-
-  @Override
-  public NodeInfo mkdir(NewNode node) {
-    throw fixed();
-  }
-
-  @Override
-  public void unlink(long parent, String entry) {
-    throw fixed();
-  }
-
-  @Override
-  public void rmdir(long parent, String entry) {
-    throw fixed();
-  }
-
-  @Override
-  public void rename(long parent, String entry, long newParent, String newName, int flags) {
-    throw fixed();
-  }
-
-  private static Errno fixed() {
-    return new Errno(Errno.EPERM, "directory change");
-  }
 }

@@ -3,9 +3,8 @@ package dev.ashlar.mount.block;
 import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
-import java.io.File;
+import dev.ashlar.mount.linux.ProcFs;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -41,10 +40,10 @@ public record LocalDevice(Driver driver, int index) {
   }
 
   public static Optional<LocalDevice> find(String label) {
-    for (String name : entries(SYS_BLOCK)) {
+    for (String name : ProcFs.entries(SYS_BLOCK)) {
       for (Driver driver : Driver.values()) {
         if (name.matches(driver + "\\d+")
-            && read(SYS_BLOCK.resolve(name, driver.labelAttribute)).contains(label)) {
+            && ProcFs.read(SYS_BLOCK.resolve(name, driver.labelAttribute)).contains(label)) {
           return Optional.of(
               new LocalDevice(
                   driver, Integer.parseInt(name.substring(driver.toString().length()))));
@@ -64,8 +63,10 @@ public record LocalDevice(Driver driver, int index) {
     for (int i = 0; i < names.size(); i++) {
       String name = names.get(i);
       Path directory = Path.of("/sys/class/block", name);
-      entries(directory).stream().filter(entry -> entry.startsWith(name + "p")).forEach(names::add);
-      names.addAll(entries(directory.resolve("holders")));
+      ProcFs.entries(directory).stream()
+          .filter(entry -> entry.startsWith(name + "p"))
+          .forEach(names::add);
+      names.addAll(ProcFs.entries(directory.resolve("holders")));
     }
     return names.stream().map(name -> Path.of("/dev", name)).toList();
   }
@@ -78,18 +79,19 @@ public record LocalDevice(Driver driver, int index) {
         return Optional.of("mounted on " + mount.point());
       }
     }
-    for (String name : entries(SYS_BLOCK)) {
-      if (node.matcher(read(SYS_BLOCK.resolve(name, Driver.LOOP.labelAttribute))).matches()) {
+    for (String name : ProcFs.entries(SYS_BLOCK)) {
+      if (node.matcher(ProcFs.read(SYS_BLOCK.resolve(name, Driver.LOOP.labelAttribute)))
+          .matches()) {
         return Optional.of("the backing file of /dev/" + name);
       }
     }
-    for (String pid : entries(Path.of("/proc"))) {
+    for (String pid : ProcFs.entries(Path.of("/proc"))) {
       Path descriptors = Path.of("/proc", pid, "fd");
       if (Character.isDigit(pid.charAt(0))
-          && entries(descriptors).stream()
-              .anyMatch(fd -> node.matcher(linkTarget(descriptors.resolve(fd))).matches())) {
+          && ProcFs.entries(descriptors).stream()
+              .anyMatch(fd -> node.matcher(ProcFs.linkTarget(descriptors.resolve(fd))).matches())) {
         return Optional.of(
-            "open in process " + pid + " (" + read(Path.of("/proc", pid, "comm")) + ")");
+            "open in process " + pid + " (" + ProcFs.read(Path.of("/proc", pid, "comm")) + ")");
       }
     }
     try {
@@ -136,29 +138,6 @@ public record LocalDevice(Driver driver, int index) {
       if (e.number() != Errno.ENXIO) {
         throw new IOException("Cannot detach " + path() + ": " + e.getMessage(), e);
       }
-    }
-  }
-
-  // Entries of /proc and /sys vanish at any time. One that cannot be read counts as empty.
-
-  private static List<String> entries(Path directory) {
-    String[] names = new File(directory.toString()).list();
-    return names == null ? List.of() : List.of(names);
-  }
-
-  private static String read(Path file) {
-    try {
-      return new String(Files.readAllBytes(file), StandardCharsets.UTF_8).strip();
-    } catch (IOException e) {
-      return "";
-    }
-  }
-
-  private static String linkTarget(Path link) {
-    try {
-      return Files.readSymbolicLink(link).toString();
-    } catch (IOException e) {
-      return "";
     }
   }
 }

@@ -144,20 +144,16 @@ final class Dispatcher {
     if (fs.locks() != null) {
       wanted |= POSIX_LOCKS | FLOCK_LOCKS;
     }
-    if (fs.features().contains(FuseFileSystem.Feature.READDIRPLUS)) {
-      wanted |= DO_READDIRPLUS;
-    }
-    if (fs.features().contains(FuseFileSystem.Feature.CLEARS_SETID)) {
-      wanted |= HANDLE_KILLPRIV_V2;
-    }
-    if (fs.features().contains(FuseFileSystem.Feature.ASYNC_DIRECT_IO)) {
-      wanted |= ASYNC_DIO;
-    }
-    if (fs.features().contains(FuseFileSystem.Feature.ACLS)) {
-      wanted |= POSIX_ACL | DONT_MASK;
-    }
-    if (fs.features().contains(FuseFileSystem.Feature.FILE_HANDLES)) {
-      wanted |= EXPORT_SUPPORT;
+    for (FuseFileSystem.Feature feature : fs.features()) {
+      wanted |=
+          switch (feature) {
+            case READDIRPLUS -> DO_READDIRPLUS;
+            case CLEARS_SETID -> HANDLE_KILLPRIV_V2;
+            case ASYNC_DIRECT_IO -> ASYNC_DIO;
+            case ACLS -> POSIX_ACL | DONT_MASK;
+            case FILE_HANDLES -> EXPORT_SUPPORT;
+            case INTERRUPTS, BOUNDED_MEMORY -> 0;
+          };
     }
     out.putInt(MAJOR).putInt(Math.min(in.intAt(4), MINOR));
     out.putInt(in.intAt(8)).putInt(in.intAt(12) & wanted);

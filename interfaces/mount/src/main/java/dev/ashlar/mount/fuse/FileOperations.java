@@ -22,7 +22,9 @@ public interface FileOperations {
   /** The result of a creation. */
   record CreateReply(NodeInfo info, OpenReply open) {}
 
-  CreateReply create(NewNode node, int flags) throws IOException;
+  default CreateReply create(NewNode node, int flags) throws IOException {
+    throw new Errno(Errno.EPERM, "create");
+  }
 
   /** For O_TMPFILE. The node's name has no meaning. */
   default CreateReply createUnnamed(NewNode node, int flags) throws IOException {

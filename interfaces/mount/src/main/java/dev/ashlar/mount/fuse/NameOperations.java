@@ -3,7 +3,7 @@ package dev.ashlar.mount.fuse;
 import dev.ashlar.linux.Errno;
 import java.io.IOException;
 
-/** The namespace operations of a FUSE file system. */
+/** The namespace operations of a FUSE file system. By default, its names cannot be changed. */
 public interface NameOperations {
   int RENAME_NOREPLACE = 1;
   int RENAME_EXCHANGE = 2;
@@ -17,14 +17,22 @@ public interface NameOperations {
   /** The kernel drops references; it got one with each name. Must not block. */
   default void forget(long node, long count) {}
 
-  NodeInfo mkdir(NewNode node) throws IOException;
+  default NodeInfo mkdir(NewNode node) throws IOException {
+    throw new Errno(Errno.EPERM, "mkdir");
+  }
 
-  void unlink(long parent, String name) throws IOException;
+  default void unlink(long parent, String name) throws IOException {
+    throw new Errno(Errno.EPERM, "unlink");
+  }
 
-  void rmdir(long parent, String name) throws IOException;
+  default void rmdir(long parent, String name) throws IOException {
+    throw new Errno(Errno.EPERM, "rmdir");
+  }
 
-  void rename(long parent, String name, long newParent, String newName, int flags)
-      throws IOException;
+  default void rename(long parent, String name, long newParent, String newName, int flags)
+      throws IOException {
+    throw new Errno(Errno.EPERM, "rename");
+  }
 
   default NodeInfo mknod(NewNode node, int rdev) throws IOException {
     throw new Errno(Errno.ENOSYS, "mknod");

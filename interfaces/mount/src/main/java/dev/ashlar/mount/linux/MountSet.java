@@ -4,9 +4,7 @@ import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.Programs;
-import java.io.File;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -41,7 +39,8 @@ public record MountSet(List<Path> devices, Set<String> types) {
 
   /** The source may be a link, as in /dev/mapper. btrfs does not report its device's number. */
   private boolean matches(MountEntry entry) {
-    String name = link(Path.of("/sys/dev/block", entry.device())).replaceAll(".*/", "/dev/");
+    String name =
+        ProcFs.linkTarget(Path.of("/sys/dev/block", entry.device())).replaceAll(".*/", "/dev/");
     return types.contains(entry.type())
         || devices.stream()
             .map(Path::toString)
@@ -77,7 +76,7 @@ public record MountSet(List<Path> devices, Set<String> types) {
             Stream.of("fd", "map_files").flatMap(name -> entries(proc.resolve(name))))
         .anyMatch(file ->
             mountId(file).filter(ids::contains).isPresent()
-                || (link(file).startsWith("/dev/")
+                || (ProcFs.linkTarget(file).startsWith("/dev/")
                     && blockDevice(file).filter(numbers::contains).isPresent()));
   }
 
@@ -157,27 +156,11 @@ public record MountSet(List<Path> devices, Set<String> types) {
     }
   }
 
-  // Processes end at any time. An entry of /proc that cannot be read counts as empty.
-
   private static List<MountEntry> mountsOf(ProcessHandle process) {
-    try {
-      byte[] table = Files.readAllBytes(Path.of("/proc/" + process.pid(), "mountinfo"));
-      return MountEntry.parse(new String(table, StandardCharsets.UTF_8));
-    } catch (IOException e) {
-      return List.of();
-    }
+    return MountEntry.parse(ProcFs.read(process.pid(), "mountinfo"));
   }
 
   private static Stream<Path> entries(Path directory) {
-    String[] names = new File(directory.toString()).list();
-    return names == null ? Stream.empty() : Stream.of(names).map(directory::resolve);
-  }
-
-  private static String link(Path link) {
-    try {
-      return Files.readSymbolicLink(link).toString();
-    } catch (IOException e) {
-      return "";
-    }
+    return ProcFs.entries(directory).stream().map(directory::resolve);
   }
 }

@@ -1,13 +1,18 @@
 package dev.ashlar.mount.linux;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/** Facts about a thread that FUSE requests do not carry. A thread that cannot be seen has none. */
+/**
+ * Reads /proc and /sys, such as the facts about a thread that FUSE requests do not carry. Entries
+ * vanish at any time, so one that cannot be read counts as empty.
+ */
 public final class ProcFs {
   private static final long SIGKILL_MASK = 1 << 8;
   private static final long RWF_NOAPPEND = 0x20;
@@ -51,13 +56,28 @@ public final class ProcFs {
         .flatMap(line -> Stream.of(line.substring(field.length()).strip().split(" ", -1)));
   }
 
-  private static String read(int pid, String file) {
+  static String read(long pid, String file) {
+    return read(Path.of("/proc/" + pid, file));
+  }
+
+  public static String read(Path file) {
     try {
-      return new String(
-              Files.readAllBytes(Path.of("/proc/" + pid, file)), StandardCharsets.ISO_8859_1)
-          .strip();
+      return new String(Files.readAllBytes(file), StandardCharsets.UTF_8).strip();
     } catch (IOException e) {
-      return ""; // it has ended, is in another PID namespace, or belongs to another user
+      return ""; // its process has ended, is in another PID namespace, or belongs to another user
+    }
+  }
+
+  public static List<String> entries(Path directory) {
+    String[] names = new File(directory.toString()).list();
+    return names == null ? List.of() : List.of(names);
+  }
+
+  public static String linkTarget(Path link) {
+    try {
+      return Files.readSymbolicLink(link).toString();
+    } catch (IOException e) {
+      return "";
     }
   }
 }
