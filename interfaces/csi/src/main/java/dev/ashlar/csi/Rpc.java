@@ -35,128 +35,83 @@ import io.grpc.protobuf.ProtoUtils;
 /** The gRPC methods of the driver. */
 final class Rpc {
   static final MethodDescriptor<Empty, PluginInfo> GET_PLUGIN_INFO =
-      method(
-          "csi.v1.Identity/GetPluginInfo",
-          Empty.getDefaultInstance(),
-          PluginInfo.getDefaultInstance());
+      method("csi.v1.Identity/GetPluginInfo", Empty.class, PluginInfo.class);
   static final MethodDescriptor<Empty, Capabilities> GET_PLUGIN_CAPABILITIES =
-      method(
-          "csi.v1.Identity/GetPluginCapabilities",
-          Empty.getDefaultInstance(),
-          Capabilities.getDefaultInstance());
+      method("csi.v1.Identity/GetPluginCapabilities", Empty.class, Capabilities.class);
   static final MethodDescriptor<Empty, ProbeResponse> PROBE =
-      method(
-          "csi.v1.Identity/Probe", Empty.getDefaultInstance(), ProbeResponse.getDefaultInstance());
+      method("csi.v1.Identity/Probe", Empty.class, ProbeResponse.class);
   static final MethodDescriptor<Empty, Capabilities> CONTROLLER_GET_CAPABILITIES =
-      method(
-          "csi.v1.Controller/ControllerGetCapabilities",
-          Empty.getDefaultInstance(),
-          Capabilities.getDefaultInstance());
+      method("csi.v1.Controller/ControllerGetCapabilities", Empty.class, Capabilities.class);
   static final MethodDescriptor<CreateVolumeRequest, VolumeResponse> CREATE_VOLUME =
-      method(
-          "csi.v1.Controller/CreateVolume",
-          CreateVolumeRequest.getDefaultInstance(),
-          VolumeResponse.getDefaultInstance());
+      method("csi.v1.Controller/CreateVolume", CreateVolumeRequest.class, VolumeResponse.class);
   static final MethodDescriptor<DeleteRequest, Empty> DELETE_VOLUME =
-      method(
-          "csi.v1.Controller/DeleteVolume",
-          DeleteRequest.getDefaultInstance(),
-          Empty.getDefaultInstance());
+      method("csi.v1.Controller/DeleteVolume", DeleteRequest.class, Empty.class);
   static final MethodDescriptor<ControllerPublishRequest, ControllerPublishResponse>
       CONTROLLER_PUBLISH_VOLUME =
           method(
               "csi.v1.Controller/ControllerPublishVolume",
-              ControllerPublishRequest.getDefaultInstance(),
-              ControllerPublishResponse.getDefaultInstance());
+              ControllerPublishRequest.class,
+              ControllerPublishResponse.class);
   static final MethodDescriptor<ControllerUnpublishRequest, Empty> CONTROLLER_UNPUBLISH_VOLUME =
       method(
           "csi.v1.Controller/ControllerUnpublishVolume",
-          ControllerUnpublishRequest.getDefaultInstance(),
-          Empty.getDefaultInstance());
+          ControllerUnpublishRequest.class,
+          Empty.class);
   static final MethodDescriptor<ValidateRequest, ValidateResponse> VALIDATE_VOLUME_CAPABILITIES =
       method(
           "csi.v1.Controller/ValidateVolumeCapabilities",
-          ValidateRequest.getDefaultInstance(),
-          ValidateResponse.getDefaultInstance());
+          ValidateRequest.class,
+          ValidateResponse.class);
   static final MethodDescriptor<ListRequest, VolumePage> LIST_VOLUMES =
-      method(
-          "csi.v1.Controller/ListVolumes",
-          ListRequest.getDefaultInstance(),
-          VolumePage.getDefaultInstance());
+      method("csi.v1.Controller/ListVolumes", ListRequest.class, VolumePage.class);
   static final MethodDescriptor<CapacityRequest, CapacityResponse> GET_CAPACITY =
-      method(
-          "csi.v1.Controller/GetCapacity",
-          CapacityRequest.getDefaultInstance(),
-          CapacityResponse.getDefaultInstance());
+      method("csi.v1.Controller/GetCapacity", CapacityRequest.class, CapacityResponse.class);
   static final MethodDescriptor<ControllerExpandRequest, ExpandResponse> CONTROLLER_EXPAND_VOLUME =
       method(
           "csi.v1.Controller/ControllerExpandVolume",
-          ControllerExpandRequest.getDefaultInstance(),
-          ExpandResponse.getDefaultInstance());
+          ControllerExpandRequest.class,
+          ExpandResponse.class);
   static final MethodDescriptor<CreateSnapshotRequest, SnapshotResponse> CREATE_SNAPSHOT =
       method(
-          "csi.v1.Controller/CreateSnapshot",
-          CreateSnapshotRequest.getDefaultInstance(),
-          SnapshotResponse.getDefaultInstance());
+          "csi.v1.Controller/CreateSnapshot", CreateSnapshotRequest.class, SnapshotResponse.class);
   static final MethodDescriptor<DeleteRequest, Empty> DELETE_SNAPSHOT =
-      method(
-          "csi.v1.Controller/DeleteSnapshot",
-          DeleteRequest.getDefaultInstance(),
-          Empty.getDefaultInstance());
+      method("csi.v1.Controller/DeleteSnapshot", DeleteRequest.class, Empty.class);
   static final MethodDescriptor<ListRequest, SnapshotPage> LIST_SNAPSHOTS =
-      method(
-          "csi.v1.Controller/ListSnapshots",
-          ListRequest.getDefaultInstance(),
-          SnapshotPage.getDefaultInstance());
+      method("csi.v1.Controller/ListSnapshots", ListRequest.class, SnapshotPage.class);
   static final MethodDescriptor<Empty, Capabilities> NODE_GET_CAPABILITIES =
-      method(
-          "csi.v1.Node/NodeGetCapabilities",
-          Empty.getDefaultInstance(),
-          Capabilities.getDefaultInstance());
+      method("csi.v1.Node/NodeGetCapabilities", Empty.class, Capabilities.class);
   static final MethodDescriptor<Empty, NodeInfo> NODE_GET_INFO =
-      method("csi.v1.Node/NodeGetInfo", Empty.getDefaultInstance(), NodeInfo.getDefaultInstance());
+      method("csi.v1.Node/NodeGetInfo", Empty.class, NodeInfo.class);
   static final MethodDescriptor<StageRequest, Empty> NODE_STAGE_VOLUME =
-      method(
-          "csi.v1.Node/NodeStageVolume",
-          StageRequest.getDefaultInstance(),
-          Empty.getDefaultInstance());
+      method("csi.v1.Node/NodeStageVolume", StageRequest.class, Empty.class);
   static final MethodDescriptor<PathRequest, Empty> NODE_UNSTAGE_VOLUME =
-      method(
-          "csi.v1.Node/NodeUnstageVolume",
-          PathRequest.getDefaultInstance(),
-          Empty.getDefaultInstance());
+      method("csi.v1.Node/NodeUnstageVolume", PathRequest.class, Empty.class);
   static final MethodDescriptor<PublishRequest, Empty> NODE_PUBLISH_VOLUME =
-      method(
-          "csi.v1.Node/NodePublishVolume",
-          PublishRequest.getDefaultInstance(),
-          Empty.getDefaultInstance());
+      method("csi.v1.Node/NodePublishVolume", PublishRequest.class, Empty.class);
   static final MethodDescriptor<PathRequest, Empty> NODE_UNPUBLISH_VOLUME =
-      method(
-          "csi.v1.Node/NodeUnpublishVolume",
-          PathRequest.getDefaultInstance(),
-          Empty.getDefaultInstance());
+      method("csi.v1.Node/NodeUnpublishVolume", PathRequest.class, Empty.class);
   static final MethodDescriptor<PathRequest, VolumeStats> NODE_GET_VOLUME_STATS =
-      method(
-          "csi.v1.Node/NodeGetVolumeStats",
-          PathRequest.getDefaultInstance(),
-          VolumeStats.getDefaultInstance());
+      method("csi.v1.Node/NodeGetVolumeStats", PathRequest.class, VolumeStats.class);
   static final MethodDescriptor<PathRequest, ExpandResponse> NODE_EXPAND_VOLUME =
-      method(
-          "csi.v1.Node/NodeExpandVolume",
-          PathRequest.getDefaultInstance(),
-          ExpandResponse.getDefaultInstance());
+      method("csi.v1.Node/NodeExpandVolume", PathRequest.class, ExpandResponse.class);
   static final MethodDescriptor<RunRequest, RunResponse> RUN =
-      method(
-          "ashlar.Mounter/Run", RunRequest.getDefaultInstance(), RunResponse.getDefaultInstance());
+      method("ashlar.Mounter/Run", RunRequest.class, RunResponse.class);
 
   private Rpc() {}
 
   private static <Q extends Message, R extends Message> MethodDescriptor<Q, R> method(
-      String name, Q request, R response) {
-    return MethodDescriptor.newBuilder(
-            ProtoUtils.marshaller(request), ProtoUtils.marshaller(response))
+      String name, Class<Q> request, Class<R> response) {
+    return MethodDescriptor.newBuilder(marshaller(request), marshaller(response))
         .setType(MethodDescriptor.MethodType.UNARY)
         .setFullMethodName(name)
         .build();
+  }
+
+  private static <T extends Message> MethodDescriptor.Marshaller<T> marshaller(Class<T> type) {
+    try {
+      return ProtoUtils.marshaller(type.cast(type.getMethod("getDefaultInstance").invoke(null)));
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError(type + " is not a generated message", e);
+    }
   }
 }

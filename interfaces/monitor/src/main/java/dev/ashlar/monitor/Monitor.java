@@ -92,13 +92,13 @@ public final class Monitor implements GatewayMonitor {
     }
     masters.add(master);
     master.announce(console::link);
-    master.observe(metrics.master(name));
+    master.observe(metrics.masters.observer(name));
     metrics.add(out -> LocalMetrics.master(out.with("master", name), master));
     routes.require(() -> Probes.master(master));
   }
 
   public void addChunkServer(String name, ChunkServer server) {
-    server.observe(metrics.chunkServer(name));
+    server.observe(metrics.chunkServers.observer(name));
     metrics.add(out -> LocalMetrics.chunkServer(out.with("server", name), server));
     routes.require(() -> Probes.chunkServer(server));
   }
@@ -123,17 +123,17 @@ public final class Monitor implements GatewayMonitor {
 
   @Override
   public OperationObserver volume(String name) {
-    return metrics.volume(name);
+    return metrics.volumes.observer(name);
   }
 
   @Override
   public OperationObserver mount(String mountPoint) {
-    return metrics.mount(mountPoint);
+    return metrics.mounts.observer(mountPoint);
   }
 
   @Override
   public OperationObserver s3(String root) {
-    return metrics.s3(root);
+    return metrics.s3.observer(root);
   }
 
   private ClusterReader reader(List<String> addresses) {

@@ -7,6 +7,7 @@ import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -16,30 +17,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds the operation of a request, and refuses what the gateway does not implement. */
 final class Routes {
-  /** The query parameters that select an operation, including unimplemented ones. */
-  private static final Set<String> SUBRESOURCES =
-      Set.of(
-          "acl",
-          "attributes",
-          "cors",
-          "delete",
-          "encryption",
-          "legal-hold",
-          "lifecycle",
-          "list-type",
-          "location",
-          "object-lock",
-          "policy",
-          "restore",
-          "retention",
-          "select",
-          "tagging",
-          "torrent",
-          "uploadId",
-          "uploads",
-          "versioning",
-          "versions");
-
   private static final List<String> UNSUPPORTED_HEADERS =
       List.of(
           "x-amz-server-side-encryption-",
@@ -80,7 +57,7 @@ final class Routes {
         boolean looksLikeSubresource =
             request.parameter(name).isEmpty() && SUBRESOURCE.matcher(name).matches();
         if ((parameters == null ? looksLikeSubresource : !parameters.contains(name))
-            && !SUBRESOURCES.contains(name)
+            && !routes.subresources.contains(name)
             && !IGNORED.contains(name)
             && !(SignatureV2.PARAMETERS.contains(name)
                 && request.query().containsKey("AWSAccessKeyId"))
@@ -95,6 +72,9 @@ final class Routes {
   }
 
   private final Map<String, Route> table = new HashMap<>();
+
+  /** The query parameters that select an operation: those of the table, and unimplemented ones. */
+  private final Set<String> subresources = new HashSet<>(Set.of("restore", "select", "torrent"));
 
   private final Storage storage;
   private final Encryption encryption;
@@ -225,6 +205,9 @@ final class Routes {
 
   private void add(String pattern, String name, Operation operation, String... parameters) {
     table.put(pattern, new Route(name, operation, Set.of(parameters)));
+    if (pattern.contains("?")) {
+      subresources.add(pattern.substring(pattern.indexOf('?') + 1));
+    }
   }
 
   Route find(Request request) throws S3Exception {
@@ -236,7 +219,7 @@ final class Routes {
                     ? " /bucket/key"
                     : request.bucket().isEmpty() ? " /" : " /bucket");
     request.query().keySet().stream()
-        .filter(SUBRESOURCES::contains)
+        .filter(subresources::contains)
         .forEach(name -> pattern.append('?').append(name));
     Route route = table.get(pattern.toString());
     if (route == null) {

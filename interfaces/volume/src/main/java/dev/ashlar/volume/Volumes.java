@@ -459,14 +459,9 @@ public final class Volumes {
   /** Gives up the lost part of a volume's journal, if there is one, and describes the outcome. */
   public Optional<String> salvageJournal(VolumeName name) throws AshlarException {
     long inode = identity(name);
-    try (PinnedLog _ = new PinnedLog(catalog, inode)) {
-      return Optional.empty();
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.DATA_LOST) {
-        throw e;
-      }
-      return Optional.of(fs.admin().salvageJournal(inode));
-    }
+    return Calls.attempt(() -> new PinnedLog(catalog, inode).close(), ErrorCode.DATA_LOST)
+        ? Optional.empty()
+        : Optional.of(fs.admin().salvageJournal(inode));
   }
 
   /**

@@ -62,7 +62,6 @@ public final class DiskStore implements BlockStore {
   private final DiskOptions options;
   private final DiskQueue queue;
   private final JournalStore journals;
-
   private final DiskLoop loop;
   private final Mount mount;
   private volatile byte[] stamp;
@@ -78,7 +77,6 @@ public final class DiskStore implements BlockStore {
       DiskOptions options,
       World world)
       throws IOException {
-
     this.mount = directory.mount();
     this.stamp = directory.readStamp();
     this.directory = directory;

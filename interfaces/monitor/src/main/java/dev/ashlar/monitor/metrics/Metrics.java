@@ -1,7 +1,6 @@
 package dev.ashlar.monitor.metrics;
 
 import dev.ashlar.monitor.http.Response;
-import dev.ashlar.protocol.OperationObserver;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.instrumentation.jvm.JvmGarbageCollectorMetrics;
 import io.prometheus.metrics.instrumentation.jvm.JvmMemoryMetrics;
@@ -24,15 +23,15 @@ public final class Metrics {
 
   private final PrometheusRegistry registry = new PrometheusRegistry();
   private final List<Consumer<Samples>> sources = new CopyOnWriteArrayList<>();
-  private final OperationMetrics masters =
+  public final OperationMetrics masters =
       new OperationMetrics(registry, "master", "master", List.of("INTERNAL"));
-  private final OperationMetrics chunkServers =
+  public final OperationMetrics chunkServers =
       new OperationMetrics(registry, "chunk_server", "server", List.of("INTERNAL", "CORRUPT"));
-  private final OperationMetrics volumes =
+  public final OperationMetrics volumes =
       new OperationMetrics(registry, "volume", "volume", IO_ERRORS);
-  private final OperationMetrics mounts =
+  public final OperationMetrics mounts =
       new OperationMetrics(registry, "mount", "mountpoint", IO_ERRORS);
-  private final OperationMetrics s3 =
+  public final OperationMetrics s3 =
       new OperationMetrics(
           registry,
           "s3",
@@ -42,26 +41,6 @@ public final class Metrics {
 
   public Metrics() {
     registry.register((MultiCollector) this::collect);
-  }
-
-  public OperationObserver master(String name) {
-    return masters.observer(name);
-  }
-
-  public OperationObserver chunkServer(String name) {
-    return chunkServers.observer(name);
-  }
-
-  public OperationObserver volume(String name) {
-    return volumes.observer(name);
-  }
-
-  public OperationObserver mount(String mountPoint) {
-    return mounts.observer(mountPoint);
-  }
-
-  public OperationObserver s3(String root) {
-    return s3.observer(root);
   }
 
   /** Adds a source that each scrape reads. */

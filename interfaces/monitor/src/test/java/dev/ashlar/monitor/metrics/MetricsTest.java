@@ -21,8 +21,8 @@ class MetricsTest {
 
   @Test
   void failedRequestsCountAsErrorsButMoveNoBytes() {
-    metrics.chunkServer("a\"b").completed("WriteBlock", 250_000_000, 100, "");
-    metrics.chunkServer("a\"b").completed("WriteBlock", 500_000_000, 7, "NO_SPACE");
+    metrics.chunkServers.observer("a\"b").completed("WriteBlock", 250_000_000, 100, "");
+    metrics.chunkServers.observer("a\"b").completed("WriteBlock", 500_000_000, 7, "NO_SPACE");
     String labels = "{operation=\"write_block\",server=\"a\\\"b\"} ";
     List<String> lines = scrape("ashlar_chunk_server");
     assertTrue(
@@ -37,9 +37,9 @@ class MetricsTest {
   @Test
   void volumesBeyondTheLimitShareOneSeries() {
     for (int i = 0; i < OperationMetrics.MAX_SUBJECTS + 50; i++) {
-      metrics.volume("v" + i).completed("read", 1, 1, "");
+      metrics.volumes.observer("v" + i).completed("read", 1, 1, "");
     }
-    metrics.volume("v0").completed("read", 1, 1, "");
+    metrics.volumes.observer("v0").completed("read", 1, 1, "");
     List<String> lines = scrape("ashlar_volume_bytes_total");
     assertEquals(OperationMetrics.MAX_SUBJECTS + 1, lines.size());
     assertTrue(
