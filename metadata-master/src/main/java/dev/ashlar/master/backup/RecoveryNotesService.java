@@ -8,7 +8,6 @@ import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.object.AccessKeyTable;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -86,10 +85,7 @@ public final class RecoveryNotesService {
     boolean held = !state.holdReason().isEmpty();
     AppliedChanges.Batch batch = applied.take();
     if (!held) {
-      metadata.read(txn -> {
-        keeper.update(new Tables(txn), batch);
-        return true;
-      });
+      metadata.inspect(t -> keeper.update(t, batch));
     }
     if (state.retaining()) {
       invalidateAgain();
@@ -188,7 +184,7 @@ public final class RecoveryNotesService {
     List<LogCommand> missing = new ArrayList<>();
     Map<String, Long> known = new HashMap<>();
     metadata
-        .read(txn -> RevocationTable.list(new Tables(txn), 0))
+        .read(t -> RevocationTable.list(t, 0))
         .entries()
         .forEach(entry -> known.put(entry.name(), entry.issuedUntilMs()));
     keeper.revocations.forEach((name, untilMs) -> {
@@ -196,7 +192,7 @@ public final class RecoveryNotesService {
         missing.add(new AccessCommand.Revoke(name, untilMs));
       }
     });
-    metadata.read(txn -> AccessKeyTable.ids(new Tables(txn))).stream()
+    metadata.read(AccessKeyTable::ids).stream()
         .filter(keeper.removedKeys::contains)
         .forEach(id -> missing.add(new AccessCommand.RemoveRestoredKey(id)));
     if (missing.isEmpty()) {

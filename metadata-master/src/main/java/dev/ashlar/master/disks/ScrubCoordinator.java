@@ -9,7 +9,6 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Plural;
@@ -60,14 +59,14 @@ public final class ScrubCoordinator {
   }
 
   /** To be called after a read barrier. */
-  public ScrubReply answer(ScrubRequest query, ReadTxn txn, Tokens tokens) {
+  public ScrubReply answer(ScrubRequest query, Tables t, Tokens tokens) {
     return switch (query) {
       case ScrubRequest.Start _ -> {
         request.updateAndGet(last -> Math.max(last + 1, wallMs.getAsLong()));
-        yield status(Topology.load(txn));
+        yield status(Topology.load(t));
       }
-      case ScrubRequest.GetProgress _ -> status(Topology.load(txn));
-      case ScrubRequest.Locate locate -> locate(locate, new Tables(txn), tokens);
+      case ScrubRequest.GetProgress _ -> status(Topology.load(t));
+      case ScrubRequest.Locate locate -> locate(locate, t, tokens);
       case ScrubRequest.CorrectParity _ ->
           throw new IllegalArgumentException("Not a query: " + query);
     };

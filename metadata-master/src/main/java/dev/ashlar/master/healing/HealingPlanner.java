@@ -13,7 +13,6 @@ import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -152,7 +151,7 @@ public final class HealingPlanner {
    * @param nowNs any monotonic clock
    */
   public Plan plan(
-      ReadTxn txn,
+      Tables t,
       Topology topology,
       ClusterView view,
       Predicate<RebuildTask> isBusy,
@@ -163,7 +162,6 @@ public final class HealingPlanner {
       firstNs = nowNs;
     }
     boolean settled = nowNs - firstNs >= GRACE_NS;
-    Tables t = new Tables(txn);
     Placement placement = new Placement(topology, view);
     List<GroupHealth> degraded = groupsNeedingHealing(topology, view, placement, nowNs);
     // Separate budgets, so that moves never delay the search for blocks to rebuild.

@@ -6,7 +6,7 @@ import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.HealthReason;
@@ -44,7 +44,7 @@ public final class FailureTolerance {
    * @param scanBudget most chunk rows to read; groups without missing blocks need none
    */
   public FailureTolerance(
-      ReadTxn txn,
+      Tables t,
       Topology topology,
       ClusterView view,
       Map<String, String> machineOfServer,
@@ -60,9 +60,9 @@ public final class FailureTolerance {
     if (topology.counts().values().stream().allMatch(counts -> counts.chunks() == 0)) {
       addFutureData();
     } else {
-      addStoredData(new ChunkCatalog(txn), scanBudget);
+      addStoredData(new ChunkCatalog(t), scanBudget);
     }
-    for (JournalRow journal : new ChunkCatalog(txn).journals()) {
+    for (JournalRow journal : new ChunkCatalog(t).journals()) {
       Policy mirror = Policies.of("mirror-" + journal.disks().length);
       add(
           BlockCopies.complete(mirror),

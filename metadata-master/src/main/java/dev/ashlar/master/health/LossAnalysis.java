@@ -7,7 +7,7 @@ import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.RiskPage;
@@ -55,8 +55,8 @@ public final class LossAnalysis {
   /**
    * @param topology should come from the same transaction
    */
-  public LossAnalysis(ReadTxn txn, Topology topology, ClusterView view) {
-    catalog = new ChunkCatalog(txn);
+  public LossAnalysis(Tables t, Topology topology, ClusterView view) {
+    catalog = new ChunkCatalog(t);
     this.topology = topology;
     readable = disk -> view.disk(disk).health().readable();
     recoverable = disk -> view.disk(disk).health() != Health.LOST;

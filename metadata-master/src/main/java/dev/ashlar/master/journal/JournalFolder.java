@@ -10,7 +10,6 @@ import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
@@ -51,7 +50,7 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
    */
   JournalEnds.Prefix fold(JournalRow journal, boolean acceptLoss) throws AshlarException {
     JournalEnds ends = JournalEnds.fence(calls, journal);
-    InodeRow file = metadata.read(txn -> new Tables(txn).inode(journal.inode()));
+    InodeRow file = metadata.read(t -> t.inode(journal.inode()));
     if (file == null) {
       metadata.proposeAndWait(new JournalLogCommand.FinishFold(journal.id(), null));
       return new JournalEnds.Prefix(0, "");

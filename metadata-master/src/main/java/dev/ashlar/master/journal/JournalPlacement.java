@@ -10,8 +10,8 @@ import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.GroupRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
@@ -49,7 +49,7 @@ record JournalPlacement(
    */
   JournalCommand.OpenJournal place(JournalCommand.OpenJournal m, LongPredicate late)
       throws AshlarException {
-    Attr file = metadata.read(txn -> new NamespaceQueries(txn).attr(m.inode()));
+    Attr file = Refusal.checked(() -> metadata.read(t -> new NamespaceQueries(t).attr(m.inode())));
     if (file.type() != FileType.FILE) {
       throw new AshlarException(
           ErrorCode.INVALID, "inode " + m.inode() + ": only a file can have a journal");
@@ -141,7 +141,7 @@ record JournalPlacement(
   }
 
   private GroupRow group(long id) throws AshlarException {
-    return metadata.read(txn -> Objects.requireNonNull(new Tables(txn).group(id)));
+    return metadata.read(t -> Objects.requireNonNull(t.group(id)));
   }
 
   /** If too few disks are left for a complete group, creates one that includes absent disks. */

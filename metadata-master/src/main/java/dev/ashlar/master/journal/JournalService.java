@@ -114,7 +114,7 @@ public final class JournalService {
   }
 
   <T extends @Nullable Object> T read(Function<Tables, T> query) {
-    return metadata.read(txn -> query.apply(new Tables(txn)));
+    return metadata.read(query::apply);
   }
 
   boolean isReadOnly() {

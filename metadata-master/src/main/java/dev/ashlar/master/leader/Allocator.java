@@ -11,7 +11,6 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.state.extent.Relocation;
 import dev.ashlar.master.state.table.Policies;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NarrowPolicy;
@@ -97,8 +96,8 @@ public final class Allocator {
   private Command place(Command command, boolean acceptsNarrow) throws AshlarException {
     return switch (command) {
       case ExtentCommand.Relocate m ->
-          metadata.read(txn -> {
-            Relocation.requireAffordable(new Tables(txn), m.moves());
+          metadata.read(t -> {
+            Relocation.requireAffordable(t, m.moves());
             return m;
           });
       case JournalCommand.OpenJournal m -> journals.fill(m);
@@ -126,7 +125,7 @@ public final class Allocator {
     Policy policy =
         allocation != null
             ? Policies.of(allocation.policy())
-            : metadata.read(txn -> FixedChunkAllocations.placementPolicy(new Tables(txn), command));
+            : metadata.read(t -> FixedChunkAllocations.placementPolicy(t, command));
     Topology ofClass = metadata.topology().ofClass(policy != null && policy.ssd());
     boolean full =
         e.code() == ErrorCode.NO_SPACE && new SpacePressure(ofClass, liveness).explainsRefusal();
@@ -142,7 +141,7 @@ public final class Allocator {
       return NarrowPolicy.offer(narrow.get(), e);
     }
     if (full) {
-      String holders = metadata.read(txn -> SpaceHolders.describe(new Tables(txn)));
+      String holders = metadata.read(SpaceHolders::describe);
       return new AshlarException(e.code(), e.getMessage() + holders, e);
     }
     return e;

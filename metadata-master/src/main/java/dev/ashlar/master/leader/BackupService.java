@@ -7,7 +7,6 @@ import dev.ashlar.master.state.BackupLogCommand;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.BackupPins.Pin;
 import dev.ashlar.master.state.table.SnapshotRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -94,11 +93,11 @@ public final class BackupService {
   private boolean canPin() {
     return !readOnly.getAsBoolean()
         && metadata.level() >= FeatureLevel.PINNED_BACKUPS
-        && metadata.read(txn -> new Tables(txn).unmigratedChunks(1)) == 0;
+        && metadata.read(t -> t.unmigratedChunks(1)) == 0;
   }
 
   private List<Pin> pins() {
-    return metadata.read(txn -> BackupPins.all(new Tables(txn)));
+    return metadata.read(BackupPins::all);
   }
 
   public Message pin(RecoveryRequest.PinBackup m) throws AshlarException {
@@ -120,8 +119,7 @@ public final class BackupService {
   }
 
   public RecoveryReply.Protection protection() {
-    return metadata.read(txn -> {
-      Tables t = new Tables(txn);
+    return metadata.read(t -> {
       SnapshotRow.Head snapshots = SnapshotRow.head(t);
       return new RecoveryReply.Protection(
           BackupCommands.stored(t),

@@ -89,9 +89,7 @@ public final class ClusterStatusBuilder {
   private List<ClusterStatus.Master> masters() {
     Replicator r = metadata.replicator();
     Map<String, String> clients = new HashMap<>();
-    metadata
-        .read(txn -> Roster.all(txn))
-        .forEach((MasterRow m) -> clients.put(m.name(), m.clientAddress()));
+    metadata.read(Roster::all).forEach((MasterRow m) -> clients.put(m.name(), m.clientAddress()));
     Set<String> reachable = new TreeSet<>(r.reachable());
     Map<String, Long> committed = r.isLeader() ? r.committed() : Map.of();
     List<ClusterStatus.Master> rows = new ArrayList<>();
@@ -171,10 +169,10 @@ public final class ClusterStatusBuilder {
       return new ClusterStatus.Redundancy(chunks, chunks, 0, 0, 0, missing, List.of(), 0);
     }
     List<String> lost =
-        metadata.read(txn ->
+        metadata.read(tables ->
             new HashSet<>(t.lostInodes())
                 .stream()
-                    .flatMap(i -> new NamespaceQueries(txn).paths(i, MAX_LOST_FILES).stream())
+                    .flatMap(i -> new NamespaceQueries(tables).paths(i, MAX_LOST_FILES).stream())
                     .limit(MAX_LOST_FILES)
                     .sorted()
                     .toList());

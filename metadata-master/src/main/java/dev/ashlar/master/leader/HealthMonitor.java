@@ -17,7 +17,6 @@ import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.query.SpaceQueries;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -89,12 +88,11 @@ public final class HealthMonitor {
 
     OverdueSchedules overdue = new OverdueSchedules();
     checks.add(_ ->
-        metadata.read(txn ->
-            overdue.reasons(
-                new Tables(txn), metadata.world().wallMs(), metadata.world().nanoTime())));
+        metadata.read(
+            t -> overdue.reasons(t, metadata.world().wallMs(), metadata.world().nanoTime())));
     checks.add(_ -> liveness.healthReasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
-    checks.add(_ -> metadata.read(txn -> AbandonedReceives.reasons(new Tables(txn))));
+    checks.add(_ -> metadata.read(AbandonedReceives::reasons));
   }
 
   static List<HealthReason> pendingUpgrade(int level) {
@@ -153,8 +151,8 @@ public final class HealthMonitor {
     requireWarm();
     Set<Long> disks = Arrays.stream(request.disks()).boxed().collect(Collectors.toSet());
     ClusterView view = liveness.snapshot();
-    return metadata.read(txn ->
-        new LossAnalysis(txn, Topology.load(txn), view)
+    return metadata.read(t ->
+        new LossAnalysis(t, Topology.load(t), view)
             .unreadable(disks, request.from(), SCAN_BUDGET, RISK_FILES_PER_PAGE));
   }
 
@@ -184,8 +182,8 @@ public final class HealthMonitor {
     ClusterStatus current = status.get();
     ClusterView view = liveness.snapshot();
     FailureTolerance tolerance =
-        metadata.read(txn ->
-            new FailureTolerance(txn, Topology.load(txn), view, liveness.machines(), SCAN_BUDGET));
+        metadata.read(
+            t -> new FailureTolerance(t, Topology.load(t), view, liveness.machines(), SCAN_BUDGET));
     List<HealthReason> reasons = new ArrayList<>();
     Topology topology = metadata.topology();
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));
@@ -198,12 +196,11 @@ public final class HealthMonitor {
               StatusChecks.forPolicy(current, current.policy(), topology::isSsd), view, ""));
     }
     reasons.addAll(tolerance.reasons());
-    MasterReply.Space space = metadata.read(txn -> Topology.load(txn).space(view));
+    MasterReply.Space space = metadata.read(t -> Topology.load(t).space(view));
     var capacity =
         new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);
     reasons.addAll(capacity.reasons());
-    CapacityChecks.explain(
-        reasons, () -> metadata.read(txn -> SpaceHolders.describe(new Tables(txn))));
+    CapacityChecks.explain(reasons, () -> metadata.read(SpaceHolders::describe));
     return new HealthReport(
         condense(reasons),
         tolerance.figures(StatusChecks.masterMargin(current)),

@@ -15,12 +15,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import java.time.Duration;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
 /**
@@ -36,8 +36,7 @@ final class Housekeeping {
 
   private final Metadata metadata;
   private final MasterConfig config;
-  private final LongSupplier clock;
-  private final LongSupplier wallMs;
+  private final World world;
   private final RandomGenerator random;
   private long groupsNs;
   private long keyNs;
@@ -45,23 +44,14 @@ final class Housekeeping {
   private long usable;
   private long usableNs;
 
-  /**
-   * @param random for ids and secrets
-   */
-  Housekeeping(
-      Metadata metadata,
-      MasterConfig config,
-      LongSupplier clock,
-      LongSupplier wallMs,
-      RandomGenerator random) {
-    this.random = random;
+  Housekeeping(Metadata metadata, MasterConfig config) {
     this.metadata = metadata;
     this.config = config;
-    this.clock = clock;
-    this.wallMs = wallMs;
-    groupsNs = clock.getAsLong() - GROUP_CHECK_INTERVAL_NS;
+    world = metadata.world();
+    random = world.secure();
+    groupsNs = world.nanoTime() - GROUP_CHECK_INTERVAL_NS;
     usableNs = groupsNs;
-    rotatedNs = clock.getAsLong();
+    rotatedNs = world.nanoTime();
   }
 
   /**
@@ -79,13 +69,13 @@ final class Housekeeping {
       metadata.proposeAndWait(new LogCommand.AddTokenKey(keyId(), secret()));
     }
     for (Founder f : identity.founders()) {
-      if (f.incarnation() != 0 && metadata.read(txn -> Roster.find(txn, f.name())) == null) {
+      if (f.incarnation() != 0 && metadata.read(t -> Roster.find(t, f.name())) == null) {
         register(
             new LogCommand.RegisterMaster(
                 f.name(), f.incarnation(), f.raftAddress(), f.clientAddress()));
       }
     }
-    Roster.MasterRow me = metadata.read(txn -> Roster.find(txn, config.name()));
+    Roster.MasterRow me = metadata.read(t -> Roster.find(t, config.name()));
     if (me != null
         && !(me.clientAddress().equals(config.clientAddress())
             && me.raftAddress().equals(config.raftAddress()))) {
@@ -116,11 +106,11 @@ final class Housekeeping {
 
   /** A key's id is the minute of its creation, so that any leader knows its age. */
   private int keyId() {
-    return (int) TimeUnit.MILLISECONDS.toMinutes(wallMs.getAsLong());
+    return (int) TimeUnit.MILLISECONDS.toMinutes(world.wallMs());
   }
 
   void run(Topology topology, ClusterView view) {
-    long now = clock.getAsLong();
+    long now = world.nanoTime();
     if (now - keyNs >= Duration.ofMinutes(1).toNanos() || keyNs == 0) {
       keyNs = now == 0 ? 1 : now;
       rotate(topology);
@@ -156,8 +146,8 @@ final class Housekeeping {
     // A key id from a clock that was ahead gives no age, so use the elapsed time then.
     if (keyId() > newest
         ? keyId() - newest >= keyAge.toMinutes()
-        : keyId() < newest && clock.getAsLong() - rotatedNs >= keyAge.toNanos()) {
-      rotatedNs = clock.getAsLong();
+        : keyId() < newest && world.nanoTime() - rotatedNs >= keyAge.toNanos()) {
+      rotatedNs = world.nanoTime();
       var _ = metadata.propose(new LogCommand.AddTokenKey(Math.max(keyId(), newest + 1), secret()));
     }
   }

@@ -4,7 +4,6 @@ import dev.ashlar.master.health.JobBoard;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
@@ -21,14 +20,14 @@ public record JobService(Metadata metadata, Leader leader) {
     JobBoard.Share share = leader.jobs().checkIn(worker);
     leader.backups().expectEvery(leader.jobs().backupInterval());
     Topology topology = metadata.topology();
-    return metadata.read(txn ->
+    return metadata.read(t ->
         new Assignment(
             share.primary(),
             share.index(),
             share.count(),
-            Narrowing.chunks(topology, new Tables(txn)),
+            Narrowing.chunks(topology, t),
             Narrowing.mayUseReserve(topology, leader.view()),
-            Schedules.any(new Tables(txn)),
+            Schedules.any(t),
             leader.content().compactionRequests()));
   }
 

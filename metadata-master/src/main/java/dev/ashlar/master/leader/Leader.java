@@ -33,7 +33,6 @@ import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;
 import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.Tokens;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
@@ -125,7 +124,7 @@ public final class Leader {
                     .filter(address -> !address.equals(config.clientAddress()))
                     .toList(),
                 new MasterRequest.Introduce(identity.name(), identity.incarnation()));
-    housekeeping = new Housekeeping(metadata, config, clock, wallMs, world.secure());
+    housekeeping = new Housekeeping(metadata, config);
     housekeeping.begin(identity);
     Timing timing = config.timing();
     tokenIssuer = new TokenIssuer(timing.tokenLife(), timing.keyAge(), wallMs);
@@ -218,8 +217,7 @@ public final class Leader {
         new LifecycleService(metadata, liveness, healing, admission, clusterClock::agreedMs);
     health.register(lifecycle::healthReasons);
     health.register(_ -> healing.healthReasons());
-    health.register(
-        topology -> metadata.read(txn -> Narrowing.healthReasons(topology, new Tables(txn))));
+    health.register(topology -> metadata.read(t -> Narrowing.healthReasons(topology, t)));
     BlockDeleter deleter =
         new BlockDeleter(
             metadata, liveness, dispatcher, leases::pinned, timing.leaseTimeout().toNanos(), clock);

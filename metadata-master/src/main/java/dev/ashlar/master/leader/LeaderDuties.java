@@ -110,8 +110,8 @@ record LeaderDuties(
 
   private List<String> masters() {
     List<String> members = metadata.replicator().members().stream().map(Member::name).toList();
-    return metadata.read(txn ->
-        Roster.all(txn).stream()
+    return metadata.read(t ->
+        Roster.all(t).stream()
             .filter(m -> members.contains(m.name()))
             .map(Roster.MasterRow::clientAddress)
             .toList());

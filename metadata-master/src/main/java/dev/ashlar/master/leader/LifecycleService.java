@@ -90,7 +90,7 @@ public final class LifecycleService {
     }
     FeatureLevel.require(metadata.level(), FeatureLevel.EXTENTS, "Managing servers and disks");
     LifecycleActions.Decision decision =
-        metadata.read(txn -> decide(new LifecycleActions(txn, view, force), request));
+        metadata.read(t -> decide(new LifecycleActions(t, view, force), request));
     metadata.proposeAndWait(decision.command());
     liveness.topology(metadata.reload());
     decision.command().disks().forEach(row -> liveness.compareSoon(row.disk()));
@@ -135,7 +135,7 @@ public final class LifecycleService {
   private String accept(String target, ClusterView view, boolean force) throws AshlarException {
     List<DiskHold> holds = admission.held();
     DiskHold hold =
-        metadata.read(txn -> new LifecycleActions(txn, view, force).acceptable(target, holds));
+        metadata.read(t -> new LifecycleActions(t, view, force).acceptable(target, holds));
     admission.accept(hold.server(), hold.path());
     return "Accepted " + hold.path() + " on " + hold.server() + " as a new, empty disk";
   }

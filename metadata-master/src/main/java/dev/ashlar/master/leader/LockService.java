@@ -12,7 +12,6 @@ import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.LockTerm;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -92,7 +91,7 @@ public final class LockService {
                 m.version().isEmpty()
                     ? ClockReading.NONE
                     : clocks.read().orElse(ClockReading.NONE));
-        yield metadata.read(txn -> new AmbiguousVersions(new Tables(txn)).resolve(timed));
+        yield metadata.read(t -> new AmbiguousVersions(t).resolve(timed));
       }
       case ObjectCommand.Remove m -> {
         checkVersions(versions -> versions.checkSuperseding(m.bucket(), m.key()));
@@ -127,11 +126,7 @@ public final class LockService {
   }
 
   private void checkVersions(Consumer<AmbiguousVersions> check) {
-    var _ =
-        metadata.read(txn -> {
-          check.accept(new AmbiguousVersions(new Tables(txn)));
-          return true;
-        });
+    metadata.inspect(t -> check.accept(new AmbiguousVersions(t)));
   }
 
   /**
@@ -189,7 +184,7 @@ public final class LockService {
     }
     byte[] all = Table.SNAPSHOT_PROTECTIONS.key();
     List<Found<ProtectionRow>> page =
-        metadata.read(txn -> new Tables(txn).page(ProtectionRow.class, all, cursor, PAGE));
+        metadata.read(t -> t.page(ProtectionRow.class, all, cursor, PAGE));
     cursor = page.size() < PAGE ? all : Keys.next(page.getLast().key());
     if (page.stream().anyMatch(found -> found.row().lock() != null) || anyBucketHasLock()) {
       clocks.read().ifPresent(now -> advance(now, page));
@@ -197,11 +192,11 @@ public final class LockService {
   }
 
   private boolean anyBucketHasLock() {
-    return metadata.read(txn -> BucketTable.hasLockBelow(new Tables(txn), Attr.ROOT));
+    return metadata.read(t -> BucketTable.hasLockBelow(t, Attr.ROOT));
   }
 
   private LockClock storedClock() {
-    return metadata.read(txn -> LockClock.of(new Tables(txn)));
+    return metadata.read(LockClock::of);
   }
 
   private static boolean isTickDue(LockClock stored, ClockReading now) {

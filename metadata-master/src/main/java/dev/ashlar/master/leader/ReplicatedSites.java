@@ -4,9 +4,7 @@ import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.DiskSite;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
-import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -15,10 +13,7 @@ record ReplicatedSites(Metadata metadata, Consumer<LogCommand> proposer)
     implements DiskAdmission.SiteStore {
   @Override
   public @Nullable DiskSite get(String server, String path) {
-    return metadata
-        .read(txn ->
-            Optional.ofNullable(new Tables(txn).get(DiskSite.class, DiskSite.key(server, path))))
-        .orElse(null);
+    return metadata.read(t -> t.get(DiskSite.class, DiskSite.key(server, path)));
   }
 
   @Override

@@ -5,7 +5,6 @@ import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.HistoryTable;
 import dev.ashlar.master.state.HistoryTable.RecoveryRow;
 import dev.ashlar.master.state.HistoryTable.Stamp;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
@@ -74,7 +73,7 @@ public final class RollbackGuard {
     this.compareDisk = compareDisk;
     leaderId = metadata.world().secure().nextLong();
     checkpointNs = metadata.world().nanoTime() - CHECKPOINT_INTERVAL_NS;
-    row = metadata.read(txn -> new HistoryTable(new Tables(txn)).recovery());
+    row = metadata.read(t -> new HistoryTable(t).recovery());
     if (row.restored()) {
       LOG.warn("{}", holdReason());
     }
@@ -119,8 +118,7 @@ public final class RollbackGuard {
   }
 
   private boolean covered(Evidence evidence) {
-    return metadata.read(txn -> {
-      Tables tables = new Tables(txn);
+    return metadata.read(tables -> {
       return evidence.highestChunk < tables.cluster().nextChunk()
           && (stamp.equals(Optional.of(evidence.stamp))
               || new HistoryTable(tables).covers(evidence.stamp));
@@ -140,7 +138,7 @@ public final class RollbackGuard {
   /** Reloads the operator's decisions, including one whose reply was lost. */
   private synchronized void refresh() {
     RecoveryRow before = row;
-    row = metadata.read(txn -> new HistoryTable(new Tables(txn)).recovery());
+    row = metadata.read(t -> new HistoryTable(t).recovery());
     if (!row.equals(before)) {
       ahead.values().removeIf(this::covered);
       metadata.topology().disks().keySet().forEach(compareDisk::accept);
@@ -168,7 +166,7 @@ public final class RollbackGuard {
   }
 
   private void updateStamp() {
-    stamp = metadata.read(txn -> new HistoryTable(new Tables(txn)).stamp(leaderId));
+    stamp = metadata.read(t -> new HistoryTable(t).stamp(leaderId));
   }
 
   /** The stamp for the disks of a heartbeat that was inspected. */

@@ -14,7 +14,6 @@ import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
@@ -39,7 +38,7 @@ public final class LifecycleActions {
   /** A command to propose, and the message for the operator once it is applied. */
   public record Decision(LogCommand.SetModes command, String message) {}
 
-  private final ReadTxn txn;
+  private final Tables t;
   private final Topology topology;
   private final Lifecycle lifecycle;
   private final ClusterView view;
@@ -52,16 +51,14 @@ public final class LifecycleActions {
   /**
    * @param force whether to skip the safety checks
    */
-  public LifecycleActions(ReadTxn txn, ClusterView view, boolean force) {
-    this.txn = txn;
+  public LifecycleActions(Tables t, ClusterView view, boolean force) {
+    this.t = t;
     this.view = view;
     this.force = force;
-    topology = Topology.load(txn);
+    topology = Topology.load(t);
     lifecycle = topology.lifecycle();
     progress = new DrainProgress(topology, Map.of());
-    allDisks =
-        new Tables(txn)
-            .all(DiskRow.class, Table.DISKS.key()).stream().map(Tables.Found::row).toList();
+    allDisks = t.rows(DiskRow.class, Table.DISKS.key());
   }
 
   public Decision drainServer(String name) throws AshlarException {
@@ -197,7 +194,7 @@ public final class LifecycleActions {
                 new AshlarException(
                     ErrorCode.NOT_FOUND,
                     "'" + text + "' is not held back: see 'ashlar disk list'"));
-    LossAnalysis.Impact impact = new LossAnalysis(txn, topology, view).impact(Set.of(hold.disk()));
+    LossAnalysis.Impact impact = new LossAnalysis(t, topology, view).impact(Set.of(hold.disk()));
     if (!impact.safe()) {
       refuse(
           "accept " + location + " as a new disk",
@@ -302,7 +299,7 @@ public final class LifecycleActions {
     Set<Long> absent = new HashSet<>(disks);
     boolean others =
         absent.addAll(topology.disks().keySet().stream().filter(topology::inMaintenance).toList());
-    LossAnalysis.Impact impact = new LossAnalysis(txn, topology, view).impact(absent);
+    LossAnalysis.Impact impact = new LossAnalysis(t, topology, view).impact(absent);
     if (!impact.safe() && disks.stream().anyMatch(progress::inUse)) {
       refuse(
           action,

@@ -13,8 +13,6 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
@@ -49,8 +47,7 @@ public record Topology(
     Lifecycle lifecycle,
     int level) {
 
-  public static Topology load(ReadTxn txn) {
-    Tables t = new Tables(txn);
+  public static Topology load(Tables t) {
     SortedMap<String, ServerRow> servers = new TreeMap<>();
     t.all(ServerRow.class, Table.SERVERS.key())
         .forEach(f -> servers.put(f.row().server(), f.row()));
@@ -61,8 +58,7 @@ public record Topology(
     SortedMap<Long, GroupCounts> counts = new TreeMap<>();
     t.all(GroupCounts.class, Table.GROUP_COUNTS.key())
         .forEach(f -> counts.put(Keys.number(f.key(), 0), f.row()));
-    List<TokenKeyRow> keys =
-        t.all(TokenKeyRow.class, Table.TOKEN_KEYS.key()).stream().map(Found::row).toList();
+    List<TokenKeyRow> keys = t.rows(TokenKeyRow.class, Table.TOKEN_KEYS.key());
     Lifecycle lifecycle = Lifecycle.load(t, disks.values());
     hideRemoved(lifecycle, servers, disks, groups.values());
     return new Topology(

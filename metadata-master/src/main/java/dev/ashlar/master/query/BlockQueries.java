@@ -8,12 +8,9 @@ import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows;
 import dev.ashlar.master.state.table.Rows.DeletionRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
@@ -31,8 +28,8 @@ public final class BlockQueries {
 
   private final Tables t;
 
-  public BlockQueries(ReadTxn txn) {
-    t = new Tables(txn);
+  public BlockQueries(Tables t) {
+    this.t = t;
   }
 
   /** A row of the deletion queue. */
@@ -99,13 +96,10 @@ public final class BlockQueries {
   }
 
   /** Classifies up to {@value #MAX_EXPLAINED} blocks on a disk, for diagnostics. */
-  public MasterReply.Explained explain(long disk, List<BlockEntry> blocks) throws AshlarException {
-    return Refusal.checked(() -> {
-      QueryLimits.require(blocks.size() + 1, MAX_EXPLAINED + 1);
-      BlockReportChecker reports = new BlockReportChecker(t);
-      return new MasterReply.Explained(
-          blocks.stream().map(b -> reports.classify(disk, b)).toList());
-    });
+  public MasterReply.Explained explain(long disk, List<BlockEntry> blocks) {
+    QueryLimits.require(blocks.size() + 1, MAX_EXPLAINED + 1);
+    BlockReportChecker reports = new BlockReportChecker(t);
+    return new MasterReply.Explained(blocks.stream().map(b -> reports.classify(disk, b)).toList());
   }
 
   /**

@@ -27,7 +27,6 @@ import java.util.Set;
 
 /** Compares the blocks that a disk reports with the metadata, in one read transaction. */
 public final class BlockReportChecker {
-  private static final int PAGE = 1000;
 
   private final Tables t;
 
@@ -180,21 +179,13 @@ public final class BlockReportChecker {
       return;
     }
     Policy policy = Policies.of(group.policy());
-    long from = fromChunk;
-    while (true) {
-      List<ChunkRow> page = t.chunksOfGroup(groupId, from, PAGE);
-      for (ChunkRow row : page) {
-        if (to != 0 && row.chunk() >= to) {
-          return;
-        }
-        if (ChunkLocator.expected(row, group, policy, index, disk)) {
-          each.block(new BlockKey(row.chunk(), row.version(), index), row.roots()[index]);
-        }
-      }
-      if (page.size() < PAGE) {
+    for (ChunkRow row : t.chunksOfGroup(groupId, fromChunk)) {
+      if (to != 0 && row.chunk() >= to) {
         return;
       }
-      from = page.getLast().chunk() + 1;
+      if (ChunkLocator.expected(row, group, policy, index, disk)) {
+        each.block(new BlockKey(row.chunk(), row.version(), index), row.roots()[index]);
+      }
     }
   }
 }

@@ -20,7 +20,6 @@ import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
@@ -67,8 +66,8 @@ public final class ExtentQueries {
 
   private record ChunkAt(long chunk, long fileOffset, boolean includeMissing) {}
 
-  public ExtentQueries(ReadTxn txn, ClusterView view, Tokens tokens) {
-    t = new Tables(txn);
+  public ExtentQueries(Tables t, ClusterView view, Tokens tokens) {
+    this.t = t;
     extents = new ExtentView(t);
     this.view = view;
     this.tokens = tokens;

@@ -36,8 +36,7 @@ final class FrozenNarrowChunks {
 
   ChunkCandidates page(long after, int limit) {
     List<ChunkRow> rows =
-        t.all(GroupRow.class, Table.GROUPS.key()).stream()
-            .map(Tables.Found::row)
+        t.rows(GroupRow.class, Table.GROUPS.key()).stream()
             .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
             .flatMap(group -> t.chunksOfGroup(group.id(), after + 1, limit).stream())
             .sorted(Comparator.comparingLong(ChunkRow::chunk))

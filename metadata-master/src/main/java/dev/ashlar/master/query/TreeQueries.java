@@ -19,7 +19,6 @@ import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.Upload;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
@@ -49,8 +48,8 @@ public final class TreeQueries {
   /**
    * @param restricted the sender, if it has a uid, path or volume
    */
-  public TreeQueries(ReadTxn txn, @Nullable Caller restricted) {
-    t = new Tables(txn);
+  public TreeQueries(Tables t, @Nullable Caller restricted) {
+    this.t = t;
     permissions = restricted == null ? null : new Permissions(t, restricted);
   }
 

@@ -7,7 +7,6 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.SessionOwners;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -58,8 +57,7 @@ final class Authorizer {
     }
     Caller caller = Caller.of(peer);
     int level =
-        metadata.read(txn -> {
-          Tables t = new Tables(txn);
+        metadata.read(t -> {
           SessionOwners.check(t, caller, request);
           return t.level();
         });
@@ -81,13 +79,12 @@ final class Authorizer {
   static long[] renewable(RpcRequest r, long client, long[] epochs, Metadata metadata) {
     return r.identity() == null
         ? epochs
-        : metadata.read(txn -> SessionOwners.heldBy(new Tables(txn), client, epochs));
+        : metadata.read(t -> SessionOwners.heldBy(t, client, epochs));
   }
 
   /** Whether a command is a retry, which must get its stored reply. */
   static boolean isDecided(MasterRequest.Submit s, Metadata metadata) {
-    return metadata.read(
-        txn -> new Tables(txn).bytes(Table.REPLIES.key(s.client(), s.seq())) != null);
+    return metadata.read(t -> t.bytes(Table.REPLIES.key(s.client(), s.seq())) != null);
   }
 
   /** Limits the answer to a long poll to the files that the sender may see. */
@@ -95,7 +92,7 @@ final class Authorizer {
     Caller caller = restricted(r);
     return caller == null
         ? reply
-        : metadata.read(txn -> new QueryGuard(txn, caller).filter(poll, reply));
+        : metadata.read(t -> new QueryGuard(t, caller).filter(poll, reply));
   }
 
   /** Whether a report of a bad block leads to its verification. */

@@ -6,8 +6,6 @@ import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.master.state.QueryFootprint.Content;
 import dev.ashlar.master.state.access.PrivateFiles;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.message.Attr;
@@ -54,7 +52,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
   }
 
   private boolean test(String stager, Predicate<PrivateFiles> test) {
-    return metadata.read(txn -> test.test(new PrivateFiles(new Tables(txn), stager)));
+    return metadata.read(t -> test.test(new PrivateFiles(t, stager)));
   }
 
   private boolean hides(Predicate<PrivateFiles> test) {
@@ -214,13 +212,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
     if (hides(files -> files.contains(inode))) {
       throw version == ExtentCommand.LATEST
           ? Refusal.noSuchInode(inode)
-          : new Refusal(
-              ErrorCode.VERSION_GONE,
-              "Version "
-                  + version
-                  + " of inode "
-                  + inode
-                  + " is no longer available: open the file again");
+          : Refusal.versionGone(inode, version);
     }
   }
 

@@ -6,7 +6,6 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
@@ -17,7 +16,6 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.rpc.RpcRequest;
-import java.util.Optional;
 
 /**
  * Applies the rules for a client's command that only the leader can apply, because they depend on
@@ -47,32 +45,24 @@ record CommandPreparer(
       case TreeCommand.CreateLockedSnapshot m -> requireUnreserved(m.snapshot());
       case ExtentCommand.CloneRange m
           when m.sourceVersion() != ExtentCommand.LATEST
-              && !Authorizer.isDecided(submit, metadata) -> {
-        var _ =
-            metadata.read(txn -> {
-              leader
-                  .contentFor(caller)
-                  .requireVersion(new Tables(txn), m.source(), m.sourceVersion());
-              return m;
-            });
-      }
+              && !Authorizer.isDecided(submit, metadata) ->
+          metadata.inspect(
+              t -> leader.contentFor(caller).requireVersion(t, m.source(), m.sourceVersion()));
       default -> {}
     }
   }
 
   /** Placement would fail too, but with the path of a file that the sender may not see. */
   private void requireDirectory(long inode) {
-    Optional<InodeRow> row =
-        metadata.read(txn -> Optional.ofNullable(new Tables(txn).inode(inode)));
-    if (row.isPresent() && !row.get().attr().isDirectory()) {
+    InodeRow row = metadata.read(t -> t.inode(inode));
+    if (row != null && !row.attr().isDirectory()) {
       throw new Refusal(ErrorCode.NOT_DIRECTORY, "inode " + inode + ": not a directory");
     }
   }
 
   private void requireUnreserved(TreeCommand.CreateSnapshot m) {
     if (m.replaces() == 0
-        && metadata.read(txn -> SnapshotRow.head(new Tables(txn)).count())
-            >= TreeCommand.CreateSnapshot.UNRESERVED
+        && metadata.read(t -> SnapshotRow.head(t).count()) >= TreeCommand.CreateSnapshot.UNRESERVED
         && !Authorizer.isDecided(submit, metadata)) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,

@@ -12,7 +12,6 @@ import dev.ashlar.master.state.posix.QueryTargets;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
@@ -95,19 +94,17 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
   private void recallDelegations(long client, MasterRequest request, JournalGate.Query query)
       throws AshlarException {
     List<Delegations.Row> delegations =
-        metadata.read(txn ->
-            QueryTargets.delegations(
-                new Tables(txn), client, QueryFootprint.of(request).delegations()));
+        metadata.read(
+            t -> QueryTargets.delegations(t, client, QueryFootprint.of(request).delegations()));
     if (delegations.isEmpty() || leader.rollback().held()) {
       return;
     }
     if (restricted != null
-        && metadata.read(txn ->
-            delegations.stream().anyMatch(row -> Delegations.isLapsed(new Tables(txn), row)))) {
+        && metadata.read(t -> delegations.stream().anyMatch(row -> Delegations.isLapsed(t, row)))) {
       requirePermission(query); // revoking loses data
     }
     for (Delegations.Row row : delegations) {
-      if (metadata.read(txn -> Delegations.needsRecall(new Tables(txn), row))) {
+      if (metadata.read(t -> Delegations.needsRecall(t, row))) {
         var _ = metadata.propose(new PosixLogCommand.RecallDelegation(row.end()));
       }
     }
@@ -140,28 +137,27 @@ record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted
         notFound != null && request.query() instanceof MasterRequest.Lookup lookup
             ? lookup.parent()
             : 0;
-    return metadata.read(txn ->
+    return metadata.read(t ->
         new NodeReply.Answer(
             reply,
             notFound,
-            IntStream.range(0, links.size()).filter(i -> !exists(txn, links.get(i))).toArray(),
-            Stream.concat(
-                    shown, Stream.ofNullable(new Tables(txn).inode(searched)).map(InodeRow::attr))
-                .map(new NamespaceQueries(txn)::details)
+            IntStream.range(0, links.size()).filter(i -> !exists(t, links.get(i))).toArray(),
+            Stream.concat(shown, Stream.ofNullable(t.inode(searched)).map(InodeRow::attr))
+                .map(new NamespaceQueries(t)::details)
                 .flatMap(Optional::stream)
                 .toList()));
   }
 
   /** A name that the sender may not look up counts as missing. */
-  private boolean exists(ReadTxn txn, NodeRequest.Link link) {
+  private boolean exists(Tables t, NodeRequest.Link link) {
     try {
       Attr found =
           restricted == null
-              ? new NamespaceQueries(txn).lookup(link.parent(), link.name())
-              : new QueryGuard(txn, restricted)
+              ? new NamespaceQueries(t).lookup(link.parent(), link.name())
+              : new QueryGuard(t, restricted)
                   .lookup(new MasterRequest.Lookup(link.parent(), link.name()));
       return found.inode() == link.inode();
-    } catch (AshlarException | Refusal e) {
+    } catch (Refusal e) {
       return false;
     }
   }

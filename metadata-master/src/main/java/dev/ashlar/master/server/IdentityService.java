@@ -45,7 +45,7 @@ final class IdentityService {
             .findFirst()
             .orElse(0);
     Roster.MasterRow row =
-        node == null ? null : node.metadata().read(txn -> Roster.find(txn, asked.name()));
+        node == null ? null : node.metadata().read(t -> Roster.find(t, asked.name()));
     return new Introduced(
         me.name(),
         me.incarnation(),

@@ -2,7 +2,6 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.state.access.RevocationTable;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
@@ -48,7 +47,7 @@ record LocalRevocations(Path file, Supplier<@Nullable MasterNode> nodes)
       throw new AshlarException(ErrorCode.RETRY, "This master is starting");
     }
     SecurityReply.Revocations list =
-        node.metadata().read(txn -> RevocationTable.list(new Tables(txn), request.knownDigest()));
+        node.metadata().read(t -> RevocationTable.list(t, request.knownDigest()));
     if (!list.entries().isEmpty() && list.digest() > cached().digest()) {
       save(list);
     }

@@ -184,7 +184,7 @@ final class MasterAdministration {
   }
 
   private void remove(String name) throws AshlarException {
-    if (metadata.read(txn -> Roster.find(txn, name)) == null
+    if (metadata.read(t -> Roster.find(t, name)) == null
         && metadata.replicator().members().stream().noneMatch(m -> m.name().equals(name))) {
       throw new AshlarException(ErrorCode.NOT_FOUND, "There is no master named " + name);
     }
@@ -195,7 +195,7 @@ final class MasterAdministration {
 
   /** Prevents the reuse of a name, even if its master never registered. */
   private void retire(String name) throws AshlarException {
-    if (metadata.read(txn -> Roster.find(txn, name)) == null) {
+    if (metadata.read(t -> Roster.find(t, name)) == null) {
       metadata.proposeAndWait(new LogCommand.RegisterMaster(name, UNKNOWN_INCARNATION, "", ""));
     }
     metadata.proposeAndWait(new LogCommand.RetireMaster(name));

@@ -10,7 +10,6 @@ import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
@@ -39,6 +38,7 @@ import dev.ashlar.protocol.security.IdentityRole;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -91,9 +91,9 @@ final class MasterRequestHandler implements RpcHandler {
       Authorizer.checkRole(r);
       dispatch(r);
     } catch (AshlarException e) {
-      fail(r, e, nodes.get());
+      fail(r, e);
     } catch (Refusal refusal) {
-      fail(r, refusal.exception(), nodes.get());
+      fail(r, refusal.exception());
     }
   }
 
@@ -133,7 +133,7 @@ final class MasterRequestHandler implements RpcHandler {
           r,
           () ->
               node.metadata()
-                  .read(txn -> QueryDispatcher.staleQuery(stale, txn, Authorizer.restricted(r))));
+                  .read(t -> QueryDispatcher.staleQuery(stale, t, Authorizer.restricted(r))));
       return;
     }
     Leader leader = node.leadership().leader();
@@ -154,7 +154,7 @@ final class MasterRequestHandler implements RpcHandler {
                       .answer(s, r.identity()));
       case PosixRequest poll -> longPoll(r, poll, node);
       case MasterRequest.Administer a when LifecycleService.handles(a) ->
-          onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)), node);
+          onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)));
       case MasterRequest.Administer a -> administer(r, a, node);
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeats().handle(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
@@ -221,8 +221,7 @@ final class MasterRequestHandler implements RpcHandler {
     List<ExtentRequest.Pin> pins =
         restricted == null
             ? m.pins()
-            : node.metadata()
-                .read(txn -> leader.contentFor(restricted).renew(new Tables(txn), m.pins()));
+            : node.metadata().read(t -> leader.contentFor(restricted).renew(t, m.pins()));
     long[] epochs = Authorizer.renewable(r, m.client(), m.epochs(), node.metadata());
     leader.content().heard(new ExtentRequest.Renew(m.client(), epochs, pins));
     afterReadBarrier(
@@ -235,18 +234,23 @@ final class MasterRequestHandler implements RpcHandler {
   /** Answers a query after the read barrier. */
   private void afterReadBarrier(RpcRequest r, MasterNode node, Leader leader, Work work) {
     FileQueries files = new FileQueries(node.metadata(), leader, Authorizer.restricted(r));
-    Runnable answer = () -> finishLater(r, () -> files.answer(r.message(), work::run), node);
+    Runnable answer = () -> finishLater(r, () -> files.answer(r.message(), work::run));
     CompletableFuture<Void> barrier = node.replicator().readBarrier();
     if (barrier.isDone() && !barrier.isCompletedExceptionally() && isSmallQuery(r.message())) {
       answer.run(); // two thread handoffs would cost more than the query
-      return;
+    } else {
+      onSuccess(r, barrier, _ -> run(r, answer));
     }
+  }
+
+  /** Continues with the result of a future, or fails the request with its error. */
+  private <T> void onSuccess(RpcRequest r, CompletableFuture<T> future, Consumer<T> next) {
     var _ =
-        barrier.whenComplete((done, failure) -> {
+        future.whenComplete((result, failure) -> {
           if (failure == null) {
-            run(r, answer);
+            next.accept(result);
           } else {
-            fail(r, Metadata.toClientError(failure), node);
+            fail(r, Metadata.toClientError(failure));
           }
         });
   }
@@ -256,30 +260,14 @@ final class MasterRequestHandler implements RpcHandler {
   }
 
   private void longPoll(RpcRequest r, PosixRequest poll, MasterNode node) {
+    Metadata metadata = node.metadata();
     Runnable park =
-        () -> {
-          var _ =
-              node.metadata()
-                  .longPolls()
-                  .answer(poll)
-                  .whenComplete((reply, failure) -> {
-                    if (failure == null) {
-                      finish(r, () -> Authorizer.filter(r, poll, reply, node.metadata()), node);
-                    } else {
-                      fail(r, Metadata.toClientError(failure), node);
-                    }
-                  });
-        };
-    var _ =
-        node.replicator()
-            .readBarrier()
-            .whenComplete((_, failure) -> {
-              if (failure == null) {
-                run(r, park);
-              } else {
-                fail(r, Metadata.toClientError(failure), node);
-              }
-            });
+        () ->
+            onSuccess(
+                r,
+                metadata.longPolls().answer(poll),
+                reply -> finish(r, () -> Authorizer.filter(r, poll, reply, metadata)));
+    onSuccess(r, node.replicator().readBarrier(), _ -> run(r, park));
   }
 
   /** Whether the query reads only a few rows. */
@@ -321,7 +309,7 @@ final class MasterRequestHandler implements RpcHandler {
           try {
             propose(r, s, leader.allocator().fill(command, s.acceptsNarrow()), node, leader);
           } catch (AshlarException e) {
-            fail(r, e, node);
+            fail(r, e);
           }
         });
   }
@@ -354,14 +342,11 @@ final class MasterRequestHandler implements RpcHandler {
                 leader.content().requestCompaction();
               }
               if (failure != null) {
-                fail(r, asUnknownOutcome(Metadata.toClientError(failure)), node);
+                fail(r, asUnknownOutcome(Metadata.toClientError(failure)));
               } else if (reply instanceof Failure e) {
                 r.fail(e.exception());
               } else {
-                finish(
-                    r,
-                    () -> ChunkLocator.completeReply(reply, leader.view(), leader.tokens()),
-                    node);
+                finish(r, () -> ChunkLocator.completeReply(reply, leader.view(), leader.tokens()));
               }
             });
   }
@@ -378,12 +363,12 @@ final class MasterRequestHandler implements RpcHandler {
   }
 
   private void administer(RpcRequest r, MasterRequest.Administer a, MasterNode node) {
-    onAdminThread(r, () -> new MasterReply.Text(node.administration().run(a)), node);
+    onAdminThread(r, () -> new MasterReply.Text(node.administration().run(a)));
   }
 
-  private void onAdminThread(RpcRequest r, Work work, MasterNode node) {
+  private void onAdminThread(RpcRequest r, Work work) {
     try {
-      pools.admin().execute(() -> finish(r, work, node));
+      pools.admin().execute(() -> finish(r, work));
     } catch (RejectedExecutionException e) {
       r.fail(ErrorCode.RETRY, "Another administrative action is in progress");
     }
@@ -396,7 +381,7 @@ final class MasterRequestHandler implements RpcHandler {
   }
 
   private void pooled(RpcRequest r, Work work) {
-    run(r, () -> finish(r, work, nodes.get()));
+    run(r, () -> finish(r, work));
   }
 
   private void run(RpcRequest r, Runnable work) {
@@ -413,21 +398,21 @@ final class MasterRequestHandler implements RpcHandler {
     CompletableFuture<Message> run() throws AshlarException;
   }
 
-  private void finish(RpcRequest r, Work work, @Nullable MasterNode node) {
-    finishLater(r, () -> CompletableFuture.completedFuture(work.run()), node);
+  private void finish(RpcRequest r, Work work) {
+    finishLater(r, () -> CompletableFuture.completedFuture(work.run()));
   }
 
-  private void finishLater(RpcRequest r, DeferredWork work, @Nullable MasterNode node) {
+  private void finishLater(RpcRequest r, DeferredWork work) {
     CompletableFuture<Message> reply;
     authorizer.logAction(r, "started");
     try {
       reply = work.run();
     } catch (Refusal refusal) {
-      fail(r, refusal.exception(), node);
+      fail(r, refusal.exception());
       return;
     } catch (AshlarException e) {
       authorizer.logAction(r, "failed: " + e.code() + " " + e.getMessage());
-      fail(r, e, node);
+      fail(r, e);
       return;
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
       LOG.error(
@@ -438,18 +423,17 @@ final class MasterRequestHandler implements RpcHandler {
       r.fail(ErrorCode.INTERNAL, "The master met a bug: " + e);
       return;
     }
-    var _ =
-        reply.whenComplete((message, failure) -> {
-          if (failure == null) {
-            authorizer.logAction(r, "succeeded");
-            r.reply(Authorizer.restricted(r) == null ? message : RestrictedQueries.redact(message));
-          } else {
-            fail(r, Metadata.toClientError(failure), node);
-          }
+    onSuccess(
+        r,
+        reply,
+        message -> {
+          authorizer.logAction(r, "succeeded");
+          r.reply(Authorizer.restricted(r) == null ? message : RestrictedQueries.redact(message));
         });
   }
 
-  private void fail(RpcRequest r, AshlarException e, @Nullable MasterNode node) {
+  private void fail(RpcRequest r, AshlarException e) {
+    MasterNode node = nodes.get();
     if (e.code() == ErrorCode.NOT_LEADER && node != null) {
       notLeader(r, node);
     } else {
@@ -471,7 +455,7 @@ final class MasterRequestHandler implements RpcHandler {
     if (master.isEmpty()) {
       return "";
     }
-    Roster.MasterRow row = node.metadata().read(txn -> Roster.find(txn, master));
+    Roster.MasterRow row = node.metadata().read(t -> Roster.find(t, master));
     if (row != null) {
       return row.clientAddress();
     }

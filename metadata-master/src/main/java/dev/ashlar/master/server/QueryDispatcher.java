@@ -13,8 +13,8 @@ import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.access.QueryGuard;
+import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -64,23 +64,22 @@ record QueryDispatcher(IdentityService identities) {
       case RecoveryRequest.KeepBackup b -> leader.backups().keep(b);
       case RecoveryRequest.ListChanges _ -> leader.notes().changes();
       case RecoveryRequest.GetProtection _ -> leader.backups().protection();
-      case TreeRequest tree -> node.metadata().read(txn -> new TreeQueries(txn, null).answer(tree));
+      case TreeRequest tree -> node.metadata().read(t -> new TreeQueries(t, null).answer(tree));
       case ObjectRequest.Find m -> find(m, null, leader).found();
       case ObjectRequest.ResolveObject m -> find(m.find(), m.version(), leader);
       case ObjectRequest.GetEncryption _ ->
           new ObjectReply.Encryption(leader.storage().allEncrypted());
-      case ObjectRequest m ->
-          node.metadata().read(txn -> new ObjectQueries(new Tables(txn)).answer(m));
+      case ObjectRequest m -> node.metadata().read(t -> new ObjectQueries(t).answer(m));
       case ScrubRequest.CorrectParity c ->
           node.metadata().proposeAndWait(new ContentLogCommand.CorrectParity(c));
       case ScrubRequest s ->
-          node.metadata().read(txn -> leader.scrubs().answer(s, txn, leader.tokens()));
+          node.metadata().read(t -> leader.scrubs().answer(s, t, leader.tokens()));
 
       case MasterRequest.GetInventory _ ->
           new MasterReply.InventoryReply(leader.lifecycle().inventory(node.status().of(leader)));
       case MasterRequest.StatFs m -> {
         SpaceQueries space = new SpaceQueries(node.metadata().reload(), leader.view());
-        yield node.metadata().read(txn -> space.statfs(new Tables(txn), m));
+        yield node.metadata().read(t -> space.statfs(t, m));
       }
       case MonitorRequest.GetSsds _ ->
           new SpaceQueries(node.metadata().reload(), leader.view()).ssds();
@@ -90,7 +89,7 @@ record QueryDispatcher(IdentityService identities) {
           leader
               .content()
               .answer(c, leader.view(), leader.tokens(), node.administration()::supportedLevel);
-      default -> node.metadata().read(txn -> query(request, txn, leader.view(), leader.tokens()));
+      default -> node.metadata().read(t -> query(request, t, leader.view(), leader.tokens()));
     };
   }
 
@@ -103,14 +102,14 @@ record QueryDispatcher(IdentityService identities) {
     for (int tries = 1; ; tries++) {
       long inode =
           node.metadata()
-              .read(txn -> new NamespaceQueries(txn).resolve(o.path(), o.followLast()))
+              .read(t -> new NamespaceQueries(t).resolve(o.path(), o.followLast()))
               .attr()
               .inode();
       try {
         return layout(new MasterRequest.GetLayout(inode, 0, o.count(), o.client()), node, leader);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.NOT_FOUND || tries == LAYOUT_TRIES) {
-          throw e;
+      } catch (Refusal refusal) {
+        if (refusal.reply().code() != ErrorCode.NOT_FOUND || tries == LAYOUT_TRIES) {
+          throw refusal;
         }
       }
     }
@@ -125,8 +124,8 @@ record QueryDispatcher(IdentityService identities) {
     for (int i = 0; i < LAYOUT_TRIES; i++) {
       MasterReply.Layout layout =
           node.metadata()
-              .read(txn ->
-                  new FixedChunkQueries(txn)
+              .read(t ->
+                  new FixedChunkQueries(t)
                       .layout(l.inode(), l.first(), l.count(), leader.view(), leader.tokens()));
       if (l.client() == 0 || layout.slice() == null) {
         return layout;
@@ -134,7 +133,7 @@ record QueryDispatcher(IdentityService identities) {
       // If the pack still exists after it is pinned, it stays until the reader is done.
       long pack = layout.slice().pack().inode();
       pin(l.client(), pack, leader);
-      if (node.metadata().read(txn -> new FixedChunkQueries(txn).exists(pack))) {
+      if (node.metadata().read(t -> new FixedChunkQueries(t).exists(pack))) {
         return layout;
       }
     }
@@ -150,17 +149,17 @@ record QueryDispatcher(IdentityService identities) {
 
   private static MasterReply keepAlive(MasterRequest.KeepAlive k, MasterNode node, Leader leader) {
     long[] lost =
-        node.metadata().read(txn -> new SessionQueries(txn).lostEpochs(k.client(), k.epochs()));
+        node.metadata().read(t -> new SessionQueries(t).lostEpochs(k.client(), k.epochs()));
     Arrays.sort(lost);
     long[] kept = Arrays.stream(k.epochs()).filter(e -> Arrays.binarySearch(lost, e) < 0).toArray();
     leader.leases().renew(k.client(), kept, k.pins(), k.agesMs());
     return new MasterReply.Alive(lost);
   }
 
-  private static MasterReply query(
-      MasterRequest request, ReadTxn txn, ClusterView view, Tokens tokens) throws AshlarException {
-    NamespaceQueries q = new NamespaceQueries(txn);
-    FixedChunkQueries chunks = new FixedChunkQueries(txn);
+  private static MasterReply query(MasterRequest request, Tables t, ClusterView view, Tokens tokens)
+      throws AshlarException {
+    NamespaceQueries q = new NamespaceQueries(t);
+    FixedChunkQueries chunks = new FixedChunkQueries(t);
     return switch (request) {
       case NodeRequest.GetDeleted m -> new MasterReply.AttrReply(q.deletedAttr(m.inode()));
       case MasterRequest.GetXattr m -> new MasterReply.Bytes(q.xattr(m.inode(), m.name()));
@@ -168,20 +167,20 @@ record QueryDispatcher(IdentityService identities) {
       case MasterRequest.ListPacks m -> chunks.packs(m.after(), m.limit());
       case MasterRequest.GetPack m -> chunks.packFiles(m.inode());
       case MasterRequest.ScanFiles m -> chunks.scanFiles(m, view, tokens);
-      case MasterRequest.ExplainBlocks m -> new BlockQueries(txn).explain(m.disk(), m.blocks());
+      case MasterRequest.ExplainBlocks m -> new BlockQueries(t).explain(m.disk(), m.blocks());
       default -> nameQuery(request, q);
     };
   }
 
-  static MasterReply staleQuery(StaleRequest request, ReadTxn txn, @Nullable Caller restricted)
+  static MasterReply staleQuery(StaleRequest request, Tables t, @Nullable Caller restricted)
       throws AshlarException {
-    NamespaceQueries q = new NamespaceQueries(txn);
-    if (new Tables(txn).inode(Attr.ROOT) == null) {
+    NamespaceQueries q = new NamespaceQueries(t);
+    if (t.inode(Attr.ROOT) == null) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "This master has no metadata yet");
     }
     return restricted == null
         ? nameQuery(request.query(), q)
-        : new QueryGuard(txn, restricted).answer(request.query());
+        : new QueryGuard(t, restricted).answer(request.query());
   }
 
   /** Answers the queries about names and attributes, which may read stale state. */

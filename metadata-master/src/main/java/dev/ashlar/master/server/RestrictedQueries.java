@@ -7,7 +7,6 @@ import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -43,17 +42,16 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
   MasterReply answer(MasterRequest query, Leader leader) throws AshlarException {
     RestrictedContent content = leader.contentFor(caller);
     return switch (query) {
-      case TreeRequest m -> metadata.read(txn -> new TreeQueries(txn, caller).answer(m));
+      case TreeRequest m -> metadata.read(t -> new TreeQueries(t, caller).answer(m));
       case MasterRequest.StatFs m -> {
         SpaceQueries space = new SpaceQueries(metadata.reload(), leader.view());
-        yield metadata.read(txn -> {
+        yield metadata.read(t -> {
           try {
-            var _ = new QueryGuard(txn, caller).answer(new MasterRequest.GetAttr(m.inode()));
-          } catch (AshlarException | Refusal e) {
-            return space.statfs(
-                new Tables(txn), new MasterRequest.StatFs()); // as for a missing inode
+            var _ = new QueryGuard(t, caller).answer(new MasterRequest.GetAttr(m.inode()));
+          } catch (Refusal e) {
+            return space.statfs(t, new MasterRequest.StatFs()); // as for a missing inode
           }
-          return space.statfs(new Tables(txn), m);
+          return space.statfs(t, m);
         });
       }
       case ExtentRequest.OpenExtents m -> content.open(m);
@@ -64,7 +62,7 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
         yield leader.content().versionLeases().grant(m.inode());
       }
       case ExtentRequest.GetLiveRanges m -> content.liveRanges(m);
-      default -> metadata.read(txn -> new QueryGuard(txn, caller).answer(query));
+      default -> metadata.read(t -> new QueryGuard(t, caller).answer(query));
     };
   }
 

@@ -5,7 +5,6 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.access.RevocationTable;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
@@ -26,7 +25,7 @@ record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials c
   Message answer(SecurityRequest request, @Nullable PeerIdentity peer) throws AshlarException {
     return switch (request) {
       case SecurityRequest.GetRevocations m ->
-          metadata.read(txn -> RevocationTable.list(new Tables(txn), m.knownDigest()));
+          metadata.read(t -> RevocationTable.list(t, m.knownDigest()));
       case SecurityRequest.Revoke m -> revoke(m, peer);
       case SecurityRequest.RotateKeys _ -> {
         leader.replaceSigningKeys();
@@ -39,7 +38,7 @@ record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials c
       case SecurityRequest.CheckAccess m ->
           peer == null
               ? new MasterReply.Done()
-              : metadata.read(txn -> new QueryGuard(txn, Caller.of(peer)).answer(m));
+              : metadata.read(t -> new QueryGuard(t, Caller.of(peer)).answer(m));
     };
   }
 

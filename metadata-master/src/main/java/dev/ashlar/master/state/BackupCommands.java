@@ -11,7 +11,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.RecoveryReply.DiskBackup;
@@ -39,7 +38,7 @@ public final class BackupCommands {
 
   /** The backups on the cluster's own disks, newest first. */
   public static List<DiskBackup> stored(Tables t) {
-    return t.all(DiskBackup.class, Table.DISK_BACKUPS.key()).stream().map(Found::row).toList();
+    return t.rows(DiskBackup.class, Table.DISK_BACKUPS.key());
   }
 
   void apply(BackupLogCommand command) {

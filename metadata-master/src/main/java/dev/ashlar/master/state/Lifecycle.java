@@ -78,12 +78,8 @@ public final class Lifecycle {
 
   public static Lifecycle load(Tables tables, Collection<DiskRow> registered) {
     return new Lifecycle(
-        tables.all(ServerModeRow.class, Table.SERVER_MODES.key()).stream()
-            .map(Tables.Found::row)
-            .toList(),
-        tables.all(DiskModeRow.class, Table.DISK_MODES.key()).stream()
-            .map(Tables.Found::row)
-            .toList(),
+        tables.rows(ServerModeRow.class, Table.SERVER_MODES.key()),
+        tables.rows(DiskModeRow.class, Table.DISK_MODES.key()),
         registered);
   }
 

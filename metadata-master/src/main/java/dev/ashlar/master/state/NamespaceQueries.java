@@ -17,9 +17,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.PackRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.Acl;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.SnapshotIds;
@@ -35,7 +33,8 @@ import java.util.Optional;
 
 /**
  * Queries about paths, directories and attributes, over one read transaction. For a linearizable
- * answer, open the transaction after the read barrier. Cheap to create; not thread-safe.
+ * answer, open the transaction after the read barrier. Errors are {@link Refusal}s. Cheap to
+ * create; not thread-safe.
  */
 public final class NamespaceQueries {
 
@@ -44,41 +43,39 @@ public final class NamespaceQueries {
 
   private final Tables t;
 
-  public NamespaceQueries(ReadTxn txn) {
-    t = new Tables(txn);
+  public NamespaceQueries(Tables t) {
+    this.t = t;
   }
 
-  public MasterReply.Resolved resolve(String path, boolean followLast) throws AshlarException {
-    return Refusal.checked(() -> new PathWalk(t, path, followLast).walk());
+  public MasterReply.Resolved resolve(String path, boolean followLast) {
+    return new PathWalk(t, path, followLast).walk();
   }
 
   /** Looks up a name in a directory, including "." and "..". */
-  public Attr lookup(long parent, String name) throws AshlarException {
-    return Refusal.checked(() -> {
-      InodeRow directory = Inodes.directory(t, parent);
-      return switch (name) {
-        case "." -> directory.attr();
-        case ".." ->
-            directory.parent() == 0
-                ? directory.attr()
-                : Inodes.existing(t, directory.parent()).attr();
-        default -> {
-          Inodes.validName(t, name);
-          yield Inodes.existing(t, Inodes.entry(t, parent, name).inode()).attr();
-        }
-      };
-    });
+  public Attr lookup(long parent, String name) {
+    InodeRow directory = Inodes.directory(t, parent);
+    return switch (name) {
+      case "." -> directory.attr();
+      case ".." ->
+          directory.parent() == 0
+              ? directory.attr()
+              : Inodes.existing(t, directory.parent()).attr();
+      default -> {
+        Inodes.validName(t, name);
+        yield Inodes.existing(t, Inodes.entry(t, parent, name).inode()).attr();
+      }
+    };
   }
 
-  public Attr attr(long inode) throws AshlarException {
-    return Refusal.checked(() -> Inodes.existing(t, inode).attr());
+  public Attr attr(long inode) {
+    return Inodes.existing(t, inode).attr();
   }
 
   /** The last attributes of a deleted file whose extents still exist. */
-  public Attr deletedAttr(long inode) throws AshlarException {
+  public Attr deletedAttr(long inode) {
     Attr last = t.get(Attr.class, Table.DELETED_ATTRS.key(inode));
     if (last == null) {
-      throw new AshlarException(ErrorCode.NOT_FOUND, "inode " + inode + ": no such deleted file");
+      throw new Refusal(ErrorCode.NOT_FOUND, "inode " + inode + ": no such deleted file");
     }
     return last;
   }
@@ -110,79 +107,70 @@ public final class NamespaceQueries {
         !t.keys(Table.XATTRS.key(attr.inode()), 1).isEmpty());
   }
 
-  public MasterReply.Entries readDir(long inode, String after, int limit) throws AshlarException {
-    return Refusal.checked(() -> {
-      Inodes.directory(t, inode);
-      QueryLimits.require(limit, QueryLimits.MAX_ENTRIES);
-      if (!after.isEmpty()) {
-        Inodes.validName(t, after);
-      }
-      byte[] prefix = Table.ENTRIES.key(inode);
-      byte[] from = after.isEmpty() ? prefix : Keys.next(Table.ENTRIES.key(inode, after));
-      List<Found<EntryRow>> page = t.page(EntryRow.class, prefix, from, limit + 1);
-      List<MasterReply.Entry> entries = new ArrayList<>();
-      for (Found<EntryRow> f : page.subList(0, Math.min(limit, page.size()))) {
-        entries.add(
-            new MasterReply.Entry(
-                Keys.name(f.key(), 1), Inodes.existing(t, f.row().inode()).attr()));
-      }
-      return new MasterReply.Entries(entries, page.size() > limit);
-    });
+  public MasterReply.Entries readDir(long inode, String after, int limit) {
+    Inodes.directory(t, inode);
+    QueryLimits.require(limit, QueryLimits.MAX_ENTRIES);
+    if (!after.isEmpty()) {
+      Inodes.validName(t, after);
+    }
+    byte[] prefix = Table.ENTRIES.key(inode);
+    byte[] from = after.isEmpty() ? prefix : Keys.next(Table.ENTRIES.key(inode, after));
+    List<Found<EntryRow>> page = t.page(EntryRow.class, prefix, from, limit + 1);
+    List<MasterReply.Entry> entries = new ArrayList<>();
+    for (Found<EntryRow> f : page.subList(0, Math.min(limit, page.size()))) {
+      entries.add(
+          new MasterReply.Entry(Keys.name(f.key(), 1), Inodes.existing(t, f.row().inode()).attr()));
+    }
+    return new MasterReply.Entries(entries, page.size() > limit);
   }
 
-  public String readLink(long inode) throws AshlarException {
-    return Refusal.checked(() -> {
-      InodeRow row = Inodes.existing(t, inode);
-      if (row.attr().type() != FileType.SYMLINK) {
-        throw new Refusal(ErrorCode.INVALID, Inodes.path(t, inode) + ": is not a symbolic link");
-      }
-      return row.target();
-    });
+  public String readLink(long inode) {
+    InodeRow row = Inodes.existing(t, inode);
+    if (row.attr().type() != FileType.SYMLINK) {
+      throw new Refusal(ErrorCode.INVALID, Inodes.path(t, inode) + ": is not a symbolic link");
+    }
+    return row.target();
   }
 
   /**
    * Reads an extended attribute. {@code ashlar.policy} is readable on files as well as directories.
    */
-  public byte[] xattr(long inode, String name) throws AshlarException {
-    return Refusal.checked(() -> {
-      InodeRow row = Inodes.existing(t, inode);
-      Acl acl = name.equals(Acl.ACCESS) ? Acls.find(t, inode, name) : null;
-      if (acl != null) {
-        return acl.withMode(row.attr().mode()).toBytes();
-      }
-      if (name.equals(ObjectLock.XATTR)
-          && row.attr().isDirectory()
-          && BucketTable.mayHaveLocks(t, inode)) {
-        return new byte[0];
-      }
-      byte[] value =
-          name.equals(Attributes.POLICY)
-              ? row.attr().policy().isEmpty() ? null : row.attr().policy().getBytes(UTF_8)
-              : name.isEmpty() || FileNames.toBytes(name).length > Keys.MAX_NAME_BYTES
-                  ? null
-                  : t.bytes(Inodes.xattrKey(inode, name));
-      if (value == null) {
-        throw Attributes.noAttribute(t, inode, name);
-      }
-      return value;
-    });
+  public byte[] xattr(long inode, String name) {
+    InodeRow row = Inodes.existing(t, inode);
+    Acl acl = name.equals(Acl.ACCESS) ? Acls.find(t, inode, name) : null;
+    if (acl != null) {
+      return acl.withMode(row.attr().mode()).toBytes();
+    }
+    if (name.equals(ObjectLock.XATTR)
+        && row.attr().isDirectory()
+        && BucketTable.mayHaveLocks(t, inode)) {
+      return new byte[0];
+    }
+    byte[] value =
+        name.equals(Attributes.POLICY)
+            ? row.attr().policy().isEmpty() ? null : row.attr().policy().getBytes(UTF_8)
+            : name.isEmpty() || FileNames.toBytes(name).length > Keys.MAX_NAME_BYTES
+                ? null
+                : t.bytes(Inodes.xattrKey(inode, name));
+    if (value == null) {
+      throw Attributes.noAttribute(t, inode, name);
+    }
+    return value;
   }
 
   /**
    * Lists the extended attributes. A file's reserved ones are omitted because they cannot be set
    * this way, which would break tools that copy all listed attributes.
    */
-  public List<String> xattrs(long inode) throws AshlarException {
-    return Refusal.checked(() -> {
-      InodeRow row = Inodes.existing(t, inode);
-      List<String> names = new ArrayList<>();
-      if (row.attr().isDirectory() && !row.attr().policy().isEmpty()) {
-        names.add(Attributes.POLICY);
-      }
-      t.keys(Table.XATTRS.key(inode), Integer.MAX_VALUE).forEach(k -> names.add(Keys.name(k, 1)));
-      names.removeAll(List.of(ObjectLock.XATTR, ObjectCommand.CONTENT_VERSION));
-      return names;
-    });
+  public List<String> xattrs(long inode) {
+    InodeRow row = Inodes.existing(t, inode);
+    List<String> names = new ArrayList<>();
+    if (row.attr().isDirectory() && !row.attr().policy().isEmpty()) {
+      names.add(Attributes.POLICY);
+    }
+    t.keys(Table.XATTRS.key(inode), Integer.MAX_VALUE).forEach(k -> names.add(Keys.name(k, 1)));
+    names.removeAll(List.of(ObjectLock.XATTR, ObjectCommand.CONTENT_VERSION));
+    return names;
   }
 
   /**

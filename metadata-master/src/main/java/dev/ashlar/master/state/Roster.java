@@ -4,7 +4,6 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -25,13 +24,12 @@ public final class Roster {
 
   private Roster() {}
 
-  public static List<MasterRow> all(ReadTxn txn) {
-    return new Tables(txn)
-        .all(MasterRow.class, Table.MASTERS.key()).stream().map(Tables.Found::row).toList();
+  public static List<MasterRow> all(Tables t) {
+    return t.rows(MasterRow.class, Table.MASTERS.key());
   }
 
-  public static @Nullable MasterRow find(ReadTxn txn, String name) {
-    return isValidName(name) ? new Tables(txn).get(MasterRow.class, Table.MASTERS.key(name)) : null;
+  public static @Nullable MasterRow find(Tables t, String name) {
+    return isValidName(name) ? t.get(MasterRow.class, Table.MASTERS.key(name)) : null;
   }
 
   /** Whether a master's name is short enough to fit into a key. */

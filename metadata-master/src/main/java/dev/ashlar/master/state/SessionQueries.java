@@ -6,7 +6,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.NullMarked;
@@ -16,8 +15,8 @@ import org.jspecify.annotations.NullMarked;
 public final class SessionQueries {
   private final Tables t;
 
-  public SessionQueries(ReadTxn txn) {
-    t = new Tables(txn);
+  public SessionQueries(Tables t) {
+    this.t = t;
   }
 
   /** Those of {@code epochs} that are closed or belong to another client. */

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.FeatureLevel;
@@ -168,7 +169,7 @@ final class StatusChecksTest {
   void logsEachChangeOnceAtItsLevel() {
     List<String> lines = new ArrayList<>();
     try (ReadTxn txn = new MemoryStore().read()) {
-      Topology topology = Topology.load(txn);
+      Topology topology = Topology.load(new Tables(txn));
       ClusterEventLog log =
           new ClusterEventLog(topology, (level, line) -> lines.add(level + " " + line));
       for (String state :

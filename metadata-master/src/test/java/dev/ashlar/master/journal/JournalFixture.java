@@ -132,7 +132,7 @@ final class JournalFixture {
   }
 
   private <T> T read(Function<Tables, T> query) {
-    return metadata.read(txn -> query.apply(new Tables(txn)));
+    return metadata.read(query::apply);
   }
 
   /** Appends a record with random bytes to all replicas. */
@@ -169,8 +169,7 @@ final class JournalFixture {
   }
 
   LossAnalysis.Impact impactOfLosing(long disk) {
-    return metadata.read(
-        txn -> new LossAnalysis(txn, Topology.load(txn), view).impact(Set.of(disk)));
+    return metadata.read(t -> new LossAnalysis(t, Topology.load(t), view).impact(Set.of(disk)));
   }
 
   private Health health(long disk) {

@@ -7,7 +7,6 @@ import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.server.LocalReplicator;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
@@ -136,8 +135,7 @@ final class BucketFixture {
   /** The changed inodes, as replication and a restore find them. */
   List<TreeReply.Difference> changesSince(long snapshot) {
     var compare = new TreeRequest.Compare(snapshot, bucket, false, new byte[0]);
-    return ((TreeReply.Differences)
-            metadata.read(txn -> new TreeQueries(txn, null).answer(compare)))
+    return ((TreeReply.Differences) metadata.read(t -> new TreeQueries(t, null).answer(compare)))
         .differences();
   }
 
@@ -203,7 +201,7 @@ final class BucketFixture {
   }
 
   private MasterReply query(ObjectRequest request) {
-    return metadata.read(txn -> new ObjectQueries(new Tables(txn)).answer(request));
+    return metadata.read(t -> new ObjectQueries(t).answer(request));
   }
 
   /** The versions of the key, newest first. */
@@ -230,13 +228,12 @@ final class BucketFixture {
   }
 
   long versionOf(long inode) {
-    return metadata.read(txn -> new Tables(txn).inode(inode).attr().version());
+    return metadata.read(t -> t.inode(inode).attr().version());
   }
 
   /** The directory with the old versions of the key, or 0. */
   long archive() {
-    return metadata.read(txn -> {
-      Tables t = new Tables(txn);
+    return metadata.read(t -> {
       var top = t.entry(bucket, ObjectVersion.DIRECTORY);
       return top == null ? 0 : t.entry(top.inode(), KEY).inode();
     });

@@ -11,7 +11,6 @@ import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -86,9 +85,8 @@ class LockServiceTest {
   }
 
   private boolean isLocked(String name) {
-    return metadata.read(txn ->
-        ProtectionRow.of(new Tables(txn), new ProtectionRow.Target(Attr.ROOT, name)).lock()
-            != null);
+    return metadata.read(
+        t -> ProtectionRow.of(t, new ProtectionRow.Target(Attr.ROOT, name)).lock() != null);
   }
 
   private long timeUntilUnlocked(String name) {

@@ -53,7 +53,7 @@ final class MasterAdministrationTest {
   }
 
   private Roster.@Nullable MasterRow row(String name) {
-    return metadata.read(txn -> Roster.find(txn, name));
+    return metadata.read(t -> Roster.find(t, name));
   }
 
   /** The leader may never have heard from the lost master. */

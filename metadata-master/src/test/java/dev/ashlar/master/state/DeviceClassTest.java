@@ -15,6 +15,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
@@ -115,7 +116,9 @@ class DeviceClassTest {
     cluster.health.put(ssds[0], Health.LOST);
     try (ReadTxn txn = w.store.read()) {
       String message =
-          new LifecycleActions(txn, cluster.view(), false).failDisk(DiskName.id(ssds[1])).message();
+          new LifecycleActions(new Tables(txn), cluster.view(), false)
+              .failDisk(DiskName.id(ssds[1]))
+              .message();
       assertTrue(message.contains("mirror-3@ssd need 2 SSDs and will fail"), message);
     }
   }

@@ -11,7 +11,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
@@ -402,7 +401,7 @@ final class ExtentHistoryTest {
   private void checkLevel1Read(Version v) {
     try (ReadTxn txn = w.store.read()) {
       MasterReply.Layout layout =
-          new FixedChunkQueries(txn)
+          new FixedChunkQueries(new Tables(txn))
               .layout(v.pin.inode(), 0, 100, ExtentWorld.VIEW, StateFixture.TOKENS);
       Policy policy = Policy.parse(layout.attr().policy());
       long[] content = new long[v.content.length];
@@ -413,7 +412,7 @@ final class ExtentHistoryTest {
       MasterReply.Slice slice = layout.slice();
       if (slice != null) {
         ChunkPlace pack =
-            new FixedChunkQueries(txn)
+            new FixedChunkQueries(new Tables(txn))
                 .layout(slice.pack().inode(), 0, 1, ExtentWorld.VIEW, StateFixture.TOKENS)
                 .chunks()
                 .getFirst();
@@ -423,8 +422,8 @@ final class ExtentHistoryTest {
       }
       assertArrayEquals(v.content, content);
       assertEquals(seenAsSlice.computeIfAbsent(v.pin, _ -> slice != null), slice != null);
-    } catch (AshlarException e) {
-      assertEquals(ErrorCode.UNSUPPORTED_VERSION, e.code());
+    } catch (Refusal e) {
+      assertEquals(ErrorCode.UNSUPPORTED_VERSION, e.reply().code());
     }
   }
 

@@ -8,6 +8,7 @@ import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.ExtentQueries;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.FeatureLevel;
@@ -183,7 +184,8 @@ final class ExtentWorld implements AutoCloseable {
   }
 
   <T> T query(Function<ExtentQueries, T> query) {
-    return w.read(txn -> query.apply(new ExtentQueries(txn, VIEW, StateFixture.TOKENS)));
+    return w.read(
+        txn -> query.apply(new ExtentQueries(new Tables(txn), VIEW, StateFixture.TOKENS)));
   }
 
   Extents extents(long inode) {

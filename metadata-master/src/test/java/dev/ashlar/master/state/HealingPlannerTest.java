@@ -18,6 +18,7 @@ import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.state.LogCommand.BlocksRebuilt;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
@@ -64,11 +65,16 @@ final class HealingPlannerTest {
     try (ReadTxn txn = w.store.read()) {
       if (settled) {
         planner.plan(
-            txn, w.topology(), d -> TestView.UP, t -> false, d -> false, nowNs - 20_000_000_000L);
+            new Tables(txn),
+            w.topology(),
+            d -> TestView.UP,
+            t -> false,
+            d -> false,
+            nowNs - 20_000_000_000L);
         settled = false;
       }
       nowNs += 4_000_000_000L;
-      return planner.plan(txn, w.topology(), view, t -> false, room, nowNs);
+      return planner.plan(new Tables(txn), w.topology(), view, t -> false, room, nowNs);
     }
   }
 

@@ -11,6 +11,7 @@ import dev.ashlar.master.healing.Purpose;
 import dev.ashlar.master.lifecycle.DrainProgress;
 import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.DiskHold;
@@ -39,7 +40,7 @@ final class LifecycleTest {
   private String run(boolean force, Action action) throws AshlarException {
     LifecycleActions.Decision decision;
     try (ReadTxn txn = c.world.store.read()) {
-      decision = action.on(new LifecycleActions(txn, c.view(), force));
+      decision = action.on(new LifecycleActions(new Tables(txn), c.view(), force));
     }
     StateFixture.done(c.world.apply(decision.command()));
     return decision.message();
@@ -141,12 +142,13 @@ final class LifecycleTest {
     List<DiskHold> holds = List.of(new DiskHold("h1", "/d4096", 0x1000, "not mounted", true));
     c.setHost("h1", Health.SUSPECT);
     try (ReadTxn txn = c.world.store.read()) {
-      LifecycleActions actions = new LifecycleActions(txn, c.view(), false);
+      LifecycleActions actions = new LifecycleActions(new Tables(txn), c.view(), false);
       assertEquals(holds.getFirst(), actions.acceptable("h1:/d4096/", holds));
       c.setHost("h3", Health.LOST);
       assertThrows(AshlarException.class, () -> actions.acceptable("1000", holds));
       assertEquals(
-          holds.getFirst(), new LifecycleActions(txn, c.view(), true).acceptable("1000", holds));
+          holds.getFirst(),
+          new LifecycleActions(new Tables(txn), c.view(), true).acceptable("1000", holds));
     }
   }
 }

@@ -8,6 +8,7 @@ import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.HealthReason;
@@ -49,7 +50,9 @@ final class LossAnalysisTest {
   }
 
   private FailureTolerance tolerance(int budget) {
-    return world.read(txn -> new FailureTolerance(txn, Topology.load(txn), view, machines, budget));
+    return world.read(txn ->
+        new FailureTolerance(
+            new Tables(txn), Topology.load(new Tables(txn)), view, machines, budget));
   }
 
   private List<String> warnings() {
@@ -57,12 +60,14 @@ final class LossAnalysisTest {
   }
 
   private LossAnalysis.Impact impact(Set<Long> disks) {
-    return world.read(txn -> new LossAnalysis(txn, Topology.load(txn), view).impact(disks));
+    return world.read(txn ->
+        new LossAnalysis(new Tables(txn), Topology.load(new Tables(txn)), view).impact(disks));
   }
 
   private RiskPage page(Set<Long> disks, RiskPage.Cursor from, int chunks, int files) {
     return world.read(txn ->
-        new LossAnalysis(txn, Topology.load(txn), view).unreadable(disks, from, chunks, files));
+        new LossAnalysis(new Tables(txn), Topology.load(new Tables(txn)), view)
+            .unreadable(disks, from, chunks, files));
   }
 
   @Test

@@ -8,6 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -58,8 +60,9 @@ final class NamespaceTest {
   }
 
   private AshlarException fails(StateFixture.Query<NamespaceQueries, ?> query) {
-    return w.read(
-        txn -> assertThrows(AshlarException.class, () -> query.on(new NamespaceQueries(txn))));
+    return w.read(txn ->
+        assertThrows(Refusal.class, () -> query.on(new NamespaceQueries(new Tables(txn))))
+            .exception());
   }
 
   @Test

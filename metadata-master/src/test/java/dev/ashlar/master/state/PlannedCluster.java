@@ -8,6 +8,7 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Spread;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
@@ -122,7 +123,8 @@ final class PlannedCluster {
     nowNs += 4_000_000_000L;
     new Placement(topology(), view()).missingGroups(world.policy, false).forEach(world::apply);
     HealingPlanner.Plan plan =
-        world.read(txn -> planner.plan(txn, topology(), view(), _ -> false, _ -> true, nowNs));
+        world.read(
+            txn -> planner.plan(new Tables(txn), topology(), view(), _ -> false, _ -> true, nowNs));
     plan.commands().forEach(command -> StateFixture.done(world.apply(command)));
     world.apply(
         new LogCommand.BlocksRebuilt(

@@ -24,7 +24,7 @@ final class StateDump {
 
   /** Asserts that the state equals the model. */
   static void mustEqual(NaiveFs model, ReadTxn txn) {
-    NamespaceQueries q = new NamespaceQueries(txn);
+    NamespaceQueries q = new NamespaceQueries(new Tables(txn));
     Tables t = new Tables(txn);
     assertEquals(model.nodes.size(), t.keys(Table.INODES.key(), Integer.MAX_VALUE).size());
     model.nodes.forEach((inode, n) -> {
@@ -47,17 +47,11 @@ final class StateDump {
           .forEach(
               f -> staged.put(Tables.index(f.key()), f.row().chunk() + " " + f.row().version()));
       assertEquals(n.staged, staged);
-      try {
-        assertEquals(List.copyOf(n.xattrs.keySet()), q.xattrs(inode));
-        if (n.directory()) {
-          Map<String, Long> entries = new TreeMap<>();
-          q.readDir(inode, "", 1000)
-              .entries()
-              .forEach(e -> entries.put(e.name(), e.attr().inode()));
-          assertEquals(n.entries, entries);
-        }
-      } catch (dev.ashlar.protocol.AshlarException e) {
-        throw new AssertionError(e);
+      assertEquals(List.copyOf(n.xattrs.keySet()), q.xattrs(inode));
+      if (n.directory()) {
+        Map<String, Long> entries = new TreeMap<>();
+        q.readDir(inode, "", 1000).entries().forEach(e -> entries.put(e.name(), e.attr().inode()));
+        assertEquals(n.entries, entries);
       }
     });
   }

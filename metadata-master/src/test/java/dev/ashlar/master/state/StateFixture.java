@@ -322,10 +322,10 @@ final class StateFixture implements AutoCloseable {
     return query(NamespaceQueries::new, query);
   }
 
-  <Q, T> T query(Function<ReadTxn, Q> open, Query<Q, T> query) {
-    return read(txn -> {
+  <Q, T> T query(Function<Tables, Q> open, Query<Q, T> query) {
+    return tables(t -> {
       try {
-        return query.on(open.apply(txn));
+        return query.on(open.apply(t));
       } catch (Exception e) {
         throw new AssertionError(e);
       }
@@ -333,7 +333,7 @@ final class StateFixture implements AutoCloseable {
   }
 
   Topology topology() {
-    return read(Topology::load);
+    return tables(Topology::load);
   }
 
   Rows.GroupRow group(long id) {

@@ -245,7 +245,7 @@ final class WriterTest {
         new Command.Allocate(o.attr().inode(), o.epoch(), 0, 1, false, new long[0], new long[] {1});
     assertEquals(
         "rs-3-2",
-        w.query(Tables::new, t -> String.valueOf(FixedChunkAllocations.placementPolicy(t, again))));
+        w.query(t -> t, t -> String.valueOf(FixedChunkAllocations.placementPolicy(t, again))));
     ChunkPlace rewrites = allocated(w.ask(again)).get(0);
     assertNotEquals(first.chunk(), rewrites.chunk());
     assertEquals(0, rewrites.base());

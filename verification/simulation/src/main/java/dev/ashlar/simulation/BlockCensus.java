@@ -82,7 +82,7 @@ final class BlockCensus {
     Set<Chunk> chunks = new LinkedHashSet<>();
     try (ReadTxn txn = cluster.newest().store().read()) {
       Tables tables = new Tables(txn);
-      for (GroupRow group : Topology.load(txn).groups().values()) {
+      for (GroupRow group : Topology.load(new Tables(txn)).groups().values()) {
         Policy policy = Policy.parse(group.policy());
         for (ChunkRow row : tables.chunksOfGroup(group.id(), 0, Integer.MAX_VALUE)) {
           if (!new Retention(tables).users(group.id(), row.chunk(), 1).isEmpty()) {

@@ -6,6 +6,7 @@ import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.JournalStore;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.query.BlockQueries;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -178,7 +179,7 @@ final class CheckingBlockStore implements BlockStore {
       BlockFate fate;
       boolean counted;
       try (ReadTxn txn = metadata.get().store().read()) {
-        BlockQueries queries = new BlockQueries(txn);
+        BlockQueries queries = new BlockQueries(new Tables(txn));
         fate = queries.explain(store.diskId(), List.of(entry)).fates().getFirst();
         counted =
             !queries

@@ -79,7 +79,7 @@ public final class BlockDeleter {
     if (clock.getAsLong() - fromNs < 0) {
       return;
     }
-    List<Deletion> page = metadata.read(txn -> new BlockQueries(txn).deletions(cursor, PAGE));
+    List<Deletion> page = metadata.read(t -> new BlockQueries(t).deletions(cursor, PAGE));
     cursor = page.size() < PAGE ? START : page.getLast().key();
     Map<Long, List<Part>> perDisk = new HashMap<>();
     List<DeletionKey> withoutLiveDisks = new ArrayList<>();
@@ -98,7 +98,7 @@ public final class BlockDeleter {
     if (!orphan.isDone()) {
       return; // do not propose faster than the log applies
     }
-    OptionalLong inode = metadata.read(txn -> new BlockQueries(txn).orphan());
+    OptionalLong inode = metadata.read(t -> new BlockQueries(t).orphan());
     if (inode.isPresent()) {
       for (int i = 0; i < ORPHAN_STEPS; i++) {
         orphan = metadata.propose(new LogCommand.DropOrphan(inode.getAsLong()));

@@ -8,7 +8,7 @@ import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.BlockQueries.ReportDiff;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
-import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
@@ -94,8 +94,7 @@ public final class BlockReportProcessor {
     }
     long generation = liveness.digestGeneration(d.disk());
     List<Long> differ =
-        metadata.read(
-            txn -> comparison.groupsToList(txn, d, generation, metadata.world().nanoTime()));
+        metadata.read(t -> comparison.groupsToList(t, d, generation, metadata.world().nanoTime()));
     if (differ.isEmpty()) {
       liveness.digestsMatched(d.disk());
     } else {
@@ -133,8 +132,8 @@ public final class BlockReportProcessor {
       return new MasterReply.Verdict(List.of());
     }
     ReportDiff j =
-        metadata.read(txn ->
-            new BlockQueries(txn)
+        metadata.read(t ->
+            new BlockQueries(t)
                 .compareReport(
                     r.disk(), r.group(), r.blocks(), r.from(), r.to(), liveness.snapshot()));
     j.delete().removeIf(mayDelete.negate());
@@ -217,13 +216,12 @@ public final class BlockReportProcessor {
       return;
     }
     Topology topology = metadata.topology();
-    List<DiskBlock> missing = new ArrayList<>();
-    metadata.read(txn -> {
-      blocks.stream()
-          .filter(b -> liveness.owns(server, b.disk()))
-          .forEach(b -> missing.addAll(committed(txn, topology, b)));
-      return null;
-    });
+    List<DiskBlock> missing =
+        metadata.read(t ->
+            blocks.stream()
+                .filter(b -> liveness.owns(server, b.disk()))
+                .flatMap(b -> committed(t, topology, b).stream())
+                .toList());
     if (!missing.isEmpty()) {
       LOG.warn(
           "{} reports {} bad blocks, the first {}: {}",
@@ -235,8 +233,8 @@ public final class BlockReportProcessor {
     }
   }
 
-  private static List<DiskBlock> committed(ReadTxn txn, Topology topology, BadBlock b) {
-    OptionalLong group = new BlockQueries(txn).groupOf(topology, b.disk(), b.block().chunk());
+  private static List<DiskBlock> committed(Tables t, Topology topology, BadBlock b) {
+    OptionalLong group = new BlockQueries(t).groupOf(topology, b.disk(), b.block().chunk());
     return group.isPresent()
         ? List.of(new DiskBlock(group.getAsLong(), b.block(), b.disk()))
         : List.of();

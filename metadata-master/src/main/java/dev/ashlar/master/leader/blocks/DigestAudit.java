@@ -45,7 +45,7 @@ public final class DigestAudit {
       if (examined++ == GROUPS_PER_RUN) {
         return;
       }
-      if (metadata.read(txn -> isDue(new Tables(txn), group))) {
+      if (metadata.read(t -> isDue(t, group))) {
         compute(group);
         return;
       }

@@ -8,7 +8,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.message.MasterRequest.BlockDigests;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.util.ArrayList;
@@ -61,8 +60,8 @@ final class DigestComparison {
 
   private final Map<Long, Disk> disks = new ConcurrentHashMap<>();
 
-  List<Long> groupsToList(ReadTxn txn, BlockDigests digests, long diskGeneration, long nowNs) {
-    Topology topology = Topology.load(txn);
+  List<Long> groupsToList(Tables t, BlockDigests digests, long diskGeneration, long nowNs) {
+    Topology topology = Topology.load(t);
     Map<Long, GroupDigest> reported = new TreeMap<>();
     digests.groups().forEach(g -> reported.put(g.group(), g));
     for (GroupRow group : topology.groups().values()) {
@@ -74,7 +73,6 @@ final class DigestComparison {
     disk.completed.keySet().retainAll(reported.keySet());
     disk.pending.clear();
 
-    Tables t = new Tables(txn);
     List<Long> toList = new ArrayList<>();
     for (GroupDigest actual : reported.values()) {
       long id = actual.group();
@@ -87,7 +85,7 @@ final class DigestComparison {
               group == null ? 0 : group.epoch(),
               row == null ? 0 : row.computedNs());
       Check last = disk.completed.get(id);
-      GroupDigest expected = new BlockQueries(txn).digest(digests.disk(), id);
+      GroupDigest expected = new BlockQueries(t).digest(digests.disk(), id);
       if (expected.equals(actual) && (last == null || last.auditNs == check.auditNs)) {
         disk.completed.put(id, check);
         continue;

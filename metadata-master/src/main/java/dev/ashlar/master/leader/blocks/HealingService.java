@@ -129,8 +129,7 @@ public final class HealingService {
     ClusterView view = misplaced.addTo(liveness.snapshot());
     totals =
         metadata
-            .read(
-                txn -> planner.plan(txn, topology, view, _ -> false, _ -> false, clock.getAsLong()))
+            .read(t -> planner.plan(t, topology, view, _ -> false, _ -> false, clock.getAsLong()))
             .totals();
     planned = true;
   }
@@ -142,9 +141,9 @@ public final class HealingService {
     long now = clock.getAsLong();
     expireFailures(now);
     HealingPlanner.Plan plan =
-        metadata.read(txn ->
+        metadata.read(t ->
             planner.plan(
-                txn, topology, view, t -> isBusyOrBackingOff(t, now), slotReserver(), now));
+                t, topology, view, task -> isBusyOrBackingOff(task, now), slotReserver(), now));
     totals = plan.totals();
     movement = plan.movement();
     stalls = Stream.concat(plan.stalls().stream(), failingTasks(topology, now).stream()).toList();
@@ -317,7 +316,7 @@ public final class HealingService {
     batch.forEach(rebuilt -> liveness.compareSoon(misplaced.remove(rebuilt.block())));
     // A task still runs after its disk has left the group, or its chunk was deleted.
     metadata
-        .read(txn -> batch.stream().filter(b -> !new BlockQueries(txn).isNeeded(b)).toList())
+        .read(t -> batch.stream().filter(b -> !new BlockQueries(t).isNeeded(b)).toList())
         .forEach(surplus -> liveness.compareSoon(surplus.disk()));
 
     if (dispatcher.runningRebuilds() == 0) {

@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -177,23 +176,14 @@ public final class TaskDispatcher {
   private void failMatching(String reason, boolean waiting, Predicate<Job> filter) {
     List<Job> ended = new ArrayList<>();
     synchronized (this) {
-      take(running.values().iterator(), filter, ended);
+      Predicate<Job> take = job -> filter.test(job) && ended.add(job);
+      running.values().removeIf(take);
       for (ServerQueues d : waiting ? queuesByServer.values() : List.<ServerQueues>of()) {
-        take(d.rebuilds.iterator(), filter, ended);
-        take(d.lightTasks.iterator(), filter, ended);
+        d.rebuilds.removeIf(take);
+        d.lightTasks.removeIf(take);
       }
     }
     ended.forEach(j -> j.callback.completed(reason, 0));
-  }
-
-  private static void take(Iterator<Job> from, Predicate<Job> filter, List<Job> into) {
-    while (from.hasNext()) {
-      Job j = from.next();
-      if (filter.test(j)) {
-        from.remove();
-        into.add(j);
-      }
-    }
   }
 
   /** Returns the number of rebuilds queued for this server. */

@@ -4,7 +4,6 @@ import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.FeatureLevel;
 import java.util.ArrayList;
@@ -39,10 +38,10 @@ public final class ContentMaintenance {
     }
     List<LogCommand> commands = new ArrayList<>();
     if (mayReclaim) {
-      commands.addAll(metadata.read(txn -> planner.plan(new Tables(txn))));
+      commands.addAll(metadata.read(planner::plan));
     }
     if (metadata.level() >= FeatureLevel.EXTENTS) {
-      int steps = metadata.read(txn -> new Tables(txn).unmigratedChunks(MIGRATION_STEPS));
+      int steps = metadata.read(t -> t.unmigratedChunks(MIGRATION_STEPS));
       commands.addAll(Collections.nCopies(steps, new ContentLogCommand.Migrate(MIGRATION_ROWS)));
       if (migrating != (steps > 0)) {
         migrating = !migrating;
@@ -51,7 +50,7 @@ public final class ContentMaintenance {
       }
     }
     if (mayReclaim && !migrating && metadata.level() >= FeatureLevel.QUOTAS) {
-      long cursor = metadata.read(txn -> UsageLedger.cursor(new Tables(txn)));
+      long cursor = metadata.read(UsageLedger::cursor);
       int steps = cursor == UsageLedger.COUNTED ? 0 : cursor == 0 ? 1 : MIGRATION_STEPS;
       commands.addAll(Collections.nCopies(steps, new ContentLogCommand.CountUsage()));
     }

@@ -87,37 +87,36 @@ public final class ContentService {
     m.pins().forEach(pin -> pins.pin(pin.inode(), pin.version()));
   }
 
-  /** To be called after the read barrier. */
+  /** To be called after the read barrier. Errors may be {@link Refusal}s. */
   public MasterReply answer(
       MasterRequest.Content request,
       ClusterView view,
       Tokens tokens,
       FeatureUpgrade.Masters masters)
       throws AshlarException {
-    Reader reader =
-        query -> metadata.read(txn -> query.apply(new ExtentQueries(txn, view, tokens)));
-    try {
-      return switch (request) {
-        case OpenExtents m -> open(m, view, tokens);
-        case GetExtents m -> extents(m, view, tokens);
-        case Renew m -> renew(m);
-        case GetUsage m -> reader.ask(q -> q.usage(m.inode()));
-        case ExtentRequest.LeaseVersion m -> versionLeases.grant(m.inode());
-        case ListFileCandidates m -> reader.ask(q -> q.fileCandidates(m));
-        case ListChunkCandidates m -> reader.ask(q -> q.chunkCandidates(m));
-        case ExtentRequest.ListFrozenNarrowChunks m -> reader.ask(q -> q.frozenNarrowChunks(m));
-        case GetLiveRanges m -> reader.ask(q -> q.liveRanges(m));
-        case ScanContent m -> reader.ask(q -> q.scan(m));
-        case InspectChunk m -> reader.ask(q -> q.inspect(m));
-        case FeatureRequest.Upgrade m -> {
-          upgrade.raise(m.ignoredServers(), masters);
-          yield metadata.read(txn -> features(new Tables(txn)));
-        }
-        case FeatureRequest.GetFeatures _ -> metadata.read(txn -> features(new Tables(txn)));
-      };
-    } catch (Refusal refusal) {
-      throw refusal.exception();
-    }
+    Reader reader = query -> metadata.read(t -> query.apply(new ExtentQueries(t, view, tokens)));
+    return switch (request) {
+      case OpenExtents m ->
+          open(
+              m,
+              () -> metadata.read(t -> new NamespaceQueries(t).resolve(m.path(), m.followLast())),
+              get -> extents(get, view, tokens));
+      case GetExtents m -> extents(m, view, tokens);
+      case Renew m -> renew(m);
+      case GetUsage m -> reader.ask(q -> q.usage(m.inode()));
+      case ExtentRequest.LeaseVersion m -> versionLeases.grant(m.inode());
+      case ListFileCandidates m -> reader.ask(q -> q.fileCandidates(m));
+      case ListChunkCandidates m -> reader.ask(q -> q.chunkCandidates(m));
+      case ExtentRequest.ListFrozenNarrowChunks m -> reader.ask(q -> q.frozenNarrowChunks(m));
+      case GetLiveRanges m -> reader.ask(q -> q.liveRanges(m));
+      case ScanContent m -> reader.ask(q -> q.scan(m));
+      case InspectChunk m -> reader.ask(q -> q.inspect(m));
+      case FeatureRequest.Upgrade m -> {
+        upgrade.raise(m.ignoredServers(), masters);
+        yield metadata.read(ContentService::features);
+      }
+      case FeatureRequest.GetFeatures _ -> metadata.read(ContentService::features);
+    };
   }
 
   public VersionLeases versionLeases() {
@@ -128,26 +127,23 @@ public final class ContentService {
     MasterReply ask(Function<ExtentQueries, MasterReply> query);
   }
 
-  private Extents open(OpenExtents m, ClusterView view, Tokens tokens) throws AshlarException {
+  /** Resolves the path, again if the file is replaced before its extents are read. */
+  static Extents open(
+      OpenExtents m,
+      Supplier<MasterReply.Resolved> resolve,
+      Function<GetExtents, Extents> extents) {
     for (int attempt = 0; attempt < OPEN_ATTEMPTS; attempt++) {
-      long inode =
-          metadata
-              .read(txn -> new NamespaceQueries(txn).resolve(m.path(), m.followLast()))
-              .attr()
-              .inode();
+      long inode = resolve.get().attr().inode();
       try {
-        return extents(
-            new GetExtents(inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, m.limit(), m.client()),
-            view,
-            tokens);
+        return extents.apply(
+            new GetExtents(inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, m.limit(), m.client()));
       } catch (Refusal refusal) {
         if (refusal.reply().code() != ErrorCode.NOT_FOUND) {
           throw refusal;
         }
       }
     }
-    throw new AshlarException(
-        ErrorCode.RETRY, m.path() + " was replaced while it was being opened");
+    throw new Refusal(ErrorCode.RETRY, m.path() + " was replaced while it was being opened");
   }
 
   /**
@@ -161,7 +157,7 @@ public final class ContentService {
       Supplier<Tokens> tokens)
       throws AshlarException {
     for (int attempt = 0; attempt < OPEN_ATTEMPTS; attempt++) {
-      ObjectReply.ResolvedObject found = metadata.read(txn -> lookup.apply(new Tables(txn)));
+      ObjectReply.ResolvedObject found = metadata.read(lookup::apply);
       ObjectReply.Node object = found.found().object();
       if (m.reader() == 0 || object == null || object.attr().isDirectory()) {
 
@@ -196,15 +192,15 @@ public final class ContentService {
 
   private Extents extents(GetExtents m, ClusterView view, Tokens tokens) {
     if (m.client() == 0) {
-      return metadata.read(txn -> new ExtentQueries(txn, view, tokens).extents(m));
+      return metadata.read(t -> new ExtentQueries(t, view, tokens).extents(m));
     }
     leases.renew(m.client(), NONE, NONE, NONE);
     pins.beginOpen(m.inode());
     try {
-      return metadata.read(txn -> {
-        Extents reply = new ExtentQueries(txn, view, tokens).extents(m);
+      return metadata.read(t -> {
+        Extents reply = new ExtentQueries(t, view, tokens).extents(m);
         long fromNs = TimeUnit.MILLISECONDS.toNanos(metadata.world().wallMs() - MARGIN_MS);
-        pin(new Tables(txn), m.inode(), reply.version(), fromNs);
+        pin(t, m.inode(), reply.version(), fromNs);
         return reply;
       });
     } finally {
@@ -222,9 +218,9 @@ public final class ContentService {
 
   private MasterReply renew(Renew m) {
     long[] lost =
-        metadata.read(txn -> {
-          m.pins().forEach(pin -> pin(new Tables(txn), pin.inode(), pin.version(), Long.MIN_VALUE));
-          return new SessionQueries(txn).lostEpochs(m.client(), m.epochs());
+        metadata.read(t -> {
+          m.pins().forEach(pin -> pin(t, pin.inode(), pin.version(), Long.MIN_VALUE));
+          return new SessionQueries(t).lostEpochs(m.client(), m.epochs());
         });
     Arrays.sort(lost);
     leases.renew(
@@ -233,7 +229,7 @@ public final class ContentService {
         NONE,
         NONE);
     return new MasterReply.Alive(
-        lost, metadata.read(txn -> new SessionQueries(txn).lapsedEpochs(m.epochs())));
+        lost, metadata.read(t -> new SessionQueries(t).lapsedEpochs(m.epochs())));
   }
 
   private static MasterReply features(Tables t) {

@@ -100,8 +100,8 @@ public final class FeatureUpgrade {
 
   private Optional<String> masterObstacle(String name, Masters masters) {
     String address =
-        metadata.read(txn -> {
-          Roster.MasterRow row = Roster.find(txn, name);
+        metadata.read(t -> {
+          Roster.MasterRow row = Roster.find(t, name);
           return row == null ? "" : row.clientAddress();
         });
     try {

@@ -34,12 +34,11 @@ public record FixedChunkAllocations(Metadata metadata, WritableGroups groups) {
    * @param acceptsNarrow whether the client can follow an offer of a narrower code
    */
   public Command fill(Command command, boolean acceptsNarrow) throws AshlarException {
-    Policy policy = metadata.read(txn -> placementPolicy(new Tables(txn), command));
+    Policy policy = metadata.read(t -> placementPolicy(t, command));
     if (policy == null) {
       return withGroups(command, null);
     }
-    if (command instanceof Command.Allocate a
-        && metadata.read(txn -> extendsAll(new Tables(txn), a, NO_GROUP))) {
+    if (command instanceof Command.Allocate a && metadata.read(t -> extendsAll(t, a, NO_GROUP))) {
       return replaceIfBetter(a, policy);
     }
     try {

@@ -14,7 +14,6 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
-import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
@@ -39,7 +38,6 @@ import java.util.stream.IntStream;
  * pins yet, and goes by permissions for one lease term.
  */
 public final class RestrictedContent {
-  private static final int OPEN_ATTEMPTS = 10;
 
   private final Metadata metadata;
   private final ClusterView view;
@@ -57,32 +55,19 @@ public final class RestrictedContent {
   }
 
   public ExtentReply.Extents open(ExtentRequest.OpenExtents m) {
-    for (int attempt = 0; attempt < OPEN_ATTEMPTS; attempt++) {
-      long inode =
-          metadata
-              .read(txn -> new QueryGuard(txn, caller).resolve(m.path(), m.followLast()))
-              .attr()
-              .inode();
-      try {
-        return extents(
-            new ExtentRequest.GetExtents(
-                inode, ExtentCommand.LATEST, 0, Long.MAX_VALUE, m.limit(), m.client()));
-      } catch (Refusal refusal) {
-        if (refusal.reply().code() != ErrorCode.NOT_FOUND) {
-          throw refusal;
-        }
-      }
-    }
-    throw new Refusal(ErrorCode.RETRY, m.path() + " was replaced while it was being opened");
+    return ContentService.open(
+        m,
+        () -> metadata.read(t -> new QueryGuard(t, caller).resolve(m.path(), m.followLast())),
+        this::extents);
   }
 
   public ExtentReply.Extents extents(ExtentRequest.GetExtents m) {
     pins.beginOpen(m.inode());
     try {
       ExtentReply.Extents page =
-          metadata.read(txn -> {
-            requireVersion(new Tables(txn), m.inode(), m.version());
-            return queries(txn).extents(m);
+          metadata.read(t -> {
+            requireVersion(t, m.inode(), m.version());
+            return queries(t).extents(m);
           });
       if (m.client() != 0) {
         pins.pinFor(caller, m.inode(), page.version());
@@ -106,14 +91,12 @@ public final class RestrictedContent {
   }
 
   public ExtentReply.FileUsage usage(long inode) {
-    return metadata.read(
-        txn -> queries(txn).usage(new QueryGuard(txn, caller).attr(inode).inode()));
+    return metadata.read(t -> queries(t).usage(new QueryGuard(t, caller).attr(inode).inode()));
   }
 
   /** The ranges of a chunk that belong to the current versions of readable files. */
   public ExtentReply.LiveRanges liveRanges(ExtentRequest.GetLiveRanges m) {
-    return metadata.read(txn -> {
-      Tables t = new Tables(txn);
+    return metadata.read(t -> {
       Permissions permissions = new Permissions(t, caller);
       Map<Long, Boolean> readable = new HashMap<>();
       List<Range> ranges =
@@ -132,7 +115,7 @@ public final class RestrictedContent {
             ErrorCode.NOT_FOUND, "No readable file refers to chunk " + Long.toHexString(m.chunk()));
       }
       return new ExtentReply.LiveRanges(
-          tokenIssuer.narrow(queries(txn).liveRanges(m).chunk(), ranges), ranges);
+          tokenIssuer.narrow(queries(t).liveRanges(m).chunk(), ranges), ranges);
     });
   }
 
@@ -157,13 +140,7 @@ public final class RestrictedContent {
     }
     new Permissions(t, caller).requireRead(inode);
     if (version != ExtentCommand.LATEST && !isOpenToReaders(t, inode, version)) {
-      throw new Refusal(
-          ErrorCode.VERSION_GONE,
-          "Version "
-              + version
-              + " of inode "
-              + inode
-              + " is no longer available: open the file again");
+      throw Refusal.versionGone(inode, version);
     }
   }
 
@@ -173,19 +150,15 @@ public final class RestrictedContent {
    */
   public boolean couldHaveRead(BlockKey block, long disk) {
     Topology topology = metadata.topology();
-    return metadata.read(txn -> {
-      Tables t = new Tables(txn);
-      long group = new BlockQueries(txn).groupOf(topology, disk, block.chunk()).orElse(0);
+    return metadata.read(t -> {
+      long group = new BlockQueries(t).groupOf(topology, disk, block.chunk()).orElse(0);
       if (new Retention(t)
           .users(group, block.chunk(), ExtentRequest.MAX_LIMIT).stream()
               .noneMatch(new Permissions(t, caller)::mayRead)) {
         return false;
       }
       ChunkPlace place =
-          queries(txn)
-              .inspect(new ExtentRequest.InspectChunk(group, block.chunk()))
-              .chunk()
-              .place();
+          queries(t).inspect(new ExtentRequest.InspectChunk(group, block.chunk())).chunk().place();
       return place.version() == block.version()
           && block.index() >= 0
           && block.index() < place.blocks().size()
@@ -203,7 +176,7 @@ public final class RestrictedContent {
         || (version < file.attr().version() && !pins.isComplete());
   }
 
-  private ExtentQueries queries(ReadTxn txn) {
-    return new ExtentQueries(txn, view, tokenIssuer.tokens(metadata.world().nanoTime()));
+  private ExtentQueries queries(Tables t) {
+    return new ExtentQueries(t, view, tokenIssuer.tokens(metadata.world().nanoTime()));
   }
 }

@@ -2,7 +2,6 @@ package dev.ashlar.master.leader.content;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.content.Journals;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -47,8 +46,7 @@ public final class VersionLeases {
     if (!tryRecord(inode)) {
       return REFUSED;
     }
-    return metadata.read(txn -> {
-      Tables t = new Tables(txn);
+    return metadata.read(t -> {
       var file = t.inode(inode);
       boolean changing =
           t.lease(inode) != null || Journals.openOf(t, inode) != null || t.isBeingEdited(inode);

@@ -150,7 +150,7 @@ public final class LeaseMonitor {
     long now = clock.getAsLong();
     if (now - leasesReadNs >= termNs / 4) {
       leasesReadNs = now;
-      trackOpenLeases(metadata.read(txn -> new SessionQueries(txn).leases()), now);
+      trackOpenLeases(metadata.read(t -> new SessionQueries(t).leases()), now);
       stuckRecalls.run(now);
     }
     long[] expired = expired(now, spaceIsShort);
@@ -183,7 +183,7 @@ public final class LeaseMonitor {
       if (count == MAX_LEASES_PER_COMMAND) {
         break;
       }
-      if (!metadata.read(txn -> isInGrace(new Tables(txn), epoch, now))) {
+      if (!metadata.read(t -> isInGrace(t, epoch, now))) {
         closing.add(epoch);
         count++;
       } else {
@@ -226,7 +226,7 @@ public final class LeaseMonitor {
 
   /** Starts the grace period of a client lease. Does nothing for a write lease. */
   private void lapse(long epoch, BooleanSupplier spaceIsShort) {
-    LeaseGrace.Row grace = metadata.read(txn -> LeaseGrace.find(new Tables(txn), epoch));
+    LeaseGrace.Row grace = metadata.read(t -> LeaseGrace.find(t, epoch));
     if (grace == null) {
       return;
     }
@@ -235,8 +235,7 @@ public final class LeaseMonitor {
           "Client lease {} was not renewed, and has {} s of grace", epoch, grace.graceSeconds());
       var _ = metadata.propose(new PosixLogCommand.Lapse(epoch));
     }
-    long[] holds =
-        metadata.read(txn -> Holds.ofUnlinkedFiles(new Tables(txn), epoch, MAX_EXAMINED));
+    long[] holds = metadata.read(t -> Holds.ofUnlinkedFiles(t, epoch, MAX_EXAMINED));
     if (holds.length > 0 && spaceIsShort.getAsBoolean()) {
       var _ = metadata.propose(new PosixLogCommand.DropLapsedHolds(epoch, holds));
     }
@@ -249,7 +248,7 @@ public final class LeaseMonitor {
     List<Long> idle = new ArrayList<>();
     long before = trustedNs - sessionNs;
     List<Session> page =
-        metadata.read(txn -> new SessionQueries(txn).sessions(sessionCursor, SESSIONS_PER_CHECK));
+        metadata.read(t -> new SessionQueries(t).sessions(sessionCursor, SESSIONS_PER_CHECK));
     sessionCursor = page.size() < SESSIONS_PER_CHECK ? 0 : page.getLast().client();
     for (Session s : page) {
       if (s.row().seenNs() < before && !activeSince(s.client(), now - sessionNs)) {

@@ -3,7 +3,6 @@ package dev.ashlar.master.leader.metadata;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.Continuations;
 import dev.ashlar.master.state.table.Continuation;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.message.Message;
 import java.util.Map;
 import java.util.Set;
@@ -42,8 +41,7 @@ public final class ContinuationDriver {
 
   /** Continues cleanups, and commands whose client or leader is gone. On the duty thread. */
   public void run() {
-    for (Continuation.Owner owner :
-        metadata.read(txn -> Continuations.owners(new Tables(txn), MAX_UNATTENDED))) {
+    for (Continuation.Owner owner : metadata.read(t -> Continuations.owners(t, MAX_UNATTENDED))) {
       if (unattended.add(owner)) {
         var _ = follow(owner, LEADER_WAIT_NS).whenComplete((_, _) -> unattended.remove(owner));
       }

@@ -4,7 +4,6 @@ import dev.ashlar.master.leader.metadata.ParkedPolls.Poll;
 import dev.ashlar.master.state.posix.ChangeReader;
 import dev.ashlar.master.state.posix.PosixQueries;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -57,7 +56,7 @@ public final class LongPolls {
     CompletableFuture<MasterReply> reply = new CompletableFuture<>();
     try {
       PosixQueries.Evaluation result =
-          metadata.read(txn -> PosixQueries.evaluate(new Tables(txn), changes, request));
+          metadata.read(t -> PosixQueries.evaluate(t, changes, request));
       // Only a lagging watcher is answered at once. Others are rate-limited, even with changes.
       boolean urgent =
           result.reply() instanceof PosixReply.ChangePage page
@@ -97,11 +96,7 @@ public final class LongPolls {
       long startNs = world.nanoTime();
       List<Poll> added = takeArrivals();
       try {
-        var _ =
-            metadata.read(txn -> {
-              parked.round(new Tables(txn), added, startNs);
-              return true;
-            });
+        metadata.inspect(t -> parked.round(t, added, startNs));
       } catch (RuntimeException | VirtualMachineError e) {
         fail(parked, added, unreadable(e));
       }

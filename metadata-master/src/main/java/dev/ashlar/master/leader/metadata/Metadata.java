@@ -33,6 +33,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -93,7 +94,7 @@ public final class Metadata {
   /** A query that runs in one read transaction. */
   @FunctionalInterface
   public interface Read<T extends @Nullable Object, E extends Exception> {
-    T from(ReadTxn txn) throws E;
+    T from(Tables t) throws E;
   }
 
   /**
@@ -102,7 +103,14 @@ public final class Metadata {
    */
   public <T extends @Nullable Object, E extends Exception> T read(Read<T, E> read) throws E {
     try (ReadTxn txn = store.read()) {
-      return read.from(txn);
+      return read.from(new Tables(txn));
+    }
+  }
+
+  /** Like {@link #read}, for checks and other work without a result. */
+  public void inspect(Consumer<Tables> reader) {
+    try (ReadTxn txn = store.read()) {
+      reader.accept(new Tables(txn));
     }
   }
 
@@ -125,7 +133,7 @@ public final class Metadata {
           case ObjectCommand.Remove m -> m.bucket();
           default -> 0;
         };
-    return bucket != 0 && read(txn -> BucketTable.of(new Tables(txn), bucket).isVersioned());
+    return bucket != 0 && read(t -> BucketTable.of(t, bucket).isVersioned());
   }
 
   private String noSpace(Footprint.Store need) {
@@ -134,7 +142,7 @@ public final class Metadata {
 
   /** The feature level that this master has applied. */
   public int level() {
-    return read(txn -> new Tables(txn).level());
+    return read(Tables::level);
   }
 
   /** Returns the cached topology, which is at most half a second old. */

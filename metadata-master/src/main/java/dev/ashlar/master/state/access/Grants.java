@@ -40,8 +40,7 @@ public final class Grants {
 
   /** Whether the caller has the file open with at least these rights. */
   static boolean any(Tables t, Caller caller, long inode, int wanted) {
-    return t.all(Grant.class, Table.GRANTS.key(inode)).stream()
-        .map(Tables.Found::row)
+    return t.rows(Grant.class, Table.GRANTS.key(inode)).stream()
         .anyMatch(grant ->
             (grant.rights & wanted) == wanted && caller.equals(SessionOwners.of(t, grant.client)));
   }

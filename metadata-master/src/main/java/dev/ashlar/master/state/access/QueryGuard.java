@@ -10,8 +10,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
@@ -33,15 +31,15 @@ public final class QueryGuard {
   private final Caller caller;
   private final Permissions permissions;
 
-  public QueryGuard(ReadTxn txn, Caller caller) {
+  public QueryGuard(Tables t, Caller caller) {
     this.caller = caller;
-    t = new Tables(txn);
-    queries = new NamespaceQueries(txn);
+    this.t = t;
+    queries = new NamespaceQueries(t);
     permissions = new Permissions(t, caller);
   }
 
-  /** A query that is not listed is denied. Errors may also be {@link Refusal}s. */
-  public MasterReply answer(MasterRequest query) throws AshlarException {
+  /** A query that is not listed is denied. Errors are {@link Refusal}s. */
+  public MasterReply answer(MasterRequest query) {
     return switch (query) {
       case MasterRequest.Resolve m -> resolve(m.path(), m.followLast());
       case MasterRequest.Lookup m -> new MasterReply.AttrReply(lookup(m));
@@ -74,7 +72,7 @@ public final class QueryGuard {
     return permissions.visible(inode).attr();
   }
 
-  public Attr lookup(MasterRequest.Lookup m) throws AshlarException {
+  public Attr lookup(MasterRequest.Lookup m) {
     InodeRow directory = permissions.directory(m.parent());
     if (!m.name().equals(".") && !m.name().equals("..")) {
       permissions.requireLookup(directory, m.name());
@@ -82,7 +80,7 @@ public final class QueryGuard {
     return queries.lookup(m.parent(), m.name());
   }
 
-  private byte[] xattr(MasterRequest.GetXattr m) throws AshlarException {
+  private byte[] xattr(MasterRequest.GetXattr m) {
     if (!showsXattr(permissions.visible(m.inode()), m.name())) {
       throw Attributes.noAttribute(t, m.inode(), m.name());
     }
@@ -102,7 +100,7 @@ public final class QueryGuard {
     return permissions.allows(directory, Mode.READ | Mode.SEARCH);
   }
 
-  private MasterReply.Entries readDir(MasterRequest.ReadDir m) throws AshlarException {
+  private MasterReply.Entries readDir(MasterRequest.ReadDir m) {
     InodeRow directory = permissions.directory(m.inode());
     if (isListable(m.inode())) {
       return queries.readDir(m.inode(), m.after(), m.limit());
@@ -116,7 +114,7 @@ public final class QueryGuard {
   }
 
   private MasterReply.Entries visibleEntries(
-      InodeRow directory, List<String> prefixes, String after, int limit) throws AshlarException {
+      InodeRow directory, List<String> prefixes, String after, int limit) {
     long inode = directory.attr().inode();
     TreeSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
     for (String prefix : prefixes) {

@@ -53,9 +53,7 @@ public final class RevocationTable {
     return new SecurityReply.Revocations(
         digest == knownDigest
             ? List.of()
-            : t.all(SecurityReply.Revocation.class, Table.REVOCATIONS.key()).stream()
-                .map(Tables.Found::row)
-                .toList(),
+            : t.rows(SecurityReply.Revocation.class, Table.REVOCATIONS.key()),
         digest);
   }
 }

@@ -9,7 +9,6 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -77,8 +76,7 @@ public final class Holds {
   }
 
   private List<HoldRow> of(long inode) {
-    List<HoldRow> rows =
-        c.all(HoldRow.class, Table.HOLDS.key(inode)).stream().map(Found::row).toList();
+    List<HoldRow> rows = c.rows(HoldRow.class, Table.HOLDS.key(inode));
     c.spend(rows.size());
     return rows;
   }
@@ -184,8 +182,7 @@ public final class Holds {
   public static long writingClientLease(Tables t, long inode) {
     return t.lease(inode) == null
         ? 0
-        : t.all(HoldRow.class, Table.HOLDS.key(inode)).stream()
-            .map(Found::row)
+        : t.rows(HoldRow.class, Table.HOLDS.key(inode)).stream()
             .filter(row -> row.epoch != 0)
             .mapToLong(row -> row.hold.clientLease())
             .findFirst()

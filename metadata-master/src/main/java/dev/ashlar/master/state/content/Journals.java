@@ -6,7 +6,6 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import java.util.List;
@@ -56,7 +55,7 @@ public final class Journals {
 
   /** All open and ended journals. */
   public static List<JournalRow> all(Tables t) {
-    return t.all(JournalRow.class, Table.JOURNALS.key()).stream().map(Found::row).toList();
+    return t.rows(JournalRow.class, Table.JOURNALS.key());
   }
 
   public static @Nullable JournalRow openOf(Tables t, long inode) {
@@ -81,7 +80,7 @@ public final class Journals {
 
   /** The open journals of deleted files. They only have to be fenced. */
   public static List<JournalRow> orphans(Tables t) {
-    return t.all(JournalRow.class, Table.ORPHAN_JOURNALS.key()).stream().map(Found::row).toList();
+    return t.rows(JournalRow.class, Table.ORPHAN_JOURNALS.key());
   }
 
   /**

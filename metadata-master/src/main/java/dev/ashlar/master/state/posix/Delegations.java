@@ -110,8 +110,7 @@ public final class Delegations {
 
   /** The delegations that another client waits for. */
   public static List<Row> recalled(Tables t) {
-    return t.all(Row.class, Table.DELEGATIONS.key()).stream()
-        .map(Tables.Found::row)
+    return t.rows(Row.class, Table.DELEGATIONS.key()).stream()
         .filter(row -> Holds.isRecalled(t, row.hold))
         .toList();
   }
@@ -120,8 +119,7 @@ public final class Delegations {
   static Stream<Row> below(Tables t, List<Long> directories) {
     return directories.isEmpty()
         ? Stream.empty()
-        : t.all(Row.class, Table.DELEGATIONS.key()).stream()
-            .map(Tables.Found::row)
+        : t.rows(Row.class, Table.DELEGATIONS.key()).stream()
             .filter(row -> Arrays.stream(row.ancestors).anyMatch(directories::contains));
   }
 

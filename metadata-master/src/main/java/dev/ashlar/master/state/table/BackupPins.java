@@ -50,7 +50,7 @@ public final class BackupPins {
 
   /** Newest first. */
   public static List<Pin> all(Tables t) {
-    return t.all(Pin.class, Table.BACKUP_PINS.key()).stream().map(Tables.Found::row).toList();
+    return t.rows(Pin.class, Table.BACKUP_PINS.key());
   }
 
   /** The chunks with a narrow code that only backups refer to. */

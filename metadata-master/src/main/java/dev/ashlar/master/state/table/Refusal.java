@@ -42,6 +42,16 @@ public final class Refusal extends RuntimeException {
         "inode " + inode + ": no such file or directory");
   }
 
+  public static Refusal versionGone(long inode, long version) {
+    return new Refusal(
+        ErrorCode.VERSION_GONE,
+        "Version "
+            + version
+            + " of inode "
+            + inode
+            + " is no longer available: open the file again");
+  }
+
   public TypedError reply() {
     return new TypedError(code, String.valueOf(getMessage()), reason, argument);
   }

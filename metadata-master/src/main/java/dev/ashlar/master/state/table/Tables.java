@@ -26,11 +26,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Typed reads of the tables in one transaction. */
 public class Tables {
   private static final int MAX_SEARCHED_REFERRERS = 16;
+  private static final int CHUNK_PAGE = 1_000;
 
   private final ReadTxn txn;
   private final SnapshotView view;
@@ -110,6 +112,11 @@ public class Tables {
     return page(type, prefix, prefix, Integer.MAX_VALUE);
   }
 
+  /** Like {@link #all}, without the keys. */
+  public final <T extends Record> List<T> rows(Class<T> type, byte[] prefix) {
+    return all(type, prefix).stream().map(Found::row).toList();
+  }
+
   /** Keys that start with {@code prefix}, at most {@code limit}. */
   public final List<byte[]> keys(byte[] prefix, int limit) {
     return keysFrom(prefix, prefix, limit);
@@ -167,6 +174,17 @@ public class Tables {
         .stream()
         .map(f -> rowOf(f.row()))
         .toList();
+  }
+
+  /** All chunks of a group from {@code fromChunk} on, read a page at a time. */
+  public final Iterable<ChunkRow> chunksOfGroup(long group, long fromChunk) {
+    return () ->
+        Stream.iterate(
+                chunksOfGroup(group, fromChunk, CHUNK_PAGE),
+                page -> !page.isEmpty(),
+                page -> chunksOfGroup(group, page.getLast().chunk() + 1, CHUNK_PAGE))
+            .flatMap(List::stream)
+            .iterator();
   }
 
   private ChunkRow rowOf(ChunkEntry entry) {

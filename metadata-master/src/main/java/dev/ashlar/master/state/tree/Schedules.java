@@ -90,8 +90,7 @@ public final class Schedules {
       old =
           file == 0
               ? null
-              : c.all(Row.class, Table.SCHEDULES.key(m.directory())).stream()
-                  .map(Tables.Found::row)
+              : c.rows(Row.class, Table.SCHEDULES.key(m.directory())).stream()
                   .filter(row -> row.volumeFile == file)
                   .findFirst()
                   .orElse(null);

@@ -17,6 +17,7 @@ import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
@@ -98,7 +99,9 @@ final class DigestComparisonTest {
     rowsRead = 0;
     var digests =
         new MasterRequest.BlockDigests("s", DISK, List.of(new GroupDigest(GROUP, blocks, digest)));
-    return metadata.read(txn -> comparison.groupsToList(counting(txn), digests, generation, nowNs));
+    try (ReadTxn txn = store.read()) {
+      return comparison.groupsToList(new Tables(counting(txn)), digests, generation, nowNs);
+    }
   }
 
   private ReadTxn counting(ReadTxn txn) {
@@ -160,7 +163,7 @@ final class DigestComparisonTest {
     assertEquals(
         List.of(),
         metadata
-            .read(txn -> new BlockQueries(txn).compareReport(DISK, GROUP, blocks, 0, 0, _ -> null))
+            .read(t -> new BlockQueries(t).compareReport(DISK, GROUP, blocks, 0, 0, _ -> null))
             .delete());
     assertEquals(List.of(), compare(CHUNKS, wrong), "the loss of chunk 1 is hidden");
 

@@ -36,7 +36,7 @@ final class VersionLeasesTest {
     MemoryStore store = new MemoryStore();
     Metadata metadata = new Metadata(new LocalReplicator(store, 1), store, world());
     metadata.proposeAndWait(new LogCommand.InitCluster(1, "mirror-1", 1, new byte[32]));
-    Attr file = metadata.read(txn -> new NamespaceQueries(txn).attr(Attr.ROOT));
+    Attr file = metadata.read(t -> new NamespaceQueries(t).attr(Attr.ROOT));
     Message opened = new MasterReply.Opened(file, 1, List.of());
 
     VersionLeases leases = new VersionLeases(metadata);

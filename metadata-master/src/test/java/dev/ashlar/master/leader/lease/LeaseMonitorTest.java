@@ -13,7 +13,6 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.posix.Delegations;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
@@ -60,8 +59,7 @@ final class LeaseMonitorTest {
   }
 
   private boolean open(long epoch) {
-    return metadata.read(txn -> new SessionQueries(txn).lostEpochs(7, new long[] {epoch})).length
-        == 0;
+    return metadata.read(t -> new SessionQueries(t).lostEpochs(7, new long[] {epoch})).length == 0;
   }
 
   private void pass(long seconds) {
@@ -201,7 +199,7 @@ final class LeaseMonitorTest {
   }
 
   private int sessions() {
-    return metadata.read(txn -> new SessionQueries(txn).sessions(0, 10)).size();
+    return metadata.read(t -> new SessionQueries(t).sessions(0, 10)).size();
   }
 
   @Test
@@ -230,6 +228,6 @@ final class LeaseMonitorTest {
   }
 
   private boolean isAnythingDelegated() {
-    return metadata.read(txn -> Delegations.any(new Tables(txn)));
+    return metadata.read(Delegations::any);
   }
 }

@@ -14,6 +14,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -46,7 +47,7 @@ final class LivenessTrackerTest {
 
   private Topology topology() {
     try (ReadTxn txn = store.read()) {
-      return Topology.load(txn);
+      return Topology.load(new Tables(txn));
     }
   }
 

@@ -7,7 +7,6 @@ import dev.ashlar.master.server.LocalReplicator;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.posix.ChangeReader;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
@@ -64,7 +63,7 @@ class ParkedPollsTest {
   }
 
   private void changeForOneSecond(long[] files) throws AshlarException {
-    long start = metadata.read(txn -> ChangeReader.end(new Tables(txn)));
+    long start = metadata.read(ChangeReader::end);
     for (int i = 0; i < WATCHERS; i++) {
       watch(new PosixRequest.ReadChanges(start, Attr.ROOT, true, 0, 1_000, files));
     }
@@ -72,10 +71,7 @@ class ParkedPollsTest {
       submit(new Command.Mkdir(Attr.ROOT, "d" + nowNs, 0755, 0, 0));
       List<ParkedPolls.Poll> added = List.copyOf(arrivals);
       arrivals.clear();
-      metadata.read(txn -> {
-        polls.round(new Tables(txn), added, nowNs);
-        return true;
-      });
+      metadata.inspect(t -> polls.round(t, added, nowNs));
     }
   }
 
