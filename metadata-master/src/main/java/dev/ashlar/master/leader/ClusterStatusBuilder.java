@@ -27,16 +27,8 @@ import org.jspecify.annotations.Nullable;
  * Builds the reply to {@code ashlar status} from existing counters. It scans only the tables of
  * servers, disks and placement groups. Thread-safe.
  */
-public final class ClusterStatusBuilder {
+public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
   private static final int MAX_LOST_FILES = 100;
-
-  private final MasterConfig config;
-  private final Metadata metadata;
-
-  public ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
-    this.config = config;
-    this.metadata = metadata;
-  }
 
   /**
    * @param leader null on a follower, which reports only the masters

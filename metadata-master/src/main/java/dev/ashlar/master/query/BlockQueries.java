@@ -22,15 +22,9 @@ import org.jspecify.annotations.NullMarked;
 
 /** Queries for block reports and the deletion queue, over one read transaction. */
 @NullMarked
-public final class BlockQueries {
+public record BlockQueries(Tables t) {
   /** The maximum number of blocks in one call of {@link #explain}. */
   private static final int MAX_EXPLAINED = 1_000;
-
-  private final Tables t;
-
-  public BlockQueries(Tables t) {
-    this.t = t;
-  }
 
   /** A row of the deletion queue. */
   public record Deletion(DeletionKey key, DeletionRow row) {}

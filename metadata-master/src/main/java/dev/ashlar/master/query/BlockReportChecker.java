@@ -26,14 +26,7 @@ import java.util.List;
 import java.util.Set;
 
 /** Compares the blocks that a disk reports with the metadata, in one read transaction. */
-public final class BlockReportChecker {
-
-  private final Tables t;
-
-  public BlockReportChecker(Tables t) {
-    this.t = t;
-  }
-
+public record BlockReportChecker(Tables t) {
   public GroupDigest digest(long disk, long groupId) {
     long[] sum = new long[2];
     expected(

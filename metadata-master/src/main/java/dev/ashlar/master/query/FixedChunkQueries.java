@@ -30,15 +30,8 @@ import org.jspecify.annotations.NullMarked;
  * one read transaction.
  */
 @NullMarked
-public final class FixedChunkQueries {
+public record FixedChunkQueries(Tables t) {
   private static final int MAX_LAYOUT = 1_000;
-
-  private final Tables t;
-
-  public FixedChunkQueries(Tables t) {
-
-    this.t = t;
-  }
 
   public MasterReply.Layout layout(
       long inode, int first, int count, ClusterView view, Tokens tokens) {

@@ -20,7 +20,7 @@ import java.util.Optional;
  * Runs the operator's actions on masters: snapshots, leadership transfer and membership changes.
  * Calls take seconds and run on one thread. Every action can be repeated after a failure.
  */
-final class MasterAdministration {
+record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient others) {
   /**
    * Asks another master for its identity. Fails with UNAVAILABLE, TIMEOUT or RETRY if it is down.
    */
@@ -33,16 +33,6 @@ final class MasterAdministration {
   private static final long UNKNOWN_INCARNATION = 1;
 
   private static final Duration JOIN_WAIT = Duration.ofSeconds(20);
-
-  private final MasterConfig config;
-  private final Metadata metadata;
-  private final PeerClient others;
-
-  MasterAdministration(MasterConfig config, Metadata metadata, PeerClient others) {
-    this.config = config;
-    this.metadata = metadata;
-    this.others = others;
-  }
 
   /** Whether a follower may run this action too. */
   static boolean runsOnAnyMaster(Administer a) {

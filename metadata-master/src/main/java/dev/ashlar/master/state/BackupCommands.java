@@ -24,17 +24,11 @@ import org.jspecify.annotations.NullMarked;
  * disks.
  */
 @NullMarked
-public final class BackupCommands {
+public record BackupCommands(Changes c) {
   private static final int GENERATIONS = 2;
 
   /** Limited, because every command that deletes a chunk reads all pins. */
   private static final int MAX_PINS = 256;
-
-  private final Changes c;
-
-  BackupCommands(Changes c) {
-    this.c = c;
-  }
 
   /** The backups on the cluster's own disks, newest first. */
   public static List<DiskBackup> stored(Tables t) {

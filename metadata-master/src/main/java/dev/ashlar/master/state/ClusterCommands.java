@@ -22,13 +22,7 @@ import java.util.List;
 /**
  * Applies the leader's commands that initialize the cluster and register servers, disks and keys.
  */
-final class ClusterCommands {
-  private final Changes c;
-
-  ClusterCommands(Changes c) {
-    this.c = c;
-  }
-
+record ClusterCommands(Changes c) {
   void init(ContentLogCommand.InitAtLevel m) {
     if (c.cluster().cluster() == 0) {
       init(m.init());

@@ -17,13 +17,7 @@ import java.util.Arrays;
  * Applies the leader's commands on placement groups. Each command names the group epoch that it was
  * planned for, so a stale one is rejected. Each change increments the epoch.
  */
-final class GroupCommands {
-  private final Changes c;
-
-  GroupCommands(Changes c) {
-    this.c = c;
-  }
-
+record GroupCommands(Changes c) {
   void create(LogCommand.CreateGroup m) {
     Policy policy = Inodes.policy(m.policy());
     if (m.disks().length != policy.width()

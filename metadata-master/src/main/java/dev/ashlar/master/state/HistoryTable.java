@@ -11,7 +11,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import java.util.Optional;
 
 /** Counts each leader's checkpoints. A disk that has seen a later one reveals a rollback. */
-public final class HistoryTable {
+public record HistoryTable(Tables tables) {
   /** Ids skipped on acceptance, because absent disks and running clients may hold unknown ones. */
   private static final long ID_GAP = 1L << 36;
 
@@ -35,12 +35,6 @@ public final class HistoryTable {
       boolean restored, long backupTimeMs, long firstChunk, boolean retaining) {}
 
   record CheckpointRow(long count) {}
-
-  private final Tables tables;
-
-  public HistoryTable(Tables tables) {
-    this.tables = tables;
-  }
 
   public RecoveryRow recovery() {
     RecoveryRow row = tables.get(RecoveryRow.class, Table.RECOVERY.key());

@@ -36,16 +36,9 @@ import java.util.Optional;
  * answer, open the transaction after the read barrier. Errors are {@link Refusal}s. Cheap to
  * create; not thread-safe.
  */
-public final class NamespaceQueries {
-
+public record NamespaceQueries(Tables t) {
   /** The number of a pack's files that {@link #path} names. */
   private static final int SHOWN_FILES = 3;
-
-  private final Tables t;
-
-  public NamespaceQueries(Tables t) {
-    this.t = t;
-  }
 
   public MasterReply.Resolved resolve(String path, boolean followLast) {
     return new PathWalk(t, path, followLast).walk();

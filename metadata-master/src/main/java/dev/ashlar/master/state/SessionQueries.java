@@ -12,13 +12,7 @@ import org.jspecify.annotations.NullMarked;
 
 /** Queries about client sessions and leases, over one read transaction. */
 @NullMarked
-public final class SessionQueries {
-  private final Tables t;
-
-  public SessionQueries(Tables t) {
-    this.t = t;
-  }
-
+public record SessionQueries(Tables t) {
   /** Those of {@code epochs} that are closed or belong to another client. */
   public long[] lostEpochs(long client, long[] epochs) {
     return Arrays.stream(epochs)

@@ -37,23 +37,8 @@ import java.util.stream.IntStream;
  * was private, so it is open only to the callers that pinned it. A new leader does not know the
  * pins yet, and goes by permissions for one lease term.
  */
-public final class RestrictedContent {
-
-  private final Metadata metadata;
-  private final ClusterView view;
-  private final TokenIssuer tokenIssuer;
-  private final ReadPins pins;
-  private final Caller caller;
-
-  public RestrictedContent(
-      Metadata metadata, ClusterView view, ReadPins pins, TokenIssuer tokenIssuer, Caller caller) {
-    this.metadata = metadata;
-    this.view = view;
-    this.tokenIssuer = tokenIssuer;
-    this.caller = caller;
-    this.pins = pins;
-  }
-
+public record RestrictedContent(
+    Metadata metadata, ClusterView view, ReadPins pins, TokenIssuer tokenIssuer, Caller caller) {
   public ExtentReply.Extents open(ExtentRequest.OpenExtents m) {
     return ContentService.open(
         m,

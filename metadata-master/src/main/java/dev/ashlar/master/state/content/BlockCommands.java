@@ -23,13 +23,7 @@ import org.jspecify.annotations.Nullable;
  * Applies the commands that record blocks as rebuilt, missing or deleted. Blocks are identified by
  * disk, so the commands remain correct if the placement group has changed meanwhile.
  */
-public final class BlockCommands {
-  private final Changes c;
-
-  public BlockCommands(Changes c) {
-    this.c = c;
-  }
-
+public record BlockCommands(Changes c) {
   public void rebuilt(LogCommand.BlocksRebuilt m) {
     m.blocks().forEach(b -> change(b, true));
   }

@@ -32,13 +32,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The commit fails with CONFLICT only if too few blocks remain, or if a chunk is no longer
  * staged. In both cases the writer allocates a new chunk, rewrites it and commits again.
  */
-public final class Commits {
-  private final Changes c;
-
-  public Commits(Changes c) {
-    this.c = c;
-  }
-
+public record Commits(Changes c) {
   /** A chunk that can be published. */
   public record Accepted(int index, StagedRow staged, ChunkRow row) {}
 

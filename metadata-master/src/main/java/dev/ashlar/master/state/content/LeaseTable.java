@@ -27,13 +27,7 @@ import dev.ashlar.protocol.message.ErrorReply;
  * because two writers in one client would overwrite each other. The client must share or release
  * the lease that it has.
  */
-public final class LeaseTable {
-  private final Changes c;
-
-  public LeaseTable(Changes c) {
-    this.c = c;
-  }
-
+public record LeaseTable(Changes c) {
   void requireFree(long inode) {
     ProtectionGuard.requireUnlocked(c, inode);
     LeaseRow held = c.lease(inode);

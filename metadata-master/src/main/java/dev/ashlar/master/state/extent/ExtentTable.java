@@ -13,15 +13,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Adds and removes single extents of a file, with their chunk references and the file's totals. */
-public final class ExtentTable {
-  private final Changes c;
-  private final long inode;
-
-  public ExtentTable(Changes c, long inode) {
-    this.c = c;
-    this.inode = inode;
-  }
-
+public record ExtentTable(Changes c, long inode) {
   static byte[] key(long inode, long end, long died) {
     return died == 0 ? Table.EXTENTS.key(inode, end) : Table.RETIRED_EXTENTS.key(inode, end, died);
   }

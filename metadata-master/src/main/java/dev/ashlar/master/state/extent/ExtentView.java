@@ -30,17 +30,11 @@ import java.util.Objects;
 import java.util.TreeMap;
 
 /** Reads extent maps. Rows in the format of level 1 appear as the extents they will migrate to. */
-public final class ExtentView {
+public record ExtentView(Tables t) {
   public static final long MAX_EXTENT_BYTES = (long) Policy.MAX_WIDTH * BlockLayout.BLOCK_BYTES;
 
   /** Usage in a snapshot is computed from at most this many extents. The rest counts as data. */
   private static final int FROZEN_USAGE_EXTENTS = 256;
-
-  private final Tables t;
-
-  public ExtentView(Tables t) {
-    this.t = t;
-  }
 
   /** All extents of a range that ends at {@code end}, in order and clipped to it. */
   public record Page(List<ExtentRow> extents, long end) {}

@@ -12,15 +12,9 @@ import dev.ashlar.protocol.message.Attrs;
 import java.util.List;
 
 /** Drops the extents of old versions and of deleted files once the leader finds them unpinned. */
-public final class Reclamation {
+public record Reclamation(Changes c) {
   /** The most extents that one command drops. */
   public static final int ROWS_PER_COMMAND = 1_024;
-
-  private final Changes c;
-
-  public Reclamation(Changes c) {
-    this.c = c;
-  }
 
   /**
    * Retired extents of a file, each given by its end offset and the version that replaced it.

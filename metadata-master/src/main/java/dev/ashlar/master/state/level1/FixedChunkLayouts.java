@@ -27,15 +27,7 @@ import org.jspecify.annotations.Nullable;
  * chunk size and only the first bytes may lie in a pack. Any other map is refused, because such a
  * client would return wrong bytes.
  */
-final class FixedChunkLayouts {
-  private final Tables t;
-  private final Level1.Locator locator;
-
-  FixedChunkLayouts(Tables t, Level1.Locator locator) {
-    this.t = t;
-    this.locator = locator;
-  }
-
+record FixedChunkLayouts(Tables t, Level1.Locator locator) {
   /** The chunk of a migrated pack, which has a number but no inode. */
   static @Nullable ChunkRow packChunk(Tables t, long number) {
     List<byte[]> keys = t.keys(Table.PACK_NUMBERS.key(number), 1);

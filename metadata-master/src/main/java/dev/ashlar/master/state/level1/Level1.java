@@ -18,7 +18,7 @@ import java.util.List;
  * migrates the rows of that level, and shows extent maps to its clients. Old log entries replay
  * through it, so its results must never change.
  */
-public final class Level1 implements OldRows {
+public record Level1(Changes c) implements OldRows {
   /** Supplies the addresses and token for reading a chunk, which only the leader knows. */
   @FunctionalInterface
   public interface Locator {
@@ -29,12 +29,6 @@ public final class Level1 implements OldRows {
      *     readable
      */
     ChunkPlace locate(int index, ChunkRow row, boolean includeMissing);
-  }
-
-  private final Changes c;
-
-  public Level1(Changes c) {
-    this.c = c;
   }
 
   // Old commands, which old clients also send at later levels.

@@ -19,13 +19,7 @@ import java.util.Objects;
  * Converts rows of level 1 to extents without moving a block. It keeps no cursor: the rows that are
  * left are the remaining work, so it resumes after any crash.
  */
-final class Migration {
-  private final Changes c;
-
-  Migration(Changes c) {
-    this.c = c;
-  }
-
+record Migration(Changes c) {
   /** Migrates about {@code rows} chunks and slices. A pack is always migrated whole. */
   void step(int rows) {
     for (int done = 0; done < rows; ) {

@@ -9,15 +9,9 @@ import dev.ashlar.master.state.table.Rows.SliceRow;
  * The level-1 tables that map small files to their slices of packs. A pack exists as long as it has
  * files: when a method returns a pack that has become empty, the caller must delete it.
  */
-final class Slices {
+record Slices(Changes c) {
   /** Returned when no pack became empty. */
   static final long NONE = 0;
-
-  private final Changes c;
-
-  Slices(Changes c) {
-    this.c = c;
-  }
 
   /** Registers an empty pack, with an extra reference that keeps it until {@link #end}. */
   void begin(long pack) {

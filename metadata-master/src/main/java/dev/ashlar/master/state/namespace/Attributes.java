@@ -25,16 +25,10 @@ import java.util.Objects;
  * Applies the commands on attributes and extended attributes. Names that start with {@code ashlar.}
  * are reserved, and only {@link #POLICY} among them can be set.
  */
-public final class Attributes {
+public record Attributes(Changes c) {
   public static final String POLICY = "ashlar.policy";
   static final int MAX_VALUE_BYTES = 64 << 10;
   private static final String RESERVED = "ashlar.";
-
-  private final Changes c;
-
-  public Attributes(Changes c) {
-    this.c = c;
-  }
 
   public MasterReply set(SetAttr s) {
     InodeRow row = Inodes.existing(c, s.inode());

@@ -27,19 +27,11 @@ import dev.ashlar.protocol.message.MasterReply.Done;
  * Applies the namespace commands with POSIX semantics. Each method validates everything before it
  * changes anything.
  */
-public final class Namespace {
+public record Namespace(Changes c, DirectoryEntries names) {
   private static final int MAX_FENCE_XATTRS = 4;
 
   /** Longest target of a symbolic link in bytes, as on Linux. */
   private static final int MAX_TARGET_BYTES = 4095;
-
-  private final Changes c;
-  private final DirectoryEntries names;
-
-  public Namespace(Changes c, DirectoryEntries names) {
-    this.c = c;
-    this.names = names;
-  }
 
   public AttrReply mkdir(Command.Mkdir m) {
     InodeRow parent = requireFreeName(m.parent(), m.name());

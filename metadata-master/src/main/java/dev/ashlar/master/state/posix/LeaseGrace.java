@@ -36,19 +36,13 @@ import org.jspecify.annotations.Nullable;
  * resumes, and can take no lease or lock before that.
  */
 @NullMarked
-public final class LeaseGrace {
+public record LeaseGrace(Changes c) {
   /** The state of one client lease. */
   public record Row(int graceSeconds, boolean lapsed) {}
 
   /** Returned rather than thrown, because a refusal would roll back the revocation. */
   private static final ErrorReply REVOKED =
       new ErrorReply(ErrorCode.RETRY, "The file was taken from a client that does not answer");
-
-  private final Changes c;
-
-  public LeaseGrace(Changes c) {
-    this.c = c;
-  }
 
   public static @Nullable Row find(Tables t, long clientLease) {
     return t.get(Row.class, Table.GRACES.key(clientLease));

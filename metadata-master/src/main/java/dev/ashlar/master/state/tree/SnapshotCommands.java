@@ -28,7 +28,7 @@ import org.jspecify.annotations.NullMarked;
 
 /** Creates and deletes directory snapshots. */
 @NullMarked
-public final class SnapshotCommands {
+public record SnapshotCommands(Changes c) {
   /** Limited, because each version of a file slows down reads of its older versions. */
   static final int MAX_PER_DIRECTORY = 1_024;
 
@@ -37,12 +37,6 @@ public final class SnapshotCommands {
 
   /** The value of RETAINED_FILES. */
   record RetainedRow(long bytes) {}
-
-  private final Changes c;
-
-  public SnapshotCommands(Changes c) {
-    this.c = c;
-  }
 
   public Message apply(TreeCommand command) {
     ProtectionCommands protections = new ProtectionCommands(c);
