@@ -130,10 +130,6 @@ public final class HealingPlanner {
   private boolean planned;
   private long firstNs;
 
-  public HealingPlanner(Limits limits) {
-    this(limits, PlacementSettings.DEFAULT);
-  }
-
   public HealingPlanner(Limits limits, PlacementSettings settings) {
     this.limits = limits;
     this.settings = settings;

@@ -19,10 +19,6 @@ final class IdentityService {
   private final BooleanSupplier diskFull;
   private volatile MasterIdentity identity;
 
-  IdentityService(MasterIdentity identity) {
-    this(identity, "", false, () -> false);
-  }
-
   IdentityService(
       MasterIdentity identity, String restoredFrom, boolean encrypted, BooleanSupplier diskFull) {
     this.restoredFrom = restoredFrom;

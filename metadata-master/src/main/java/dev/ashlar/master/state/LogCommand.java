@@ -24,11 +24,7 @@ public sealed interface LogCommand {
    */
   @Tag(1)
   record ClientCommand(long client, long seq, long ackedBelow, Command command, String noSpace)
-      implements LogCommand {
-    public ClientCommand(long client, long seq, long ackedBelow, Command command) {
-      this(client, seq, ackedBelow, command, "");
-    }
-  }
+      implements LogCommand {}
 
   /**
    * Creates the root directory and sets the cluster id. Only the first such command has an effect.
@@ -59,11 +55,7 @@ public sealed interface LogCommand {
    */
   @Tag(3)
   record RegisterServer(String server, String address, String domain, long startedMs)
-      implements LogCommand {
-    public RegisterServer(String server, String address, String domain) {
-      this(server, address, domain, 0);
-    }
-  }
+      implements LogCommand {}
 
   /**
    * Registers a disk that is new, has moved to another server, or has changed its domain, path or
@@ -75,11 +67,7 @@ public sealed interface LogCommand {
   @Tag(4)
   record RegisterDisk(
       long disk, String server, String path, String domain, long capacityBytes, boolean ssd)
-      implements LogCommand {
-    public RegisterDisk(long disk, String server, String path, String domain, long capacityBytes) {
-      this(disk, server, path, domain, capacityBytes, false);
-    }
-  }
+      implements LogCommand {}
 
   /** Persists the state of a disk for future leaders. The blocks of a FAILED disk count as lost. */
   @Tag(5)

@@ -54,8 +54,8 @@ class DiskAdmissionTest {
   void formCluster() {
     apply(new LogCommand.InitCluster(7, "rs-6-3", 1, new byte[] {1}));
     for (int i = 1; i <= 9; i++) {
-      apply(new LogCommand.RegisterServer("s" + i, "s" + i + ":1", ""));
-      apply(new LogCommand.RegisterDisk(i, "s" + i, "/d", "", 1L << 40));
+      apply(new LogCommand.RegisterServer("s" + i, "s" + i + ":1", "", 0));
+      apply(new LogCommand.RegisterDisk(i, "s" + i, "/d", "", 1L << 40, false));
     }
     apply(new LogCommand.CreateGroup("rs-6-3", LongStream.rangeClosed(1, 9).toArray()));
     newLeader();
@@ -92,7 +92,7 @@ class DiskAdmissionTest {
     blank(1, "/");
     admission.review(beat(10, List.of(report(1, "/d")), List.of()), topology);
     assertEquals(List.of(), admission.withAbsentDisks(blankBeat(1, "/"), topology).disks());
-    apply(new LogCommand.RegisterDisk(1, "s10", "/d", "", 1L << 40));
+    apply(new LogCommand.RegisterDisk(1, "s10", "/d", "", 1L << 40, false));
     assertNotNull(blank(1, "/"));
   }
 

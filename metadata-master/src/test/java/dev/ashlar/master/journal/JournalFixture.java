@@ -107,11 +107,11 @@ final class JournalFixture {
     metadata.proposeAndWait(new ContentLogCommand.CountUsage());
     for (int i = 0; i < SSDS.length; i++) {
       String server = "s" + i;
-      metadata.proposeAndWait(new LogCommand.RegisterServer(server, server + ":1", ""));
+      metadata.proposeAndWait(new LogCommand.RegisterServer(server, server + ":1", "", 0));
       metadata.proposeAndWait(
           new LogCommand.RegisterDisk(SSDS[i], server, "/ssd", "", 1L << 40, true));
       metadata.proposeAndWait(
-          new LogCommand.RegisterDisk(HARD_DISKS[i], server, "/hdd", "", 1L << 40));
+          new LogCommand.RegisterDisk(HARD_DISKS[i], server, "/hdd", "", 1L << 40, false));
     }
     metadata.proposeAndWait(new LogCommand.CreateGroup("mirror-3", HARD_DISKS));
     submit(new Command.OpenSession("test"));
@@ -128,7 +128,8 @@ final class JournalFixture {
   }
 
   private Message submit(Command command) throws AshlarException {
-    return metadata.proposeAndWait(new LogCommand.ClientCommand(1, ++sequence, sequence, command));
+    return metadata.proposeAndWait(
+        new LogCommand.ClientCommand(1, ++sequence, sequence, command, ""));
   }
 
   private <T> T read(Function<Tables, T> query) {

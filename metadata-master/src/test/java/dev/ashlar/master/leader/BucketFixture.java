@@ -141,7 +141,8 @@ final class BucketFixture {
 
   /** Appends a command to the log as it is. */
   Message apply(Command command) throws AshlarException {
-    return metadata.proposeAndWait(new LogCommand.ClientCommand(1, ++sequence, sequence, command));
+    return metadata.proposeAndWait(
+        new LogCommand.ClientCommand(1, ++sequence, sequence, command, ""));
   }
 
   void versioning(boolean enabled) throws AshlarException {

@@ -53,7 +53,7 @@ class LockServiceTest {
   }
 
   private void submit(Command command) throws AshlarException {
-    metadata.proposeAndWait(new LogCommand.ClientCommand(1, ++sequence, sequence, command));
+    metadata.proposeAndWait(new LogCommand.ClientCommand(1, ++sequence, sequence, command, ""));
   }
 
   private Optional<LongSummaryStatistics> offsets() {

@@ -59,7 +59,7 @@ final class ClusterBootstrapTest {
   }
 
   private static Introduced answer(MasterIdentity asked, Introduce by) {
-    return new IdentityService(asked).answer(by, null);
+    return new IdentityService(asked, "", false, () -> false).answer(by, null);
   }
 
   private MasterIdentity attempt(String name) throws AshlarException {

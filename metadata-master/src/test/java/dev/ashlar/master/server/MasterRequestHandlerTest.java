@@ -91,7 +91,8 @@ final class MasterRequestHandlerTest {
                 null)) {
       TestCluster.await("a leader", () -> node.leadership().leader() != null);
       MasterRequestHandler handler =
-          new MasterRequestHandler(config, pools, new IdentityService(identity), () -> node);
+          new MasterRequestHandler(
+              config, pools, new IdentityService(identity, "", false, () -> false), () -> node);
       Request digests = new Request(new MasterRequest.BlockDigests("s1", 1, List.of()));
       for (int i = 0; i < MORE_THAN_THREADS; i++) {
         pools.poolFor(digests.message()).execute(() -> await(slow));

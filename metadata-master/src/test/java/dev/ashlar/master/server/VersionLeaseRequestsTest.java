@@ -128,7 +128,9 @@ final class VersionLeaseRequestsTest {
             null);
     node = started;
     assertTrue(dutiesRan.tryAcquire(30, TimeUnit.SECONDS));
-    handler = new MasterRequestHandler(config, pools, new IdentityService(identity), () -> started);
+    handler =
+        new MasterRequestHandler(
+            config, pools, new IdentityService(identity, "", false, () -> false), () -> started);
   }
 
   @BeforeEach
@@ -207,7 +209,7 @@ final class VersionLeaseRequestsTest {
         new JournalCommand.OpenJournal(
             file.inode(), opened.epoch(), file.version(), 1, new long[] {1});
     node.metadata()
-        .proposeAndWait(new LogCommand.ClientCommand(CLIENT, ++sequence, sequence, open));
+        .proposeAndWait(new LogCommand.ClientCommand(CLIENT, ++sequence, sequence, open, ""));
     release(opened);
     assertEquals(REFUSED, leaseVersion(file.inode()));
   }

@@ -97,7 +97,9 @@ final class ConvergenceTest {
       switch (random.nextInt(6)) {
         case 0, 1 -> grow.run();
         case 2 -> c.health.clear();
-        case 3 -> c.planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT);
+        case 3 ->
+            c.planner =
+                new HealingPlanner(HealingPlanner.Limits.DEFAULT, PlacementSettings.DEFAULT);
         default ->
             c.setHost(
                 "h" + random.nextInt(5),

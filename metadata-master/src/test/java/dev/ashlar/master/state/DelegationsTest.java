@@ -70,7 +70,7 @@ final class DelegationsTest {
   }
 
   private Message send(long client, Command command) {
-    return w.apply(new LogCommand.ClientCommand(client, ++seq, seq, command));
+    return w.apply(new LogCommand.ClientCommand(client, ++seq, seq, command, ""));
   }
 
   /** The error of each operation, or "ok". */

@@ -132,7 +132,7 @@ class DeviceClassTest {
         ErrorCode.INVALID,
         refusal(
             w.apply(new LogCommand.StartReplacement(group.id(), group.epoch(), 0, ssds[0], true))));
-    w.apply(new LogCommand.RegisterDisk(ssds[0], "h1", "/moved", "", 1L << 40));
+    w.apply(new LogCommand.RegisterDisk(ssds[0], "h1", "/moved", "", 1L << 40, false));
     assertTrue(cluster.topology().isSsd(ssds[0]));
   }
 

@@ -14,6 +14,7 @@ import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.healing.HealingPlanner.Totals;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.state.LogCommand.BlocksRebuilt;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
@@ -45,7 +46,7 @@ final class HealingPlannerTest {
 
   private final TestView view = new TestView();
   private final List<RebuildTask> tasks = new ArrayList<>();
-  private HealingPlanner planner = new HealingPlanner(Limits.DEFAULT);
+  private HealingPlanner planner = new HealingPlanner(Limits.DEFAULT, PlacementSettings.DEFAULT);
   private long nowNs;
   private boolean settled = true;
 
@@ -194,8 +195,8 @@ final class HealingPlannerTest {
     assertEquals(4, tasks.size());
     assertEquals(1, w.topology().crowded(w.group(1)));
     assertNotEquals(100, w.group(1).members()[0]);
-    w.apply(new LogCommand.RegisterServer("s9", "h:1", ""));
-    w.apply(new LogCommand.RegisterDisk(300, "s9", "/", "", 1L << 40));
+    w.apply(new LogCommand.RegisterServer("s9", "h:1", "", 0));
+    w.apply(new LogCommand.RegisterDisk(300, "s9", "/", "", 1L << 40, false));
     tasks.clear();
     heal(w);
     assertEquals(4, tasks.size());
@@ -230,8 +231,8 @@ final class HealingPlannerTest {
     view.set(Health.LOST, 100, 101);
     heal(w);
     assertEquals(1, w.topology().crowded(w.group(1)));
-    w.apply(new LogCommand.RegisterServer("s9", "h:1", ""));
-    w.apply(new LogCommand.RegisterDisk(300, "s9", "/", "", 1L << 40));
+    w.apply(new LogCommand.RegisterServer("s9", "h:1", "", 0));
+    w.apply(new LogCommand.RegisterDisk(300, "s9", "/", "", 1L << 40, false));
     view.free(170 << 20, 300); // the 160 MiB would fit, but leave the disk unwritable
     assertEquals(List.of(), heal(w).commands());
     assertFalse(w.group(1).has(300));
@@ -497,7 +498,7 @@ final class HealingPlannerTest {
   @Test
   void stalledGroupsDoNotStarveOthers() {
     StateFixture w = cluster("rs-3-2", 5);
-    planner = new HealingPlanner(new Limits(10, 64, 1_000));
+    planner = new HealingPlanner(new Limits(10, 64, 1_000), PlacementSettings.DEFAULT);
     for (int g = 1; g <= 3; g++) {
       w.file(ROOT, "f" + g, 25, w.group(w.firstDisks()));
     }
@@ -745,7 +746,7 @@ final class HealingPlannerTest {
     w.group(105, 106, 107, 108, 109);
     w.file(ROOT, "endangered", 100, 1);
     w.file(ROOT, "easy", 20, 2);
-    planner = new HealingPlanner(new Limits(20_000, 64, 50));
+    planner = new HealingPlanner(new Limits(20_000, 64, 50), PlacementSettings.DEFAULT);
     view.set(Health.LOST, 100, 101, 105);
     view.set(Health.FULL, 102, 103, 104, 106, 107, 108, 109);
     plan(w, 0).commands().forEach(w::apply);
@@ -765,7 +766,7 @@ final class HealingPlannerTest {
     StateFixture w = cluster("rs-3-2", 6);
     w.file(ROOT, "f", 50, w.group(w.firstDisks()));
     view.set(Health.LOST, 101);
-    planner = new HealingPlanner(new Limits(7, 64, 10));
+    planner = new HealingPlanner(new Limits(7, 64, 10), PlacementSettings.DEFAULT);
     heal(w);
     assertEquals(50, tasks.size(), "a small backlog only takes more walks");
     assertEquals(105, w.group(1).members()[1]);

@@ -73,7 +73,7 @@ final class HistoryRun {
       acked.put(client, seq);
       unacked.removeIf(c -> c.client() == client);
     }
-    ClientCommand c = new ClientCommand(client, seq, acked.getOrDefault(client, 0L), command);
+    ClientCommand c = new ClientCommand(client, seq, acked.getOrDefault(client, 0L), command, "");
     Message reply = both(c);
     unacked.add(c);
     replies.put(c, reply);

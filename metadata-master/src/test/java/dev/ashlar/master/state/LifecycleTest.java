@@ -11,6 +11,7 @@ import dev.ashlar.master.healing.Purpose;
 import dev.ashlar.master.lifecycle.DrainProgress;
 import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
@@ -68,7 +69,7 @@ final class LifecycleTest {
     for (int round = 0; round < 4; round++) {
       assertEquals(30, c.step().totals().whole());
     }
-    c.planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT);
+    c.planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT, PlacementSettings.DEFAULT);
     run(a -> a.drainServer("h1"));
     assertEquals(new Inventory.Drain(true, 90, 0, ""), drainOf("h1"));
     assertEquals(

@@ -87,8 +87,8 @@ final class LossAnalysisTest {
   @Test
   void serversThatShareADomainOrAMachineFailTogether() {
     world.file(1, "f", 1, world.group(EVEN));
-    world.apply(new LogCommand.RegisterServer("s0", "host0:1", "rack"));
-    world.apply(new LogCommand.RegisterServer("s1", "host1:1", "rack"));
+    world.apply(new LogCommand.RegisterServer("s0", "host0:1", "rack", 0));
+    world.apply(new LogCommand.RegisterServer("s1", "host1:1", "rack", 0));
     assertEquals(new Tolerance(3, 1, 0, 0), tolerance(100).figures(0));
     assertEquals(List.of("The loss of domain rack would make data unreadable"), warnings());
 

@@ -332,7 +332,8 @@ class PermissionsTest {
           w.apply(
               new AccessCommand.Authenticated(
                   BOB,
-                  new LogCommand.ClientCommand(id(ALICE), number, 1, new Command.CloseSession()),
+                  new LogCommand.ClientCommand(
+                      id(ALICE), number, 1, new Command.CloseSession(), ""),
                   IdentityRole.CLIENT)));
     }
     StateFixture.refused(ErrorCode.LEASE_LOST, send(BOB, new PosixCommand.CloseClientLease(lease)));
@@ -508,7 +509,7 @@ class PermissionsTest {
     return w.apply(
         new AccessCommand.Authenticated(
             caller,
-            new LogCommand.ClientCommand(id(caller), seq, seq, command),
+            new LogCommand.ClientCommand(id(caller), seq, seq, command, ""),
             IdentityRole.CLIENT));
   }
 

@@ -174,8 +174,8 @@ final class PlacementTest {
   void domainsKeepRacksApart() {
     StateFixture w = new StateFixture(new MemoryStore(), "mirror-3");
     for (int s = 0; s < 9; s++) {
-      w.apply(new LogCommand.RegisterServer("s" + s, "h:1", "rack" + s % 3));
-      w.apply(new LogCommand.RegisterDisk(100 + s, "s" + s, "/", "", 1L << 40));
+      w.apply(new LogCommand.RegisterServer("s" + s, "h:1", "rack" + s % 3, 0));
+      w.apply(new LogCommand.RegisterDisk(100 + s, "s" + s, "/", "", 1L << 40, false));
     }
     makeGroups(w);
     w.topology().groups().values().forEach(g -> assertEquals(0, w.topology().crowded(g)));

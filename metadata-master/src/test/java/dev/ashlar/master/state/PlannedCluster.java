@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Spread;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Tables;
@@ -27,7 +28,8 @@ final class PlannedCluster {
   final StateFixture world;
   final Map<Long, Health> health = new HashMap<>();
   final List<RebuildTask> completed = new ArrayList<>();
-  HealingPlanner planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT);
+  HealingPlanner planner =
+      new HealingPlanner(HealingPlanner.Limits.DEFAULT, PlacementSettings.DEFAULT);
   long nowNs;
   private final Random random = new Random(1);
   private long nextDisk = 0x1000;
@@ -56,10 +58,10 @@ final class PlannedCluster {
   }
 
   void addDisks(String host, String domain, int count, long bytes) {
-    world.apply(new LogCommand.RegisterServer(host, host + ":1", domain));
+    world.apply(new LogCommand.RegisterServer(host, host + ":1", domain, 0));
     for (int d = 0; d < count; d++) {
       long id = nextDisk++;
-      world.apply(new LogCommand.RegisterDisk(id, host, "/d" + id, "", bytes));
+      world.apply(new LogCommand.RegisterDisk(id, host, "/d" + id, "", bytes, false));
     }
   }
 

@@ -21,7 +21,7 @@ final class SessionTest {
   private final StateFixture w = new StateFixture(new MemoryStore(), "rs-3-2").withGroup();
 
   private Message send(long seq, long ackedBelow, Command command) {
-    return w.apply(new ClientCommand(5, seq, ackedBelow, command));
+    return w.apply(new ClientCommand(5, seq, ackedBelow, command, ""));
   }
 
   @Test

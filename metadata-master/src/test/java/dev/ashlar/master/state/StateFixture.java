@@ -109,10 +109,11 @@ final class StateFixture implements AutoCloseable {
 
   void servers(int servers, int disksEach) {
     for (int s = 0; s < servers; s++) {
-      apply(new LogCommand.RegisterServer("s" + s, "host" + s + ":1", ""));
+      apply(new LogCommand.RegisterServer("s" + s, "host" + s + ":1", "", 0));
       for (int d = 0; d < disksEach; d++) {
         apply(
-            new LogCommand.RegisterDisk(100 + s * disksEach + d, "s" + s, "/d" + d, "", 1L << 40));
+            new LogCommand.RegisterDisk(
+                100 + s * disksEach + d, "s" + s, "/d" + d, "", 1L << 40, false));
       }
     }
   }
@@ -173,7 +174,7 @@ final class StateFixture implements AutoCloseable {
 
   ClientCommand numbered(long client, Command command) {
     long seq = sequences.merge(client, 1L, Long::sum);
-    return new ClientCommand(client, seq, seq, command);
+    return new ClientCommand(client, seq, seq, command, "");
   }
 
   Message client(long client, Command command) {

@@ -450,8 +450,8 @@ final class WriterTest {
   void aCommitSurvivesChangesOfItsGroup() {
     MasterReply.Opened o = w.create(ROOT, "f");
     List<ChunkPlace> places = w.allocate(o, 0, 3, false, 1);
-    done(w.apply(new LogCommand.RegisterDisk(200, "s9", "/d", "", 1)));
-    done(w.apply(new LogCommand.RegisterDisk(201, "s10", "/d", "", 1)));
+    done(w.apply(new LogCommand.RegisterDisk(200, "s9", "/d", "", 1, false)));
+    done(w.apply(new LogCommand.RegisterDisk(201, "s10", "/d", "", 1, false)));
     done(w.apply(new LogCommand.StartReplacement(1, 1, 0, 200, false)));
     attr(w.commit(o, chunk, false, w.sealed(places.get(0), chunk, 0)));
     ChunkRow row = w.chunk(o.attr().inode(), 0);

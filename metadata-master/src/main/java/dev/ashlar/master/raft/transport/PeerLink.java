@@ -89,10 +89,6 @@ public final class PeerLink implements Closeable {
    * @param peer the master's name, for error messages
    * @param address host:port
    */
-  public PeerLink(String peer, String address) {
-    this(peer, address, null);
-  }
-
   public PeerLink(String peer, String address, @Nullable Credentials credentials) {
     this.credentials = credentials;
     this.peer = peer;

@@ -61,11 +61,7 @@ public final class PeerServer implements Closeable {
   }
 
   /** Creates a server that listens once {@link #start} is called. */
-  public PeerServer(String name, InetSocketAddress address, Handler answers) throws IOException {
-    this(name, address, answers, null);
-  }
-
-  PeerServer(
+  public PeerServer(
       String name, InetSocketAddress address, Handler answers, @Nullable Credentials credentials)
       throws IOException {
     this.credentials = credentials;

@@ -58,8 +58,8 @@ final class DigestComparisonTest {
     metadata.proposeAndWait(
         new ContentLogCommand.InitAtLevel(
             new LogCommand.InitCluster(7, "mirror-1", 1, new byte[32]), FeatureLevel.EXTENTS));
-    metadata.proposeAndWait(new LogCommand.RegisterServer("s", "s:1", ""));
-    metadata.proposeAndWait(new LogCommand.RegisterDisk(DISK, "s", "/d", "", 1L << 40));
+    metadata.proposeAndWait(new LogCommand.RegisterServer("s", "s:1", "", 0));
+    metadata.proposeAndWait(new LogCommand.RegisterDisk(DISK, "s", "/d", "", 1L << 40, false));
     metadata.proposeAndWait(new LogCommand.CreateGroup("mirror-1", new long[] {DISK}));
     change(c -> {
       for (int i = 0; i < CHUNKS; i++) {

@@ -30,7 +30,7 @@ final class FeatureUpgradeTest {
   @BeforeEach
   void level1Cluster() throws AshlarException {
     metadata.proposeAndWait(new LogCommand.InitCluster(1, "mirror-1", 1, new byte[32]));
-    metadata.proposeAndWait(new LogCommand.RegisterServer("s1", "s1:1", ""));
+    metadata.proposeAndWait(new LogCommand.RegisterServer("s1", "s1:1", "", 0));
   }
 
   private void refused(String reason, FeatureUpgrade.Masters masters, String... ignored) {

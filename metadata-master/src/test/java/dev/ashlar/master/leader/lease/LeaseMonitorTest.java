@@ -50,7 +50,8 @@ final class LeaseMonitorTest {
 
   private MasterReply submit(long client, Command c) throws AshlarException {
     seq++;
-    return (MasterReply) metadata.proposeAndWait(new LogCommand.ClientCommand(client, seq, seq, c));
+    return (MasterReply)
+        metadata.proposeAndWait(new LogCommand.ClientCommand(client, seq, seq, c, ""));
   }
 
   private long lease(String name) throws AshlarException {

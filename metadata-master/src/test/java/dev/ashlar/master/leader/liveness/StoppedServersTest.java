@@ -32,7 +32,7 @@ final class StoppedServersTest {
   private static Topology servers(String... names) {
     try (WriteTxn txn = new MemoryStore().write()) {
       for (String name : names) {
-        new MetadataState().apply(txn, new LogCommand.RegisterServer(name, name + ":1", ""), 1);
+        new MetadataState().apply(txn, new LogCommand.RegisterServer(name, name + ":1", "", 0), 1);
       }
       return Topology.load(new Tables(txn));
     }

@@ -89,6 +89,6 @@ class ParkedPollsTest {
   }
 
   private void submit(Command command) throws AshlarException {
-    metadata.proposeAndWait(new LogCommand.ClientCommand(1, ++sequence, sequence, command));
+    metadata.proposeAndWait(new LogCommand.ClientCommand(1, ++sequence, sequence, command, ""));
   }
 }

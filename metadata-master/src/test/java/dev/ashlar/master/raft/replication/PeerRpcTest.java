@@ -138,7 +138,8 @@ public final class PeerRpcTest {
                   asked.complete(null);
                 }
                 throw new IOException("not now");
-              })) {
+              },
+              null)) {
         voter.start();
         long patience = 3 * TestGroup.SETTINGS.timeoutMax().toMillis();
         assertThrows(TimeoutException.class, () -> asked.get(patience, TimeUnit.MILLISECONDS));
@@ -164,9 +165,9 @@ public final class PeerRpcTest {
             .setRaftGroupId(
                 RaftGroupIdProto.newBuilder().setId(RaftGroupId.randomId().toByteString()))
             .build();
-    try (PeerServer peer = new PeerServer("n2", address(voter), question -> VOTE);
+    try (PeerServer peer = new PeerServer("n2", address(voter), question -> VOTE, null);
         PeerRpc rpc = rpc(me, library);
-        PeerLink link = new PeerLink("n1", me)) {
+        PeerLink link = new PeerLink("n1", me, null)) {
       peer.start();
       rpc.start();
       rpc.addRaftPeers(List.of(RatisAdmin.peer(new Replicator.Member("n2", voter))));
@@ -217,7 +218,7 @@ public final class PeerRpcTest {
                   case "onFollowerTerm" -> reporter.complete(Thread.currentThread());
                   default -> false;
                 });
-    try (PeerServer peer = new PeerServer("n2", address(follower), _ -> rejection);
+    try (PeerServer peer = new PeerServer("n2", address(follower), _ -> rejection, null);
         PeerRpc rpc = rpc("127.0.0.1:" + Ports.free(), Map.of())) {
       peer.start();
       rpc.addRaftPeers(List.of(RatisAdmin.peer(new Replicator.Member("n2", follower))));
@@ -242,7 +243,7 @@ public final class PeerRpcTest {
                         RaftGroupIdProto.newBuilder().setId(RaftGroupId.randomId().toByteString())))
             .addEntries(LogEntryProto.getDefaultInstance())
             .build();
-    try (PeerServer peer = new PeerServer("n2", address(voter), question -> VOTE);
+    try (PeerServer peer = new PeerServer("n2", address(voter), question -> VOTE, null);
         PeerRpc rpc = rpc(me, refusing)) {
       peer.start();
       rpc.start();
@@ -273,7 +274,7 @@ public final class PeerRpcTest {
           }
           return InstallSnapshotReplyProto.getDefaultInstance();
         };
-    try (PeerServer peer = new PeerServer("n2", address(newcomer), answers);
+    try (PeerServer peer = new PeerServer("n2", address(newcomer), answers, null);
         PeerRpc rpc = rpc("127.0.0.1:" + Ports.free(), Map.of())) {
       peer.start();
       rpc.start();
@@ -353,7 +354,7 @@ public final class PeerRpcTest {
                           RaftConfigurationProto.newBuilder()
                               .addPeers(RatisAdmin.peer(members.getFirst()).getRaftPeerProto())))
               .build();
-      try (PeerLink link = new PeerLink(follower, group.setup(follower).raftAddress())) {
+      try (PeerLink link = new PeerLink(follower, group.setup(follower).raftAddress(), null)) {
         assertEquals(
             InstallSnapshotResult.NOT_LEADER,
             InstallSnapshotReplyProto.parseFrom(link.call(PeerMessage.SNAPSHOT, request, PATIENCE))
@@ -391,7 +392,7 @@ public final class PeerRpcTest {
   void anAddressThatWasMistypedCanBeCorrected() throws Exception {
     String wrong = "127.0.0.1:" + Ports.free();
     String right = "127.0.0.1:" + Ports.free();
-    try (PeerServer peer = new PeerServer("n2", address(right), question -> VOTE);
+    try (PeerServer peer = new PeerServer("n2", address(right), question -> VOTE, null);
         PeerRpc rpc = rpc(wrong, Map.of())) {
       peer.start();
       rpc.addRaftPeers(List.of(RatisAdmin.peer(new Replicator.Member("n2", wrong))));
@@ -604,7 +605,7 @@ public final class PeerRpcTest {
             .setCandidateTerm(term)
             .setCandidateLastEntry(TermIndexProto.newBuilder().setTerm(term - 1).setIndex(1 << 20))
             .build();
-    try (PeerLink link = new PeerLink(from, group.setup(from).raftAddress())) {
+    try (PeerLink link = new PeerLink(from, group.setup(from).raftAddress(), null)) {
       link.call(PeerMessage.VOTE, request, SOON);
     }
   }
@@ -648,7 +649,7 @@ public final class PeerRpcTest {
   private static AppendEntriesReplyProto ask(
       String to, String address, AppendEntriesRequestProto request, Duration timeout)
       throws IOException {
-    try (PeerLink link = new PeerLink(to, address)) {
+    try (PeerLink link = new PeerLink(to, address, null)) {
       CompletableFuture<Void> late =
           CompletableFuture.runAsync(
               link::close,

@@ -82,9 +82,9 @@ final class PeerFuzzTest {
     String other = "127.0.0.1:" + Ports.free();
     AtomicReference<byte[]> answer = new AtomicReference<>(new byte[0]);
     try (PeerServer peer =
-            new PeerServer("n1", PeerRpcTest.address(other), question -> raw(answer.get()));
+            new PeerServer("n1", PeerRpcTest.address(other), question -> raw(answer.get()), null);
         PeerRpc rpc = PeerRpcTest.rpc(address, acceptingRatis());
-        PeerLink link = new PeerLink("n1", address)) {
+        PeerLink link = new PeerLink("n1", address, null)) {
       peer.start();
       rpc.start();
       rpc.addRaftPeers(List.of(RatisAdmin.peer(new Replicator.Member("n1", other))));

@@ -50,7 +50,7 @@ final class PeerLinkTest {
   private PeerServer start(PeerServer.Handler answers) throws IOException {
     PeerServer made =
         new PeerServer(
-            "m1", new InetSocketAddress(InetAddress.getLoopbackAddress(), port), answers);
+            "m1", new InetSocketAddress(InetAddress.getLoopbackAddress(), port), answers, null);
     made.start();
     return made;
   }
@@ -61,7 +61,7 @@ final class PeerLinkTest {
   }
 
   private PeerLink link() {
-    return new PeerLink("m1", "127.0.0.1:" + port);
+    return new PeerLink("m1", "127.0.0.1:" + port, null);
   }
 
   @Test
@@ -169,7 +169,7 @@ final class PeerLinkTest {
   @Test
   void timeoutIsNotReportedAsAnInterrupt() throws Exception {
     try (ServerSocket hangs = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-        PeerLink silent = new PeerLink("m2", "127.0.0.1:" + hangs.getLocalPort())) {
+        PeerLink silent = new PeerLink("m2", "127.0.0.1:" + hangs.getLocalPort(), null)) {
       IOException e =
           assertThrows(IOException.class, () -> silent.call(PeerMessage.VOTE, QUESTION, PATIENCE));
       assertFalse(e instanceof InterruptedIOException, e::toString);
