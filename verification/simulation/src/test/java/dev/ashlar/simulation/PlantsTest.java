@@ -15,8 +15,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that the patches with planted bugs still apply. Checking that tests catch them takes
- * hours, with {@code verification/simulation/plants/run}.
+ * Checks that the patches with planted bugs still apply. {@code verification/simulation/plants/run}
+ * checks that tests catch them.
  */
 class PlantsTest {
   private static final Path PLANTS = Path.of("plants");
