@@ -7,11 +7,13 @@ import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Lease;
+import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * A leased file at feature level 1: it only grows at its end, and a read publishes pending bytes.
@@ -20,6 +22,8 @@ final class AppendOnlyFile implements WritableFile {
   private final String name;
   private final Lease lease;
   private final CommittedFile committed;
+  private final ReentrantLock lock = new ReentrantLock();
+
   private volatile Attr attr;
   private final Appender appender;
   private volatile boolean closed;
@@ -43,14 +47,21 @@ final class AppendOnlyFile implements WritableFile {
         + " needs feature level 2, but the file was opened at level 1: run 'ashlar upgrade', then open it again";
   }
 
+  private Mutex.Held locked() {
+    lock.lock();
+    return lock::unlock;
+  }
+
   @Override
   public Attr attr() {
     return attr;
   }
 
   @Override
-  public synchronized long size() {
-    return appender.size();
+  public long size() {
+    try (var _ = locked()) {
+      return appender.size();
+    }
   }
 
   @Override
@@ -66,32 +77,38 @@ final class AppendOnlyFile implements WritableFile {
   }
 
   @Override
-  public synchronized int append(ByteBuffer source) throws AshlarException {
-    checkOpen();
-    lease.check();
-    int count = source.remaining();
-    appender.write(source);
-    adoptCommit();
-    return count;
-  }
-
-  @Override
-  public synchronized int write(long offset, ByteBuffer source) throws AshlarException {
-    if (offset != size()) {
-      throw new AshlarException(
-          ErrorCode.INVALID,
-          needsUpgrade(
-              "Writing at offset " + offset + " of " + name + ", which ends at " + size() + ","));
+  public int append(ByteBuffer source) throws AshlarException {
+    try (var _ = locked()) {
+      checkOpen();
+      lease.check();
+      int count = source.remaining();
+      appender.write(source);
+      adoptCommit();
+      return count;
     }
-    return append(source);
   }
 
   @Override
-  public synchronized Attr fsync() throws AshlarException {
-    checkOpen();
-    appender.publish(false);
-    adoptCommit();
-    return attr;
+  public int write(long offset, ByteBuffer source) throws AshlarException {
+    try (var _ = locked()) {
+      if (offset != size()) {
+        throw new AshlarException(
+            ErrorCode.INVALID,
+            needsUpgrade(
+                "Writing at offset " + offset + " of " + name + ", which ends at " + size() + ","));
+      }
+      return append(source);
+    }
+  }
+
+  @Override
+  public Attr fsync() throws AshlarException {
+    try (var _ = locked()) {
+      checkOpen();
+      appender.publish(false);
+      adoptCommit();
+      return attr;
+    }
   }
 
   /** Lets reads see the version that the appender has committed. */
@@ -103,12 +120,14 @@ final class AppendOnlyFile implements WritableFile {
   }
 
   @Override
-  public synchronized Attr truncate(long size) throws AshlarException {
-    checkOpen();
-    lease.check();
-    appender.truncate(size);
-    adoptCommit();
-    return attr;
+  public Attr truncate(long size) throws AshlarException {
+    try (var _ = locked()) {
+      checkOpen();
+      lease.check();
+      appender.truncate(size);
+      adoptCommit();
+      return attr;
+    }
   }
 
   @Override
@@ -118,19 +137,22 @@ final class AppendOnlyFile implements WritableFile {
   }
 
   @Override
-  public synchronized void release() throws AshlarException {
-    try {
-      appender.publish(true);
-      adoptCommit();
-      lease.release();
-    } finally {
-      close();
+  public void release() throws AshlarException {
+    try (var _ = locked()) {
+      try {
+        appender.publish(true);
+        adoptCommit();
+        lease.release();
+      } finally {
+        close();
+      }
     }
   }
 
   @Override
-  public synchronized void close() {
-    try (appender;
+  public void close() {
+    try (var _ = locked();
+        appender;
         lease) {
       closed = true;
       committed.close();

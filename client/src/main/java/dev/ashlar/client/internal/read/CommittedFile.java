@@ -7,6 +7,7 @@ import dev.ashlar.protocol.message.Attr;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /** Reads one committed version of a file, and moves on to the current one if that is gone. */
@@ -27,6 +28,7 @@ public final class CommittedFile implements ReadableFile {
 
   private final ClientServices services;
   private final Attr attr;
+  private final ReentrantLock lock = new ReentrantLock();
   private @Nullable Shared current;
   private volatile boolean closed;
 
@@ -128,28 +130,43 @@ public final class CommittedFile implements ReadableFile {
     close();
   }
 
-  private synchronized Shared acquire() throws AshlarException {
-    if (closed) {
-      throw ReadableFile.released(attr.inode());
+  private Shared acquire() throws AshlarException {
+    lock.lock();
+    try {
+      if (closed) {
+        throw ReadableFile.released(attr.inode());
+      }
+      if (current == null) {
+        current = new Shared(StripedReader.open(services, attr.inode()));
+      }
+      current.users().incrementAndGet();
+      return current;
+    } finally {
+      lock.unlock();
     }
-    if (current == null) {
-      current = new Shared(StripedReader.open(services, attr.inode()));
-    }
-    current.users().incrementAndGet();
-    return current;
   }
 
   /** Makes the next read open the current version. */
-  public synchronized void dropVersion() {
-    if (current != null) {
-      current.close();
-      current = null;
+  public void dropVersion() {
+    lock.lock();
+    try {
+      if (current != null) {
+        current.close();
+        current = null;
+      }
+    } finally {
+      lock.unlock();
     }
   }
 
   @Override
-  public synchronized void close() {
-    closed = true;
-    dropVersion();
+  public void close() {
+    lock.lock();
+    try {
+      closed = true;
+      dropVersion();
+    } finally {
+      lock.unlock();
+    }
   }
 }
