@@ -30,9 +30,6 @@ public record DiskCalls(World world, RpcSender sender, ClusterView view, Supplie
   private static final Logger LOG = LoggerFactory.getLogger(DiskCalls.class);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  /** A server that folds may itself wait for a few replicas that hang. */
-  private static final Duration FOLD_TIMEOUT = Duration.ofSeconds(60);
-
   /** How long slower disks are awaited once enough others have answered. */
   private static final long STRAGGLER_NS = 1_000_000_000L;
 
@@ -64,11 +61,7 @@ public record DiskCalls(World world, RpcSender sender, ClusterView view, Supplie
       return CompletableFuture.completedFuture(Optional.empty());
     }
     return sender
-        .send(
-            address,
-            request,
-            payload == null ? null : Unpooled.wrappedBuffer(payload),
-            request instanceof ChunkRequest.FoldJournal ? FOLD_TIMEOUT : TIMEOUT)
+        .send(address, request, payload == null ? null : Unpooled.wrappedBuffer(payload), TIMEOUT)
         .handle((reply, failure) -> {
           if (failure != null) {
             LOG.debug(
@@ -96,7 +89,9 @@ public record DiskCalls(World world, RpcSender sender, ClusterView view, Supplie
       boolean ended = await(world, all, STRAGGLER_NS);
       List<Answer<T>> answers =
           calls.stream().flatMap(call -> call.getNow(Optional.empty()).stream()).toList();
-      if (ended || enough.test(answers) || world.nanoTime() - startNs > FOLD_TIMEOUT.toNanos()) {
+      if (ended
+          || enough.test(answers)
+          || world.nanoTime() - startNs > TIMEOUT.plus(RpcSender.GRACE).toNanos()) {
         return answers;
       }
     }

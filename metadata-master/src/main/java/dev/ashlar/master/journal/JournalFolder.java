@@ -38,8 +38,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Turns a journal into a committed version without its writer. The data goes to mirrored chunks,
  * which can be written when too few disks are left for a stripe; the compactor re-encodes them
- * later. The leader decides and commits, and the servers of each chunk fetch its data. Every step
- * may be interrupted and repeated.
+ * later. The leader decides and commits, and the servers of each chunk fetch its data. If they fail
+ * or disagree, the leader reads the rest itself. Every step may be interrupted and repeated.
  */
 record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placement) {
   private static final JournalFolded NOTHING =
@@ -59,23 +59,34 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
     List<CommittedChunk> chunks = new ArrayList<>();
     List<Edit> edits = new ArrayList<>();
     JournalFolded done = NOTHING;
+    boolean onServers = metadata.level() >= FeatureLevel.FOLDS_ON_SERVERS;
     while (done.end().records() < prefix.records()) {
       GroupRow group = placement.foldGroup(journal, Policies.of(file.attr().policy()));
       int needed = Policies.of(group.policy()).minimumBlocks();
       ChunkPlace chunk = stage(journal, group, chunks.size());
-      List<Answer<JournalFolded>> answers =
-          calls.gather(
-              copy(ends, done.end(), prefix.records(), chunk),
-              some -> stored(some).size() >= needed);
-      List<Answer<JournalFolded>> copies = stored(answers);
+      IntFunction<FoldJournal> requests = requests(ends, done.end(), prefix.records(), chunk);
+      JournalReader.Block block =
+          onServers
+              ? null
+              : new JournalReader(calls.world(), calls.sender(), requests.apply(0)).read();
+      if (block != null && !block.reply().stored()) {
+        int readable = block.reply().end().records();
+        prefix = judge(ends, Math.min(readable, prefix.records() - 1), acceptLoss);
+        continue;
+      }
+      var sent =
+          IntStream.range(0, chunk.blocks().size())
+              .filter(index -> chunk.blocks().get(index).reachable())
+              .mapToObj(index -> copy(requests.apply(index), block))
+              .toList();
+      List<Answer<JournalFolded>> copies =
+          stored(calls.gather(sent, some -> stored(some).size() >= needed));
       if (copies.size() >= needed) {
         done = copies.getFirst().reply();
         chunks.add(committed(chunk, copies));
         edits.addAll(done.edits());
-      } else if (copies.isEmpty() && answers.size() >= needed) {
-        int readable =
-            answers.stream().mapToInt(answer -> answer.reply().end().records()).max().orElseThrow();
-        prefix = judge(ends, Math.min(readable, prefix.records() - 1), acceptLoss);
+      } else if (onServers) {
+        onServers = false;
       } else {
         throw new AshlarException(
             ErrorCode.UNAVAILABLE, "too few disks accepted a copy of its data");
@@ -118,36 +129,23 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
         .getFirst();
   }
 
-  /** Has the reachable disks of a chunk store the data of the next records. */
-  private List<CompletableFuture<Optional<Answer<JournalFolded>>>> copy(
-      JournalEnds ends, Position start, int last, ChunkPlace chunk) throws AshlarException {
+  /** The request for each copy of a chunk that takes the data of the next records. */
+  private IntFunction<FoldJournal> requests(
+      JournalEnds ends, Position start, int last, ChunkPlace chunk) {
     BlockToken token = calls.tokenFor(ends.journal().id());
-    IntFunction<FoldJournal> request =
-        index ->
-            new FoldJournal(
-                token, ends.replicas(), ends.journal().ssd(), start, last, chunk, index);
-    // Until the upgrade, a chunk server may not know the request, so the leader does its work.
-    JournalReader.Block block =
-        metadata.level() < FeatureLevel.FOLDS_ON_SERVERS
-            ? new JournalReader(calls.world(), calls.sender(), request.apply(0)).read()
-            : null;
-    return IntStream.range(0, chunk.blocks().size())
-        .filter(index -> chunk.blocks().get(index).reachable())
-        .mapToObj(index -> send(chunk.blocks().get(index).disk(), request.apply(index), block))
-        .toList();
+    return index ->
+        new FoldJournal(token, ends.replicas(), ends.journal().ssd(), start, last, chunk, index);
   }
 
-  private CompletableFuture<Optional<Answer<JournalFolded>>> send(
-      long disk, FoldJournal request, JournalReader.@Nullable Block block) {
-    if (block == null) {
-      return calls.send(disk, request, null, JournalFolded.class);
-    }
-    Optional<Answer<JournalFolded>> answer = Optional.of(new Answer<>(disk, block.reply()));
-    return block.reply().stored()
-        ? calls
+  /** Stores one copy. Its server fetches the data unless the leader has read the block. */
+  private CompletableFuture<Optional<Answer<JournalFolded>>> copy(
+      FoldJournal request, JournalReader.@Nullable Block block) {
+    long disk = request.chunk().blocks().get(request.index()).disk();
+    return block == null
+        ? calls.send(disk, request, null, JournalFolded.class)
+        : calls
             .send(disk, block.write(request), block.data(), ChunkReply.Sealed.class)
-            .thenApply(sealed -> sealed.flatMap(_ -> answer))
-        : CompletableFuture.completedFuture(answer);
+            .thenApply(sealed -> sealed.map(_ -> new Answer<>(disk, block.reply())));
   }
 
   /** The answers of the disks that have stored the same block as the first of them. */

@@ -360,7 +360,7 @@ public final class JournalService {
           path(journal)
               + " is still open for writing, and its writer can commit the data: wait for that, or stop the writer");
     }
-    JournalEnds.Prefix kept = folder.fold(journal, true);
+    JournalEnds.Prefix kept = foldWithLoss(journal);
     String outcome =
         "Salvaged "
             + kept.records()
@@ -369,5 +369,22 @@ public final class JournalService {
             + (kept.loss().isEmpty() ? "; none was lost" : "; if there were others, they are lost");
     LOG.warn("{}", outcome);
     return new MasterReply.Text(outcome);
+  }
+
+  /** Keeps other folds of the journal out, because they would discard this one's staged chunks. */
+  private JournalEnds.Prefix foldWithLoss(JournalRow journal) throws AshlarException {
+    CompletableFuture<Boolean> done = new CompletableFuture<>();
+    CompletableFuture<?> earlier;
+    synchronized (this) {
+      Progress state = progressOf(journal);
+      earlier = state.continuation;
+      state.continuation = CompletableFuture.allOf(earlier, done);
+    }
+    try {
+      var _ = DiskCalls.await(world, earlier, stuckAfterNs);
+      return folder.fold(journal, true);
+    } finally {
+      done.complete(true);
+    }
   }
 }

@@ -81,6 +81,9 @@ final class JournalFixture {
   /** The hard disks whose servers cannot reach any replica. */
   Set<Long> isolated = Set.of();
 
+  /** Whether a changed record passes as valid, as if a faulty writer had sent it. */
+  boolean checksumsFollowRecords;
+
   /** The requests that fail. */
   Predicate<Object> dropped = _ -> false;
 
@@ -228,7 +231,8 @@ final class JournalFixture {
     byte[] record = replica.records.get(index);
     int from = (int) read.offset();
     int length = Math.min(read.length(), record.length - from);
-    int[] crcs = Checksums.slices(ByteBuffer.wrap(written.get(index), from, length).slice());
+    byte[] original = checksumsFollowRecords ? record : written.get(index);
+    int[] crcs = Checksums.slices(ByteBuffer.wrap(original, from, length).slice());
     return reply(
         new ChunkReply.BlockData(from, crcs, record.length),
         Unpooled.wrappedBuffer(record, from, length));

@@ -14,6 +14,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.RecordCodec;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -236,12 +237,39 @@ class JournalFolderTest {
   @Test
   void serverThatReachesNoReplicaDoesNotCountAsACopy() throws Exception {
     writeThreeRecords();
-    j.isolated = Set.of(4L, 5L);
-    assertEquals(
-        ErrorCode.UNAVAILABLE, assertThrows(AshlarException.class, () -> j.fold(true)).code());
     j.isolated = Set.of(4L);
     j.fold(false);
     assertFolded();
     assertEquals(1, j.missingBlocks());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void leaderCopiesTheDataIfTheServersReachNoReplica(boolean salvage) throws Exception {
+    writeThreeRecords();
+    j.isolated = Set.of(4L, 5L, 6L);
+    assertEquals(new JournalEnds.Prefix(3, ""), j.fold(salvage));
+    assertFolded();
+  }
+
+  @Test
+  void leaderCopiesTheDataForServersThatDoNotKnowTheRequest() throws Exception {
+    writeThreeRecords();
+    j.dropped = m -> m instanceof ChunkRequest.FoldJournal;
+    j.fold(false);
+    assertFolded();
+  }
+
+  @Test
+  void journalWhoseReplicasDifferIsFolded() throws Exception {
+    writeThreeRecords();
+    for (int i = 1; i < j.replicas.size(); i++) {
+      var entry =
+          new JournalFormat.Entry(9_100, 1, List.of(new JournalFormat.Write(0, new byte[i])));
+      j.replicas.get(i).records.set(2, RecordCodec.encode(entry));
+    }
+    j.checksumsFollowRecords = true;
+    j.fold(false);
+    assertFolded();
   }
 }

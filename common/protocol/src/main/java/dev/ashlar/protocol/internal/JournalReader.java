@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads the records that a {@link FoldJournal} names, and joins their data into one block. A block
  * has whole records, and exists only if all of them were readable. So every server that gets the
- * request stores the same bytes, or none.
+ * request stores the same bytes or none, unless a faulty writer has given the replicas different
+ * records.
  */
 @NullMarked
 public final class JournalReader {
