@@ -19,6 +19,7 @@ import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
@@ -96,16 +97,17 @@ public final class BusyWorkload {
         try (PosixFileSystem posix = new PosixFileSystem(fs);
             ChangeWatcher watcher = posix.watch(Attr.ROOT, ChangeWatcher.Scope.TREE, false);
             AttachedVolume volume = volumes.attach(VOLUME, () -> VOLUME_BYTES)) {
-          while (proceed.getAsBoolean() && !volume.isFenced()) {
-            Thread.sleep(POLL);
+          while (proceed.getAsBoolean()
+              && !volume.isFenced()
+              && !Thread.currentThread().isInterrupted()) {
+            LockSupport.parkNanos(POLL.toNanos()); // keeps the interrupt, so closing does not wait
+
             var _ = watcher.poll(Duration.ofSeconds(1));
           }
         }
       }
     } catch (AshlarException e) {
       LOG.debug("The clients of the busy cluster failed, will retry: {}", e.getMessage());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 
