@@ -93,7 +93,7 @@ class VolumeImportTest {
 
   private void assertRefused(String script, String message) {
     rig.sh("rm -f image*; " + script);
-    rig.volumeFails("import ./image bad", 1, message);
+    rig.volumeFails("import ./image refused", 1, message);
   }
 
   @Test
@@ -111,7 +111,7 @@ class VolumeImportTest {
     assertRefused(
         "qemu-img create -f vmdk -o subformat=twoGbMaxExtentSparse image1 1M; mv image1-s001 image",
         "extent files");
-    assertFalse(cluster.run("ls", "/.volumes").mustSucceed().out().contains("bad"));
+    assertFalse(cluster.run("ls", "/.volumes").mustSucceed().out().contains("refused"));
   }
 
   @Test
@@ -127,15 +127,15 @@ class VolumeImportTest {
         "qemu-img convert -f raw -O qcow2 raw image; truncate -s -20000 image", "truncated");
     assertRefused("gzip < raw > image; truncate -s -9 image", "gzip failed");
     assertRefused("tar czf image raw", "extract");
-    rig.volumeFails("import ./raw bad --format qcow2", 1, "is raw, not qcow2");
-    rig.volumeFails("import ./raw bad --format iso", 2, "--format");
+    rig.volumeFails("import ./raw refused --format qcow2", 1, "is raw, not qcow2");
+    rig.volumeFails("import ./raw refused --format iso", 2, "--format");
     rig.mustFail(
         """
         qemu-img convert -f raw -O vdi raw disk
         mkdir bin; for tool in env bash sed readlink dirname find flock; do ln -s "$(command -v $tool)" bin; done
-        PATH=$PWD/bin ./ashlar volume import disk bad
+        PATH=$PWD/bin ./ashlar volume import disk refused
         """,
         "qemu-img convert -f vdi -O raw");
-    assertFalse(cluster.run("ls", "/.volumes").mustSucceed().out().contains("bad"));
+    assertFalse(cluster.run("ls", "/.volumes").mustSucceed().out().contains("refused"));
   }
 }
