@@ -40,7 +40,7 @@ final class AotTraining implements AutoCloseable {
   static final String COMMAND = "rehearse";
   private static final int MASTERS = 3;
   private static final int SERVERS = 3;
-  private static final Duration TIMEOUT = Duration.ofSeconds(90);
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private final Path caches;
   private final ClusterDirectory directory;
