@@ -25,5 +25,8 @@
       <mainClass>dev.ashlar.simulation.Main</mainClass><addClasspath>true</addClasspath>
     </manifest></archive></configuration></plugin>
     <plugin><artifactId>maven-dependency-plugin</artifactId></plugin>
+    <plugin><artifactId>maven-surefire-plugin</artifactId><configuration><systemPropertyVariables>
+      <java.util.logging.config.file>${project.build.testOutputDirectory}/logging.properties</java.util.logging.config.file>
+    </systemPropertyVariables></configuration></plugin>
   </plugins></build>
 </project>

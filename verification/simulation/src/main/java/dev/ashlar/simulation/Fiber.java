@@ -12,9 +12,10 @@ import org.jspecify.annotations.Nullable;
  * Scheduler}, so exactly one thread of the simulation runs at a time.
  *
  * <p>It may wait for the JDK's locks and futures, because only another fiber or an event releases
- * those. A timed wait must use the {@link SimWorld}, and a monitor must not be contended: the JDK
- * would wake the fiber at a real time, which fails the simulation. In a process {@linkplain
- * SimProcess#allowRealThreads with real threads}, simulated time stands still during a JDK wait.
+ * those. A timed wait must use the {@link SimWorld}. Simulated time stands still while it waits for
+ * a monitor, which a thread of the JVM may hold, so no other fiber may hold that monitor. In a
+ * process {@linkplain SimProcess#allowRealThreads with real threads}, simulated time stands still
+ * during a JDK wait.
  */
 final class Fiber {
   private static final long STUCK_SECONDS = 60;
@@ -100,16 +101,16 @@ final class Fiber {
 
   /** Called by the JDK, on the thread that has made this one runnable. */
   private void schedule(Runnable next) {
-    boolean inWorld = waiter != null;
+    boolean awaited = waiter != null || scheduler.current() == this;
     continuation.add(next);
-    if (inWorld) {
-      return; // the waiter schedules the fiber
+    if (awaited) {
+      return; // the waiter schedules the fiber, or resume() is still running
     }
     if (!scheduler.runsCallingThread()) {
       if (!process.hasRealThreads()) {
         scheduler.fail(new Violation(name + " was woken by " + Thread.currentThread()));
       }
-    } else if (scheduler.current() != this) {
+    } else {
       scheduler.after(0, this::resume);
     }
   }
@@ -129,11 +130,19 @@ final class Fiber {
     LockSupport.unpark(thread);
     do {
       awaitContinuation().run();
-    } while (!ended && waiter == null && (process.hasRealThreads() || !continuation.isEmpty()));
+    } while (!ended && waiter == null && (process.hasRealThreads() || !isParked()));
     scheduler.current(null);
     if (ended) {
       process.ended(this);
     }
+  }
+
+  /** Whether only another fiber or an event can make this one runnable. */
+  private boolean isParked() {
+    Thread.State state = thread.getState();
+    return state != Thread.State.BLOCKED
+        && state != Thread.State.RUNNABLE
+        && continuation.isEmpty();
   }
 
   private Runnable awaitContinuation() {

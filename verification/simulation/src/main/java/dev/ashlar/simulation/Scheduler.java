@@ -14,7 +14,7 @@ final class Scheduler {
   private long nowNs;
   private long sequence;
   private long fibers;
-  private @Nullable Fiber current;
+  private volatile @Nullable Fiber current;
   private volatile @Nullable RuntimeException failure;
   private final Thread thread = Thread.currentThread();
 
