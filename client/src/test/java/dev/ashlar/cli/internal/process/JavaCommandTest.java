@@ -50,7 +50,8 @@ class JavaCommandTest {
 
   /** Runs the script with a fake java that prints its arguments. */
   @Test
-  void scriptMakesOnlyServersExitWhenOutOfMemory(@TempDir Path dir) throws Exception {
+  void scriptKeepsTheJvmQuietAndMakesOnlyServersExitWhenOutOfMemory(@TempDir Path dir)
+      throws Exception {
     Files.createDirectories(dir.resolve("bin"));
     Files.writeString(dir.resolve("release"), "JAVA_VERSION=\"25\"\n");
     Files.writeString(dir.resolve("launcher.jar"), "");
@@ -67,6 +68,9 @@ class JavaCommandTest {
       String flags = new String(run.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       assertEquals(0, run.waitFor());
       assertEquals(!command.equals("ls"), flags.contains("-XX:+ExitOnOutOfMemoryError"), flags);
+      assertTrue(
+          !flags.contains("-XX:CompileCommand=") || flags.contains("-XX:CompileCommand=quiet"),
+          "The JVM would print its compile commands: " + flags);
     }
   }
 }
