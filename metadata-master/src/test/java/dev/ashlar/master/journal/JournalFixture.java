@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.LossAnalysis;
+import dev.ashlar.master.leader.content.GroupChooser;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
@@ -25,6 +26,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.JournalReader;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkReply;
@@ -42,6 +44,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -99,7 +102,7 @@ final class JournalFixture {
   private final Map<Long, byte[]> chunks = new HashMap<>();
   private final Random random = new Random(1);
   private final MasterReply.Opened file;
-  private final JournalRow journal;
+  final JournalRow journal;
   private byte[] acknowledged = new byte[0];
   private long sequence;
 
@@ -160,16 +163,32 @@ final class JournalFixture {
 
   /** Folds the journal as a leader that knows nothing of earlier attempts. */
   JournalEnds.Prefix fold(boolean acceptLoss) throws AshlarException {
-    var placement =
-        new JournalPlacement(
-            metadata, view, (_, _, _) -> new long[] {journal.group()}, _ -> Optional.empty());
-    var calls =
-        new DiskCalls(
-            RealWorld.INSTANCE,
-            (to, request, payload, _) -> sendFromLeader(to, request, payload),
-            view,
-            () -> TOKENS);
-    return new JournalFolder(metadata, calls, placement).fold(journal, acceptLoss);
+    var placement = new JournalPlacement(metadata, view, chooser(), _ -> Optional.empty());
+    return new JournalFolder(metadata, calls(RealWorld.INSTANCE), placement)
+        .fold(journal, acceptLoss);
+  }
+
+  JournalService service(World world) {
+    return new JournalService(
+        metadata,
+        calls(world),
+        chooser(),
+        _ -> Optional.empty(),
+        () -> false,
+        _ -> {},
+        Duration.ZERO);
+  }
+
+  private GroupChooser chooser() {
+    return (_, _, _) -> new long[] {journal.group()};
+  }
+
+  private DiskCalls calls(World world) {
+    return new DiskCalls(
+        world,
+        (to, request, payload, _) -> sendFromLeader(to, request, payload),
+        view,
+        () -> TOKENS);
   }
 
   LossAnalysis.Impact impactOfLosing(long disk) {

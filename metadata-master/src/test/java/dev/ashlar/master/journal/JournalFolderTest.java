@@ -12,11 +12,20 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.ReplicaRequest;
+import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -142,6 +151,55 @@ class JournalFolderTest {
     assertFoldFails(ErrorCode.DATA_AWAY);
     assertEquals(3, j.fold(true).records());
     assertFolded();
+  }
+
+  @Test
+  void noOtherFoldStartsDuringASalvage() throws Exception {
+    writeThreeRecords();
+    become("tornAfterLast LOST LOST");
+    AtomicLong nowNs = new AtomicLong();
+    JournalService service = j.service(inlineWorld(nowNs));
+    Runnable foldLater =
+        () -> {
+          nowNs.addAndGet(TimeUnit.MINUTES.toNanos(1));
+          var _ = service.fold(j.journal);
+        };
+    foldLater.run();
+    foldLater.run(); // the second failure makes the journal stuck
+    AtomicInteger fences = new AtomicInteger();
+    j.dropped =
+        request -> {
+          if (request instanceof ReplicaRequest.FenceJournal && fences.incrementAndGet() == 1) {
+            foldLater.run();
+          }
+          return false;
+        };
+    service.answer(new JournalRequest.SalvageJournal(j.journal.inode()));
+    assertEquals(1, fences.get());
+    assertFolded();
+  }
+
+  /** A world with a manual clock, whose pools run each task on the caller's thread. */
+  private static World inlineWorld(AtomicLong nowNs) {
+    ClassLoader loader = World.class.getClassLoader();
+    Object pool =
+        Proxy.newProxyInstance(
+            loader,
+            new Class<?>[] {ExecutorService.class},
+            (_, _, arguments) -> {
+              ((Runnable) arguments[0]).run();
+              return null;
+            });
+    return (World)
+        Proxy.newProxyInstance(
+            loader,
+            new Class<?>[] {World.class},
+            (_, method, arguments) ->
+                switch (method.getName()) {
+                  case "nanoTime" -> nowNs.get();
+                  case "pool" -> pool;
+                  default -> method.invoke(RealWorld.INSTANCE, arguments);
+                });
   }
 
   @Test
