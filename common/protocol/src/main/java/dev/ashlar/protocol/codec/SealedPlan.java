@@ -17,10 +17,7 @@ final class SealedPlan {
       };
 
   private final Class<?> type;
-  private final @Nullable RecordType[] byTag;
-
-  /** Defers creating the type's plan until first use, since most programs use few of the types. */
-  private record RecordType(Class<?> type) {}
+  private final @Nullable Class<?>[] byTag;
 
   private SealedPlan(Class<?> type) {
     if (!type.isSealed()) {
@@ -31,18 +28,18 @@ final class SealedPlan {
     List<Class<?>> records = new ArrayList<>();
     collect(type, records);
     int highest = records.stream().mapToInt(RecordPlan::tagOf).max().orElse(0);
-    this.byTag = new @Nullable RecordType[highest + 1];
+    this.byTag = new @Nullable Class<?>[highest + 1];
     for (Class<?> each : records) {
-      RecordType other = byTag[RecordPlan.tagOf(each)];
-      if (other != null && other.type != each) {
+      Class<?> other = byTag[RecordPlan.tagOf(each)];
+      if (other != null && other != each) {
         throw new IllegalArgumentException(
             each.getName()
                 + " and "
-                + other.type.getName()
+                + other.getName()
                 + " have the same @Tag "
                 + RecordPlan.tagOf(each));
       }
-      byTag[RecordPlan.tagOf(each)] = new RecordType(each);
+      byTag[RecordPlan.tagOf(each)] = each;
     }
   }
 
@@ -58,7 +55,7 @@ final class SealedPlan {
 
   Object readTagged(RecordInput in) throws DecodeException {
     long tag = in.unsigned();
-    RecordType found = tag < 0 || tag >= byTag.length ? null : byTag[(int) tag];
+    Class<?> found = tag < 0 || tag >= byTag.length ? null : byTag[(int) tag];
     if (found == null) {
       throw new DecodeException(
           ErrorCode.UNSUPPORTED_VERSION,
@@ -67,7 +64,7 @@ final class SealedPlan {
               + Long.toUnsignedString(tag)
               + " is not known here: the other side may be newer, update this one");
     }
-    return RecordPlan.of(found.type).read(in);
+    return RecordPlan.of(found).read(in);
   }
 
   private static void collect(Class<?> type, List<Class<?>> records) {

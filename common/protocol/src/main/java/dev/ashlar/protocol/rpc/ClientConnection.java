@@ -92,19 +92,15 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
     channel.flush();
   }
 
-  /**
-   * Fails the requests that have timed out. Returns the earliest remaining deadline, or {@code
-   * noDeadline}.
-   */
-  long expire(long nowNs, long noDeadline) {
-    long earliest = noDeadline;
+  /** Fails the requests that have timed out. Schedules the timer for the others. */
+  void expire(long nowNs, DeadlineTimer timer) {
     List<Long> expired = new ArrayList<>();
     for (var entry : waiting.entries()) {
       PendingRequest request = entry.value();
       if (request.deadlineNs() - nowNs <= 0) {
         expired.add(entry.key());
-      } else if (earliest == noDeadline || request.deadlineNs() - earliest < 0) {
-        earliest = request.deadlineNs();
+      } else {
+        timer.scheduleBy(request.deadlineNs());
       }
     }
     for (long id : expired) {
@@ -123,7 +119,6 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
                   + slot.options().silence().toSeconds()
                   + " s: closing the connection"));
     }
-    return earliest;
   }
 
   /**

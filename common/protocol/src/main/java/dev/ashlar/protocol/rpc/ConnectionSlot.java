@@ -316,8 +316,9 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
         new AshlarException(ErrorCode.UNAVAILABLE, String.valueOf(cause.getMessage()), cause));
   }
 
-  private long expire(long nowNs, long noDeadline) {
-    long earliest = noDeadline;
+  /** Fails the requests whose deadline has passed. */
+  private void expire() {
+    long nowNs = System.nanoTime();
     for (Iterator<PendingRequest> i = queue.iterator(); i.hasNext(); ) {
       PendingRequest request = i.next();
       if (request.deadlineNs() - nowNs <= 0) {
@@ -326,18 +327,14 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
         request.fail(
             ErrorCode.UNAVAILABLE,
             this + " did not accept " + request.name() + " in time: it was not sent");
-      } else if (earliest == noDeadline || request.deadlineNs() - earliest < 0) {
-        earliest = request.deadlineNs();
+      } else {
+        deadlineTimer.scheduleBy(request.deadlineNs());
       }
     }
-    ClientConnection present = connection;
-    if (present != null) {
-      long sent = present.expire(nowNs, noDeadline);
-      earliest =
-          earliest == noDeadline || sent != noDeadline && sent - earliest < 0 ? sent : earliest;
+    if (connection != null) {
+      connection.expire(nowNs, deadlineTimer);
     }
     pump(); // expired requests have freed capacity
-    return earliest;
   }
 
   private void failQueue(AshlarException error) {

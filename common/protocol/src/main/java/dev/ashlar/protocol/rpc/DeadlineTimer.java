@@ -10,23 +10,17 @@ import org.jspecify.annotations.Nullable;
  * {@link #RESOLUTION_NS} late.
  */
 final class DeadlineTimer {
-  /** The timer's callback. */
-  interface Action {
-    /** Handles the expired deadlines. Returns the earliest remaining one, or {@code noDeadline}. */
-    long run(long nowNs, long noDeadline);
-  }
 
   /** The minimum delay, so that deadlines close together are handled in one run. */
   private static final long RESOLUTION_NS = 5_000_000;
 
-  private static final long NONE = Long.MIN_VALUE;
-
   private final EventLoop loop;
-  private final Action action;
+  private final Runnable action;
   private @Nullable ScheduledFuture<?> timer;
   private long atNs;
 
-  DeadlineTimer(EventLoop loop, Action action) {
+  /** The action handles the expired deadlines, and schedules the others again. */
+  DeadlineTimer(EventLoop loop, Runnable action) {
     this.loop = loop;
     this.action = action;
   }
@@ -53,9 +47,6 @@ final class DeadlineTimer {
 
   private void fire() {
     timer = null;
-    long next = action.run(System.nanoTime(), NONE);
-    if (next != NONE) {
-      scheduleBy(next);
-    }
+    action.run();
   }
 }

@@ -17,7 +17,6 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EventLoops implements AutoCloseable {
   private static final int THREADS_MAX = 4;
-  private static final ReentrantLock SHARING = new ReentrantLock();
+
   private static @Nullable EventLoops sharedLoops;
 
   private final EventLoopGroup group;
@@ -46,26 +45,13 @@ public final class EventLoops implements AutoCloseable {
   }
 
   /** Returns a new reference to the process-wide loops. */
-  public static EventLoops shared() {
-    SHARING.lock();
-    try {
-      EventLoops loops = sharedLoops;
-      if (loops == null) {
-        loops =
-            new EventLoops(
-                "io",
-                Integer.getInteger(
-                    "ashlar.io.threads",
-                    Math.min(THREADS_MAX, Runtime.getRuntime().availableProcessors())),
-                wantsEpoll());
-        sharedLoops = loops;
-      } else {
-        loops.users++;
-      }
-      return loops;
-    } finally {
-      SHARING.unlock();
+  public static synchronized EventLoops shared() {
+    if (sharedLoops != null) {
+      return sharedLoops.retain();
     }
+    int threads = Math.min(THREADS_MAX, Runtime.getRuntime().availableProcessors());
+    sharedLoops = create("io", Integer.getInteger("ashlar.io.threads", threads));
+    return sharedLoops;
   }
 
   /** Creates private loops with one reference. */
@@ -79,31 +65,25 @@ public final class EventLoops implements AutoCloseable {
 
   /** Takes another reference. */
   public EventLoops retain() {
-    SHARING.lock();
-    try {
+    synchronized (EventLoops.class) {
       if (users == 0) {
         throw new IllegalStateException("These event loops are closed");
       }
       users++;
       return this;
-    } finally {
-      SHARING.unlock();
     }
   }
 
   /** Releases one reference. The last release stops the threads without waiting for them. */
   @Override
   public void close() {
-    SHARING.lock();
-    try {
+    synchronized (EventLoops.class) {
       if (users == 0 || --users > 0) {
         return;
       }
       if (sharedLoops == this) {
         sharedLoops = null;
       }
-    } finally {
-      SHARING.unlock();
     }
     var _ = group.shutdownGracefully(0, 1, TimeUnit.SECONDS);
   }

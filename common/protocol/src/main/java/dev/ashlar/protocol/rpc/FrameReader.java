@@ -215,17 +215,9 @@ abstract class FrameReader extends ChannelInboundHandlerAdapter {
     id = in.readLong();
     long headerLength = in.readUnsignedInt();
     long rest = length - headerLength;
-    if (headerLength > Frames.HEADER_MAX || rest < 0 || rest > Frames.PAYLOAD_MAX) {
-      protocolError(
-          ctx,
-          "it sent a frame with a header of "
-              + headerLength
-              + " bytes and a payload of "
-              + rest
-              + ", but the limits are "
-              + Frames.HEADER_MAX
-              + " and "
-              + Frames.PAYLOAD_MAX);
+    String excess = Frames.excess(headerLength, rest);
+    if (excess != null) {
+      protocolError(ctx, "it sent a frame with " + excess);
       return;
     }
     if (kind < Frames.REQUEST || kind > Frames.REFUSAL) {

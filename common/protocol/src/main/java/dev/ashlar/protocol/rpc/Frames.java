@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.rpc;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The bytes of a connection, all numbers big endian. First a greeting each way:
  *
@@ -48,4 +50,12 @@ final class Frames {
   static final byte REFUSAL = 3;
 
   private Frames() {}
+
+  /** Describes a frame that exceeds the limits, or returns null if it fits. */
+  static @Nullable String excess(long headerBytes, long payloadBytes) {
+    return headerBytes <= HEADER_MAX && payloadBytes >= 0 && payloadBytes <= PAYLOAD_MAX
+        ? null
+        : "a header of %d bytes and a payload of %d, but the limits are %d and %d"
+            .formatted(headerBytes, payloadBytes, HEADER_MAX, PAYLOAD_MAX);
+  }
 }

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.security.Credentials;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -150,11 +151,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
   @Override
   public void close() {
     if (closed.compareAndSet(false, true)) {
-      for (ConnectionSlot[] slots : slotsByAddress.values()) {
-        for (ConnectionSlot slot : slots) {
-          slot.close();
-        }
-      }
+      slotsByAddress.values().stream().flatMap(Arrays::stream).forEach(ConnectionSlot::close);
       loops.close();
     }
   }
@@ -174,19 +171,9 @@ public final class RpcClient implements RpcSender, AutoCloseable {
       throw new AshlarException(
           ErrorCode.INVALID, requestName + " cannot be encoded: " + e.getMessage(), e);
     }
-    if (header.length > Frames.HEADER_MAX || payload.readableBytes() > Frames.PAYLOAD_MAX) {
-      throw new AshlarException(
-          ErrorCode.TOO_LARGE,
-          requestName
-              + " has "
-              + header.length
-              + " bytes and a payload of "
-              + payload.readableBytes()
-              + ", but the limits are "
-              + Frames.HEADER_MAX
-              + " and "
-              + Frames.PAYLOAD_MAX
-              + ": split it");
+    String excess = Frames.excess(header.length, payload.readableBytes());
+    if (excess != null) {
+      throw new AshlarException(ErrorCode.TOO_LARGE, requestName + " has " + excess + ": split it");
     }
     return new PendingRequest(requestName, header, payload, System.nanoTime() + timeout.toNanos());
   }
@@ -202,9 +189,7 @@ public final class RpcClient implements RpcSender, AutoCloseable {
         HostPort address = HostPort.parse(hostPort);
         known = slotsByAddress.computeIfAbsent(hostPort, _ -> createSlots(address));
         if (closed.get()) { // a concurrent close may have missed them
-          for (ConnectionSlot slot : known) {
-            slot.close();
-          }
+          Arrays.stream(known).forEach(ConnectionSlot::close);
         }
       } catch (IllegalArgumentException e) {
         throw new AshlarException(ErrorCode.INVALID, String.valueOf(e.getMessage()), e);
@@ -219,9 +204,8 @@ public final class RpcClient implements RpcSender, AutoCloseable {
 
   private ConnectionSlot[] createSlots(HostPort address) {
     ConnectionSlot[] slots = new ConnectionSlot[options.connectionsPerAddress() + 1];
-    for (int i = 0; i < slots.length; i++) {
-      slots[i] = new ConnectionSlot(address, expectedRole, loops, options, credentials);
-    }
+    Arrays.setAll(
+        slots, _ -> new ConnectionSlot(address, expectedRole, loops, options, credentials));
     return slots;
   }
 }

@@ -66,11 +66,6 @@ public interface RpcSender {
 
   /** Releases the reply to an abandoned request when it arrives. */
   static void discard(CompletableFuture<RpcReply> answer) {
-    var _ =
-        answer.whenComplete((reply, error) -> {
-          if (reply != null) {
-            reply.close();
-          }
-        });
+    var _ = answer.thenAccept(RpcReply::close);
   }
 }

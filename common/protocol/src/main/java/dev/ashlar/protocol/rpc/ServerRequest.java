@@ -115,21 +115,16 @@ final class ServerRequest implements RpcRequest {
     OutFrame frame = new OutFrame(Frames.REPLY, id, encode(reply), replyPayload, slices);
     ErrorReply tooLarge = tooLarge(frame);
     report(tooLarge == null ? reply : tooLarge, frame.payloadBytes());
-    if (tooLarge == null) {
-      connection.answer(new ServerConnection.Answer(frame, payloadBytes, onSent));
-      return;
+    if (tooLarge != null) {
+      LOG.error(
+          "The answer to {} of {} cannot be sent: {}",
+          message.getClass().getSimpleName(),
+          peer(),
+          tooLarge.detail());
+      replyPayload.release();
+      frame = OutFrame.of(Frames.REPLY, id, encode(tooLarge));
     }
-    LOG.error(
-        "The answer to {} of {} cannot be sent: {}",
-        message.getClass().getSimpleName(),
-        peer(),
-        tooLarge.detail());
-    replyPayload.release();
-    connection.answer(
-        new ServerConnection.Answer(
-            OutFrame.of(Frames.REPLY, id, RecordCodec.encodeMessage(tooLarge)),
-            payloadBytes,
-            onSent));
+    connection.answer(new ServerConnection.Answer(frame, payloadBytes, onSent));
   }
 
   private void report(Message reply, long replyBytes) {
@@ -165,24 +160,10 @@ final class ServerRequest implements RpcRequest {
   }
 
   private static @Nullable ErrorReply tooLarge(OutFrame frame) {
-    if (frame.header().length > Frames.HEADER_MAX) {
-      return new ErrorReply(
-          ErrorCode.TOO_LARGE,
-          "The answer has "
-              + frame.header().length
-              + " bytes, more than "
-              + Frames.HEADER_MAX
-              + ": ask for less at once");
-    }
-    if (frame.payloadBytes() > Frames.PAYLOAD_MAX) {
-      return new ErrorReply(
-          ErrorCode.TOO_LARGE,
-          "The answer has a payload of "
-              + frame.payloadBytes()
-              + " bytes, more than "
-              + Frames.PAYLOAD_MAX
-              + ": ask for less at once");
-    }
-    return null;
+    String excess = Frames.excess(frame.header().length, frame.payloadBytes());
+    return excess == null
+        ? null
+        : new ErrorReply(
+            ErrorCode.TOO_LARGE, "The answer has " + excess + ": ask for less at once");
   }
 }
