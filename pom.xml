@@ -221,6 +221,16 @@
       <surefire.reportNameSuffix>slow</surefire.reportNameSuffix>
     </properties>
   </profile><profile>
+    <!-- Writes the class paths with which verification/simulation/plants/run starts tests without Maven. -->
+    <id>plants</id>
+    <dependencies>
+      <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-console</artifactId><scope>test</scope></dependency>
+    </dependencies>
+    <build><plugins><plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><executions><execution>
+      <phase>test-compile</phase><goals><goal>build-classpath</goal></goals>
+      <configuration><outputFile>${project.build.directory}/test.classpath</outputFile></configuration>
+    </execution></executions></plugin></plugins></build>
+  </profile><profile>
     <!-- Compares the API with the jars of the last release, which .ci/build-release makes. That release has the API of all earlier ones. -->
     <id>released-api</id><activation><property><name>env.ASHLAR_RELEASES</name></property></activation>
     <build><plugins><plugin>

@@ -14,7 +14,7 @@ jobs:
       fail-fast: false
       matrix:
         part: [modules, crashes, volumes, clusters, torture, csi, bench, packages, hosts, seeds, cluster-seeds,
-               simulation, plants-1, plants-2]
+               simulation, plants]
     uses: ./.github/workflows/debian.yaml
     with:
       command: .ci/long ${{ matrix.part }}
