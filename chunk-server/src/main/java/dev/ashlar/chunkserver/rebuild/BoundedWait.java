@@ -33,7 +33,12 @@ public record BoundedWait(World world) {
       throw new AshlarException(ErrorCode.TIMEOUT, timeoutText + " within " + seconds + " s", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping", e);
+      throw stopping();
     }
+  }
+
+  /** The error of work that a shutdown has ended. */
+  public static AshlarException stopping() {
+    return new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping");
   }
 }

@@ -1,21 +1,16 @@
 package dev.ashlar.chunkserver.scrub;
 
-import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.internal.ChecksummedFile;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
-import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ScrubReport.Activity;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of one disk's parity scrub. Stored in {@value #FILE} as CRC32C, then the encoded
- * record.
+ * The state of one disk's parity scrub. It is stored in {@value #FILE}.
  *
  * @param startMs of the current or latest pass, ms since 1970
  * @param after the last block that the pass has dealt with, null before the first
@@ -118,11 +113,8 @@ public record ParityProgress(
   /** A missing or damaged file, or a clock that was set back, starts a new pass. */
   static ParityProgress load(Path directory, long nowMs) {
     try {
-      ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(directory.resolve(FILE)));
-      if (bytes.remaining() < Integer.BYTES || bytes.getInt() != Checksums.crc(bytes.slice())) {
-        return fresh(nowMs);
-      }
-      ParityProgress saved = RecordCodec.decode(ParityProgress.class, bytes);
+      ParityProgress saved =
+          new ChecksummedFile<>(directory.resolve(FILE), ParityProgress.class).read();
       return saved.startMs > nowMs
           ? saved.restarted(saved.request, Activity.BACKGROUND, nowMs)
           : saved;
@@ -132,12 +124,6 @@ public record ParityProgress(
   }
 
   void save(Path directory) throws IOException {
-    byte[] body = RecordCodec.encode(this);
-    AtomicFile.replace(
-        directory.resolve(FILE),
-        ByteBuffer.allocate(Integer.BYTES + body.length)
-            .putInt(Checksums.crc(ByteBuffer.wrap(body)))
-            .put(body)
-            .array());
+    new ChecksummedFile<>(directory.resolve(FILE), ParityProgress.class).write(this);
   }
 }

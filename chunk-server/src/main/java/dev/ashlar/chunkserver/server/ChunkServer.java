@@ -100,16 +100,12 @@ public final class ChunkServer implements AutoCloseable {
    * @throws IOException if the port is taken or no disk works
    */
   public static ChunkServer start(ChunkServerConfig config) throws IOException {
-    return start(config, new RealChunkServerEnvironment());
-  }
-
-  /** As {@link #start(ChunkServerConfig)}, with mutual TLS if there are credentials. */
-  public static ChunkServer start(ChunkServerConfig config, @Nullable Credentials credentials)
-      throws IOException {
-    return start(config, credentials, false);
+    return start(config, null, false);
   }
 
   /**
+   * As {@link #start(ChunkServerConfig)}, with mutual TLS if there are credentials.
+   *
    * @param requireEncryption whether to refuse a disk that dm-crypt does not encrypt
    */
   public static ChunkServer start(
@@ -138,7 +134,8 @@ public final class ChunkServer implements AutoCloseable {
     try {
       // Bind the port first, so that a second server with the same settings fails before it touches
       // the disks.
-      port = closeOnShutdown(environment.listen(config.bind(), config.name(), this::handle));
+      port = environment.listen(config.bind(), config.name(), this::handle);
+      closeOnShutdown(port.listener());
       address = port.address();
       if (config.advertise().isEmpty() && address.getAddress().isAnyLocalAddress()) {
         throw new IOException(
@@ -235,17 +232,19 @@ public final class ChunkServer implements AutoCloseable {
     boolean stop() throws Exception;
   }
 
-  private <T extends AutoCloseable> T closeOnShutdown(T part) {
-    parts.add(() -> {
-      part.close();
-      return true;
-    });
+  private <T> T closeOnShutdown(T part) {
+    if (part instanceof AutoCloseable closeable) {
+      parts.add(() -> {
+        closeable.close();
+        return true;
+      });
+    }
     return part;
   }
 
   /** Reports every later request to the observer. */
   public void observe(OperationObserver observer) {
-    port.observe(observer);
+    port.observe().accept(observer);
   }
 
   /** The bound RPC address. */
@@ -398,7 +397,7 @@ public final class ChunkServer implements AutoCloseable {
     for (ServedDisk d : disks.all()) {
       d.scrub().request(orders.scrubRequest());
       if (d.isUnbound()) {
-        submitOnce(adoptingDisks, d.id(), d::adopt);
+        submitOnce(adoptingDisks, d.id(), d.id(), d::adopt);
       }
       // A stamp that the leader has not seen yet must not be overwritten.
       boolean seen = reported.stream().anyMatch(r -> r.disk() == d.id() && r.history() != null);
@@ -445,19 +444,9 @@ public final class ChunkServer implements AutoCloseable {
 
   /** Schedules the verification of a block that could not be sent to a reader. */
   private void suspect(BlockReads.DiskBlock b) {
-    if (suspects.size() >= MAX_SUSPECTS || !suspects.add(b)) {
-      return;
-    }
-    Runnable job =
-        () -> {
-          try {
-            attempt("check " + b.block() + " on disk " + DiskName.id(b.disk()), () -> verify(b));
-          } finally {
-            suspects.remove(b);
-          }
-        };
-    if (!tasks.submitMaintenance(b.disk(), job)) {
-      suspects.remove(b);
+    if (suspects.size() < MAX_SUSPECTS) {
+      String what = "check " + b.block() + " on disk " + DiskName.id(b.disk());
+      submitOnce(suspects, b, b.disk(), () -> attempt(what, () -> verify(b)));
     }
   }
 
@@ -479,27 +468,25 @@ public final class ChunkServer implements AutoCloseable {
   private void report(long disk) {
     String what = "send the block report of disk " + DiskName.id(disk);
     submitOnce(
-        reportingDisks, disk, () -> attempt(what, () -> reporter.report(disks.serving(disk))));
+        reportingDisks,
+        disk,
+        disk,
+        () -> attempt(what, () -> reporter.report(disks.serving(disk))));
   }
 
   /**
    * Queues a job on a disk's maintenance thread, unless the same job is already queued there.
    *
-   * @param queuedDisks the disks for which this job is queued
+   * @param queued the keys of the queued jobs of this kind
    */
-  private void submitOnce(Set<Long> queuedDisks, long disk, Runnable job) {
-    if (!queuedDisks.add(disk)) {
-      return;
-    }
-    boolean taken =
-        tasks.submitMaintenance(
-            disk,
-            () -> {
-              queuedDisks.remove(disk); // a request that arrives during the job needs another run
-              job.run();
-            });
-    if (!taken) {
-      queuedDisks.remove(disk);
+  private <K> void submitOnce(Set<K> queued, K key, long disk, Runnable job) {
+    Runnable dequeued =
+        () -> {
+          queued.remove(key); // a request that arrives during the job needs another run
+          job.run();
+        };
+    if (queued.add(key) && !tasks.submitMaintenance(disk, dequeued)) {
+      queued.remove(key);
     }
   }
 
@@ -522,12 +509,13 @@ public final class ChunkServer implements AutoCloseable {
     }
     DiskSet open = openDisks;
     openDisks = null;
-    if (open != null) {
-      lastReports = open.allReports();
+    if (open == null) {
+      return;
     }
-    if (open != null && ended) {
+    lastReports = open.allReports();
+    if (ended) {
       open.close();
-    } else if (open != null) {
+    } else {
       LOG.error(
           "A disk of chunk server {} is not responding: the disks stay open until the process ends",
           config.name());

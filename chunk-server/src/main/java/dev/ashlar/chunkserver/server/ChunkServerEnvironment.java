@@ -10,6 +10,7 @@ import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -36,28 +37,15 @@ public interface ChunkServerEnvironment {
    */
   Port listen(InetSocketAddress bind, String name, RpcHandler handler) throws IOException;
 
-  /** A listening RPC port. */
-  interface Port extends AutoCloseable {
-    InetSocketAddress address();
+  /** A listening RPC port. {@code observe} has it report each later request. */
+  record Port(
+      InetSocketAddress address, Consumer<OperationObserver> observe, AutoCloseable listener) {}
 
-    /** Reports each later request. A simulated port measures nothing. */
-    default void observe(OperationObserver observer) {}
+  /** Creates a sender for requests to masters. The caller closes it if it is closeable. */
+  RpcSender masters(String name);
 
-    @Override
-    void close();
-  }
-
-  /** Creates a sender for requests to masters. */
-  Sender masters(String name);
-
-  /** Creates a sender for requests to other chunk servers. */
-  Sender servers(String name);
-
-  /** A sender that the caller owns and closes. */
-  interface Sender extends RpcSender, AutoCloseable {
-    @Override
-    void close();
-  }
+  /** The same for requests to other chunk servers. */
+  RpcSender servers(String name);
 
   /**
    * Opens a disk, formatting or recovering it as needed. Blocks, possibly for hours.

@@ -405,12 +405,7 @@ final class DiskSet implements AutoCloseable {
 
   /** Check this before the disks in service: a disk joins them before it leaves the openings. */
   private boolean opening(long disk) {
-    for (Opening o : openings) {
-      if (o.disk == disk && !o.failed()) {
-        return true;
-      }
-    }
-    return false;
+    return !openings.isEmpty() && openings.stream().anyMatch(o -> o.disk == disk && !o.failed());
   }
 
   /** Passes damage on a local disk to that disk's scrub, which then verifies the whole disk. */

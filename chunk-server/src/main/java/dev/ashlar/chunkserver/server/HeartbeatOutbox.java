@@ -34,14 +34,14 @@ final class HeartbeatOutbox {
   /** The entries sent in one heartbeat. */
   record Batch(List<TaskResult> results, List<BadBlock> bad) {}
 
-  void ended(TaskResult result) {
-    addResultDeferred(result);
-    requestHeartbeat.run();
-  }
-
-  /** Adds a result to the next heartbeat without asking for one. */
-  synchronized void addResultDeferred(TaskResult result) {
-    results.put(result.task(), result);
+  /** Adds a result to the next heartbeat, and asks for one {@code atOnce} or not. */
+  void ended(TaskResult result, boolean atOnce) {
+    synchronized (this) {
+      results.put(result.task(), result);
+    }
+    if (atOnce) {
+      requestHeartbeat.run();
+    }
   }
 
   /** Queues a bad-block report. Returns false, and drops it, if the queue is full. */

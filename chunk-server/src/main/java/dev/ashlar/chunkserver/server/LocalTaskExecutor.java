@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.rebuild.BatchSize;
+import dev.ashlar.chunkserver.rebuild.BoundedWait;
 import dev.ashlar.chunkserver.rebuild.Peers;
 import dev.ashlar.chunkserver.rebuild.Rebuild;
 import dev.ashlar.chunkserver.rebuild.RebuildPlan;
@@ -136,18 +137,13 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
   private void pause(long bytes) throws AshlarException {
     try {
       var _ = stop.await(Math.max(throttle.take(bytes), window.delayNs(0)));
-      if (stopping) {
-        stop.raise(); // wake the next waiting rebuild
-        throw stopping();
-      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping", e);
     }
-  }
-
-  private static AshlarException stopping() {
-    return new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping");
+    if (stopping || Thread.currentThread().isInterrupted()) {
+      stop.raise(); // wake the next waiting rebuild
+      throw BoundedWait.stopping();
+    }
   }
 
   @Override
@@ -191,7 +187,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
     int bad = 0;
     for (BlockKey block : task.blocks()) {
       if (stopping) {
-        throw stopping();
+        throw BoundedWait.stopping();
       }
       BlockInfo info = Calls.orNull(() -> disk.stat(block), ErrorCode.VERSION_GONE);
       if (info == null) {

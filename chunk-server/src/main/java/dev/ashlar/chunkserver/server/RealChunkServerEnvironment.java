@@ -8,33 +8,24 @@ import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
 import dev.ashlar.linux.Encryption;
 import dev.ashlar.lmdb.LmdbLibrary;
-import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.EventLoops;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcOptions;
-import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.rpc.RpcServer;
 import dev.ashlar.protocol.security.Credentials;
-import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
-import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The production environment: real sockets, file systems and clocks. */
 record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean requiresEncryption)
     implements ChunkServerEnvironment {
-  RealChunkServerEnvironment() {
-    this(null, false);
-  }
 
   @Override
   public World world() {
@@ -44,22 +35,7 @@ record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean req
   @Override
   public Port listen(InetSocketAddress bind, String name, RpcHandler handler) throws IOException {
     RpcServer server = RpcServer.start(bind, name, Role.CHUNK_SERVER, handler, credentials);
-    return new Port() {
-      @Override
-      public InetSocketAddress address() {
-        return server.address();
-      }
-
-      @Override
-      public void observe(OperationObserver observer) {
-        server.observe(observer);
-      }
-
-      @Override
-      public void close() {
-        server.close();
-      }
-    };
+    return new Port(server.address(), server::observe, server);
   }
 
   /**
@@ -67,34 +43,14 @@ record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean req
    * blocked.
    */
   @Override
-  public Sender masters(String name) {
-    return sender(
-        new RpcClient(
-            name,
-            Role.MASTER,
-            EventLoops.create("to-masters", 1),
-            RpcOptions.DEFAULT,
-            credentials));
+  public RpcClient masters(String name) {
+    return new RpcClient(
+        name, Role.MASTER, EventLoops.create("to-masters", 1), RpcOptions.DEFAULT, credentials);
   }
 
   @Override
-  public Sender servers(String name) {
-    return sender(new RpcClient(name, Role.CHUNK_SERVER, credentials));
-  }
-
-  private static Sender sender(RpcClient client) {
-    return new Sender() {
-      @Override
-      public CompletableFuture<RpcReply> send(
-          String address, Message message, @Nullable ByteBuf payload, Duration timeout) {
-        return client.send(address, message, payload, timeout);
-      }
-
-      @Override
-      public void close() {
-        client.close();
-      }
-    };
+  public RpcClient servers(String name) {
+    return new RpcClient(name, Role.CHUNK_SERVER, credentials);
   }
 
   @Override

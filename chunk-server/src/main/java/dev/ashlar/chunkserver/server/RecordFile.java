@@ -1,14 +1,11 @@
 package dev.ashlar.chunkserver.server;
 
-import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ChecksummedFile;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -19,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A small file in which a disk keeps a record for metadata recovery, such as the locations of the
- * backups. It holds a CRC32C (u32), then the encoded record. Its methods block.
+ * backups. Its methods block.
  */
 @NullMarked
 final class RecordFile<T extends Record> {
@@ -42,11 +39,7 @@ final class RecordFile<T extends Record> {
   /** Returns null if there is none or it is damaged. */
   @Nullable T read() {
     try {
-      ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(path()));
-      if (bytes.remaining() > Integer.BYTES && bytes.getInt() == Checksums.crc(bytes)) {
-        return RecordCodec.decode(type, bytes);
-      }
-      LOG.warn("Ignoring {}: checksum mismatch", path());
+      return new ChecksummedFile<>(path(), type).read();
     } catch (NoSuchFileException e) {
       LOG.debug("{} does not exist", path());
     } catch (IOException e) {
@@ -56,27 +49,19 @@ final class RecordFile<T extends Record> {
   }
 
   /** Writes nothing if the file is up to date. */
-  void write(long cluster, T value) throws AshlarException {
+  synchronized void write(long cluster, T value) throws AshlarException {
     if (cluster != disk.store().clusterId()) {
       throw new AshlarException(
           ErrorCode.INVALID, "Disk " + DiskName.id(disk.id()) + " belongs to another cluster");
     }
-    byte[] record = RecordCodec.encode(value);
-    synchronized (this) {
-      T stored = read();
-      try {
-        if (stored == null || !Arrays.equals(RecordCodec.encode(stored), record)) {
-          AtomicFile.replace(
-              path(),
-              ByteBuffer.allocate(Integer.BYTES + record.length)
-                  .putInt(Checksums.crc(ByteBuffer.wrap(record)))
-                  .put(record)
-                  .array());
-        }
-      } catch (IOException e) {
-        throw new AshlarException(
-            ErrorCode.UNAVAILABLE, "Cannot write " + path() + ": " + e.getMessage(), e);
+    T stored = read();
+    try {
+      if (stored == null || !Arrays.equals(RecordCodec.encode(stored), RecordCodec.encode(value))) {
+        new ChecksummedFile<>(path(), type).write(value);
       }
+    } catch (IOException e) {
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE, "Cannot write " + path() + ": " + e.getMessage(), e);
     }
   }
 }

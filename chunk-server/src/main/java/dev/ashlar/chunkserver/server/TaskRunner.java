@@ -1,9 +1,9 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.rebuild.BoundedWait;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.MasterReply.Task;
@@ -193,13 +193,13 @@ final class TaskRunner {
     try {
       while (!tryTakeSlot(lane, task.disk())) {
         if (stopping) {
-          throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping");
+          throw BoundedWait.stopping();
         }
         world.sleep(SLOT_POLL_NS);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new AshlarException(ErrorCode.UNAVAILABLE, "The chunk server is stopping", e);
+      throw BoundedWait.stopping();
     }
     try {
       return work.rebuild(task);
@@ -226,14 +226,7 @@ final class TaskRunner {
   private synchronized void finish(Target target, Outcome ended) {
     List<Long> ids = Objects.requireNonNull(targets.remove(target));
     int left = openRebuilds();
-    if (!ended.outcome().isEmpty() || left == current.limit || left == 0) {
-      reportResult(ids, ended);
-      return;
-    }
-    for (long id : ids) {
-      outbox.addResultDeferred(new TaskResult(id, "", ended.bytes()));
-      knownTasks.remove(id);
-    }
+    reportResult(ids, ended, !ended.outcome().isEmpty() || left == current.limit || left == 0);
   }
 
   private synchronized boolean isBeingDeleted(Target target) {
@@ -290,8 +283,8 @@ final class TaskRunner {
   }
 
   private void submitMaintenance(long disk, long id, Calls.Call<Long, AshlarException> job) {
-    if (!maintenance.offer(disk, () -> reportResult(List.of(id), attempt(job)))) {
-      reportResult(List.of(id), Outcome.BUSY);
+    if (!maintenance.offer(disk, () -> reportResult(List.of(id), attempt(job), true))) {
+      reportResult(List.of(id), Outcome.BUSY, true);
     }
   }
 
@@ -311,12 +304,10 @@ final class TaskRunner {
     }
   }
 
-  private void reportResult(List<Long> ids, Outcome ended) {
+  private synchronized void reportResult(List<Long> ids, Outcome ended, boolean atOnce) {
     for (long id : ids) {
-      synchronized (this) {
-        outbox.ended(new TaskResult(id, ended.outcome(), ended.bytes()));
-        knownTasks.remove(id);
-      }
+      outbox.ended(new TaskResult(id, ended.outcome(), ended.bytes()), atOnce);
+      knownTasks.remove(id);
     }
   }
 

@@ -161,7 +161,7 @@ class DiskSetTest {
   @Timeout(60)
   void slowlyOpeningDiskIsReportedAndEntersService(@TempDir Path dir) throws Exception {
     CountDownLatch recovered = new CountDownLatch(1);
-    ChunkServerEnvironment real = new RealChunkServerEnvironment();
+    ChunkServerEnvironment real = new RealChunkServerEnvironment(null, false);
     World impatientWorld =
         with(
             World.class,

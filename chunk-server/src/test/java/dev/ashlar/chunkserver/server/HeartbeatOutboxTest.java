@@ -16,14 +16,14 @@ class HeartbeatOutboxTest {
 
   @Test
   void keepsItemsUntilTheyAreDelivered() {
-    outbox.ended(new TaskResult(1, "", 5));
+    outbox.ended(new TaskResult(1, "", 5), true);
     outbox.bad(new BadBlock(new BlockKey(1, 1, 0), 9, "rot"));
     outbox.bad(new BadBlock(new BlockKey(1, 1, 0), 9, "found again"));
     assertEquals(3, news.get());
     HeartbeatOutbox.Batch first = outbox.next();
     assertEquals(1, first.bad().size());
     assertEquals(first, outbox.next());
-    outbox.ended(new TaskResult(2, "", 5));
+    outbox.ended(new TaskResult(2, "", 5), true);
     assertTrue(outbox.holds(1));
     assertTrue(outbox.acknowledge(first));
     assertFalse(outbox.holds(1));

@@ -139,7 +139,7 @@ class MasterLinkTest {
   void heartbeatsContinueWhenNoThreadCanBeStarted() throws Exception {
     AtomicInteger beats = new AtomicInteger();
     CountDownLatch ordersReceived = new CountDownLatch(3);
-    ChunkServerEnvironment environment = new RealChunkServerEnvironment();
+    var environment = new RealChunkServerEnvironment(null, false);
     Function<HeartbeatOutbox.Batch, MasterRequest.Heartbeat> heartbeat =
         batch -> {
           if (beats.getAndIncrement() == 1) {
@@ -153,7 +153,7 @@ class MasterLinkTest {
           ordersReceived.countDown();
           throw new OutOfMemoryError("unable to create native thread");
         };
-    try (ChunkServerEnvironment.Sender masters = environment.masters("s1");
+    try (var masters = environment.masters("s1");
         MasterLink link =
             new MasterLink(
                 environment.world(),

@@ -65,7 +65,7 @@ final class ServerFixture implements AutoCloseable {
   /** Starts a server whose stores are wrapped by {@code view}. */
   ChunkServer start(ChunkServerConfig config, UnaryOperator<BlockStore> view)
       throws IOException, InterruptedException {
-    ChunkServerEnvironment real = new RealChunkServerEnvironment();
+    ChunkServerEnvironment real = new RealChunkServerEnvironment(null, false);
     ChunkServerEnvironment seen =
         (ChunkServerEnvironment)
             Proxy.newProxyInstance(

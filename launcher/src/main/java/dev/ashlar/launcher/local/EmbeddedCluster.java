@@ -147,7 +147,7 @@ public final class EmbeddedCluster implements AutoCloseable {
       }
       ServerArguments a = arguments(new ChunkServerCommand(), arguments, terminal);
       return ChunkServer.start(
-          ChunkServerCommand.config(a), a.credentials(IdentityRole.CHUNK_SERVER));
+          ChunkServerCommand.config(a), a.credentials(IdentityRole.CHUNK_SERVER), false);
     } catch (UsageException e) {
       throw new IllegalStateException("Generated invalid arguments for " + m.name(), e);
     }

@@ -1,19 +1,16 @@
 package dev.ashlar.master.server;
 
-import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.RevocationFeed;
+import dev.ashlar.protocol.internal.ChecksummedFile;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -54,15 +51,10 @@ record LocalRevocations(Path file, Supplier<@Nullable MasterNode> nodes)
     return list;
   }
 
-  /** The file has a CRC32C and then the encoded list. */
   private SecurityReply.Revocations cached() {
     try {
       if (Files.exists(file)) {
-        ByteBuffer content = ByteBuffer.wrap(Files.readAllBytes(file));
-        if (content.remaining() < Integer.BYTES || content.getInt() != Checksums.crc(content)) {
-          throw new IOException("wrong checksum");
-        }
-        return RecordCodec.decode(SecurityReply.Revocations.class, content);
+        return new ChecksummedFile<>(file, SecurityReply.Revocations.class).read();
       }
     } catch (IOException e) {
       LOG.warn("Cannot read {}, will rebuild it from the metadata: {}", file, e.toString());
@@ -71,13 +63,8 @@ record LocalRevocations(Path file, Supplier<@Nullable MasterNode> nodes)
   }
 
   private void save(SecurityReply.Revocations list) {
-    byte[] encoded = RecordCodec.encode(list);
-    ByteBuffer content =
-        ByteBuffer.allocate(Integer.BYTES + encoded.length)
-            .putInt(Checksums.crc(ByteBuffer.wrap(encoded)))
-            .put(encoded);
     try {
-      AtomicFile.replace(file, content.array());
+      new ChecksummedFile<>(file, SecurityReply.Revocations.class).write(list);
     } catch (IOException e) {
       LOG.warn("Cannot write {}: {}", file, e.toString());
     }

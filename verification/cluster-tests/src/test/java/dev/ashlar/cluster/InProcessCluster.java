@@ -233,7 +233,8 @@ final class InProcessCluster implements AutoCloseable {
                     Duration.ofMinutes(2),
                     Duration.ofDays(14),
                     64L << 20)),
-            credentials(name, IdentityRole.CHUNK_SERVER)));
+            credentials(name, IdentityRole.CHUNK_SERVER),
+            false));
   }
 
   /** Starts a master's worker, without any job. */

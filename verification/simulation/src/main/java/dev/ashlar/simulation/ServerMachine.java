@@ -200,26 +200,16 @@ final class ServerMachine extends Machine {
     @Override
     public Port listen(InetSocketAddress bind, String name, RpcHandler handler) {
       network.listen(config.advertise(), world.process(), handler);
-      return new Port() {
-        @Override
-        public InetSocketAddress address() {
-          return bind;
-        }
-
-        @Override
-        public void close() {
-          network.close(config.advertise());
-        }
-      };
+      return new Port(bind, _ -> {}, () -> network.close(config.advertise()));
     }
 
     @Override
-    public Sender masters(String name) {
+    public SimSender masters(String name) {
       return new SimSender(network, world);
     }
 
     @Override
-    public Sender servers(String name) {
+    public SimSender servers(String name) {
       return new SimSender(network, world);
     }
 

@@ -12,6 +12,7 @@ import dev.ashlar.linux.BootId;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.lmdb.LmdbLibrary;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
@@ -33,7 +34,6 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.Properties;
 import java.util.stream.Stream;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -311,9 +311,7 @@ public final class DiskDirectory implements DiskHome {
   }
 
   private static String crc(String text) {
-    CRC32C crc = new CRC32C();
-    crc.update(text.getBytes(StandardCharsets.UTF_8));
-    return HexFormat.of().toHexDigits((int) crc.getValue());
+    return HexFormat.of().toHexDigits(Checksums.crc(StandardCharsets.UTF_8.encode(text)));
   }
 
   @Override
@@ -457,7 +455,7 @@ public final class DiskDirectory implements DiskHome {
       boolean small = Files.exists(data) && !LargeIndexStore.isLarge(data);
       String fault = small ? IndexCheck.fault(data) : null;
       if (fault == null) {
-        remove(index().resolve(LOCK_MDB));
+        LocalFiles.delete(index().resolve(LOCK_MDB));
         return true;
       }
       LOGGER.warn("Disk {}: rebuilding the index from the log: {}", DiskName.id(disk), fault);
@@ -470,8 +468,8 @@ public final class DiskDirectory implements DiskHome {
   @Override
   public void resetIndex() throws IOException {
     invalidateIndex();
-    remove(index().resolve(DATA));
-    remove(index().resolve(LOCK_MDB));
+    LocalFiles.delete(index().resolve(DATA));
+    LocalFiles.delete(index().resolve(LOCK_MDB));
     Files.createDirectories(index());
     String boot = boot();
     writeBootMarker(boot == null ? "" : boot);
@@ -506,19 +504,7 @@ public final class DiskDirectory implements DiskHome {
 
   @Override
   public void invalidateIndex() throws IOException {
-    remove(index().resolve(BOOT));
-  }
-
-  /** Deletes recursively, since damage may have left a directory in place of a file. */
-  private static void remove(Path file) throws IOException {
-    if (Files.isDirectory(file)) {
-      try (DirectoryStream<Path> inside = Files.newDirectoryStream(file)) {
-        for (Path each : inside) {
-          remove(each);
-        }
-      }
-    }
-    Files.deleteIfExists(file);
+    LocalFiles.delete(index().resolve(BOOT));
   }
 
   /** The boot marker of the index, or null if it cannot be read. */

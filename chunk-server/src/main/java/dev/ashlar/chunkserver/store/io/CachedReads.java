@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.io;
 
+import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.NonBlockingReads;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,7 +31,7 @@ final class CachedReads implements AutoCloseable {
   /** Returns null if the platform lacks such reads or the file cannot be opened. May block. */
   static @Nullable CachedReads open(Path file) {
     try {
-      int descriptor = LinuxFiles.openForCachedReads(file);
+      int descriptor = LinuxFiles.openDescriptor(file, Libc.O_RDONLY);
       return descriptor < 0 ? null : new CachedReads(descriptor);
     } catch (IOException e) {
       return null; // the blocking read path reports the error

@@ -82,11 +82,6 @@ public final class LinuxFiles {
     with(file, Libc.O_RDONLY, fd -> Libc.evictFromCache(fd, position, length));
   }
 
-  /** Opens a descriptor for {@link CachedReads}. Returns -1 if such reads are unsupported. */
-  static int openForCachedReads(Path file) throws IOException {
-    return openDescriptor(file, Libc.O_RDONLY);
-  }
-
   static void close(int descriptor) {
     try {
       Libc.close(descriptor);
@@ -156,7 +151,7 @@ public final class LinuxFiles {
   }
 
   /** Returns -1 on other systems than Linux. */
-  private static int openDescriptor(Path file, int mode) throws IOException {
+  static int openDescriptor(Path file, int mode) throws IOException {
     try {
       return Libc.open(file, mode, 0);
     } catch (Errno e) {
