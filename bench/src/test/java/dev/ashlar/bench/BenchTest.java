@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class BenchTest {
   @Test
   @Tag("extended")
+  @Tag("slow")
   void someCasesRun(@TempDir Path dir) throws Exception {
     measure(dir, "put", "meta");
   }

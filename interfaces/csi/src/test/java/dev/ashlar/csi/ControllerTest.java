@@ -438,6 +438,7 @@ class ControllerTest {
   }
 
   @Test
+  @Tag("slow")
   void aCloneThatWasInterruptedStartsOver() throws IOException {
     String source = csi.create("source", SHARED, MIB, "");
     long directory = fs.mkdirs(pathOf(source) + "/d", 0750).inode();

@@ -202,6 +202,7 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
   void ext4ServesThroughARestartGrowsAndIsRestored() throws IOException {
     restartGrowAndRestore("ext4");
   }

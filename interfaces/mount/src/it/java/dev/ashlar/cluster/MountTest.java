@@ -179,6 +179,7 @@ class MountTest {
   }
 
   @Test
+  @Tag("slow")
   void gitClonesAndChecks() {
     assertEquals(
         "",

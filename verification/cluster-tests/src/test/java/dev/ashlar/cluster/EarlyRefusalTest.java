@@ -303,6 +303,7 @@ class EarlyRefusalTest {
    * quota.
    */
   @Test
+  @Tag("slow")
   void randomRoundsThatExactlyFitPassTheEarlyCheck() throws IOException {
     try (PosixFileSystem posix = new PosixFileSystem(fs)) {
       RandomTree tree = new RandomTree(fs, posix, source, Seed.random());

@@ -180,6 +180,7 @@ class FileCommandsTest {
   }
 
   @Test
+  @Tag("slow")
   void overwriteWorkerAcceptsACorrectClusterAndDetectsAChange() throws IOException {
     try (OverwriteWorker worker = new OverwriteWorker(address, "/model", 1, new AtomicLong())) {
       for (int i = 0; i < Integer.getInteger("ashlar.steps", 500); i++) {

@@ -107,6 +107,7 @@ class LossTest {
 
   /** The replacement has the same address, gets the whole log, and counts towards the quorum. */
   @Test
+  @Tag("slow")
   void aMasterWhoseDirectoryIsGoneIsReplaced(@TempDir Path dir) throws IOException {
     String lost = cluster.leader();
     cluster.kill(lost);

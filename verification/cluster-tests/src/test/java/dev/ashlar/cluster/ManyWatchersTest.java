@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Measures the leader's work for many idle watchers while another client makes changes. */
-@Tag("extended")
+@Tag("slow")
 class ManyWatchersTest {
   private static final int CLIENTS = Seed.rounds(125);
   private static final int CHANGES = Seed.rounds(250);
@@ -152,7 +152,6 @@ class ManyWatchersTest {
   }
 
   @Test
-  @Tag("slow")
   void watchersOfTheWholeTreeGetEveryChange() throws Exception {
     assertEquals(
         List.of(CHANGES + 1),

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * Checks that concurrent operations on a few names are linearizable while leaders are killed and
  * paused (P4 in CONSISTENCY.md). Files are identified by their mode bits.
  */
-@Tag("extended")
+@Tag("slow")
 class MetadataHistoryTest {
   private static final int CLIENTS = 4;
   private static final int DIRECTORIES = 3 * Integer.getInteger("ashlar.rounds", 1);

@@ -365,6 +365,7 @@ class PosixFilesTest {
   }
 
   @Test
+  @Tag("slow")
   void lockAloneKeepsACounterConsistent() throws Exception {
     put("counter", "0");
     AtomicLong lastToken = new AtomicLong();

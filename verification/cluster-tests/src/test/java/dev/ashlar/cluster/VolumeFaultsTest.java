@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Real NBD clients and ext4 on volumes while gateways, chunk servers and masters die. */
-@Tag("extended")
+@Tag("slow")
 class VolumeFaultsTest {
   private static LocalCluster cluster;
   private VolumeRig rig;
@@ -70,7 +70,6 @@ class VolumeFaultsTest {
 
   /** With so many writers, groups are uploaded while others commit, also into new segments. */
   @Test
-  @Tag("slow")
   void streamOfLargeWritesReadsBack() throws IOException {
     rig.volume("create stream 96m");
     rig.gateway("a");
@@ -82,7 +81,6 @@ class VolumeFaultsTest {
   }
 
   @Test
-  @Tag("slow")
   void aPausedGatewayIsFencedOnlyFromVolumesThatWereTakenOver() throws IOException {
     rig.volume("create taken 16m");
     rig.volume("create kept 16m");
@@ -112,7 +110,6 @@ class VolumeFaultsTest {
   }
 
   @Test
-  @Tag("slow")
   void ext4KeepsSyncedFilesWhenTheGatewayAndTwoServersAreKilled() throws IOException {
     VolumeRig.require(
         "root, FUSE, loop devices and e2fsprogs",

@@ -303,6 +303,7 @@ class VolumeHandoverTest {
   }
 
   @Test
+  @Tag("slow")
   void largeWritesWhoseCommitsOverlapSurviveAKill() throws IOException {
     rig.volume("create large 96m");
     VolumeRig.Job gateway = rig.gateway("a");

@@ -70,6 +70,7 @@ class VolumeImportTest {
   }
 
   @Test
+  @Tag("slow")
   void compressedImagesAndStreamsAreUnpacked() throws IOException {
     for (String program : List.of("gzip", "xz", "lzma", "zstd", "bzip2", "lz4")) {
       rig.sh(program + " -1 < raw > image");

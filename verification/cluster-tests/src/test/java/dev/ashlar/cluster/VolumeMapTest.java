@@ -109,6 +109,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void aKilledMappingFailsLoudlyAndKeepsAcknowledgedWrites() {
     rig.volume("create killed 8m");
     String device = map("killed");

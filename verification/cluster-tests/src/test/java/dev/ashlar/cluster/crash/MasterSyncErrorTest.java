@@ -123,6 +123,7 @@ final class MasterSyncErrorTest {
 
   /** The promises are in a separate small file, which is synced periodically. */
   @Test
+  @Tag("slow")
   void aMasterThatCannotSyncItsPromisesStops() throws Exception {
     Optional<String> unavailable = FaultFs.unavailableReason();
     assumeTrue(unavailable.isEmpty(), () -> "skipped: " + unavailable.orElse(""));
