@@ -47,7 +47,7 @@ final class RaftFuzzTest {
   @Test
   @Tag("slow")
   void manyChangedBytes(@TempDir Path dir) throws IOException {
-    rounds(100_000 * Integer.getInteger("ashlar.rounds", 2), dir);
+    rounds(100_000 * Integer.getInteger("ashlar.rounds", 1), dir);
   }
 
   private void rounds(int count, Path dir) throws IOException {

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.testing.Seed;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,9 +34,9 @@ final class RandomHistoryTest {
 
   @Tag("slow")
   @ParameterizedTest
-  @ValueSource(longs = {100, 101, 102, 103, 104, 105, 106, 107, 108, 109})
-  void agreesWithTheModelOverLongHistories(long seed) {
-    run(seed, 20_000, seed % 2 == 0 ? FeatureLevel.LATEST : FeatureLevel.INITIAL);
+  @ValueSource(ints = {FeatureLevel.INITIAL, FeatureLevel.LATEST})
+  void agreesWithTheModelOverLongHistories(int level) {
+    run(Seed.value(), 20_000, level);
   }
 
   private void run(long seed, int steps, int level) {

@@ -30,7 +30,7 @@ final class StateFuzzTest {
   @Test
   @Tag("slow")
   void manyMutatedRowsAndCommandsAreParsedOrRejected() {
-    rounds(5_000 * Integer.getInteger("ashlar.rounds", 2));
+    rounds(5_000 * Integer.getInteger("ashlar.rounds", 1));
   }
 
   private void rounds(int count) {

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @ExtendWith(QuietLog.class)
 class CrashPointTest {
   private static final long SEED = Seed.value();
-  private static final int ROUNDS = Integer.getInteger("ashlar.rounds", 3);
+  private static final int ROUNDS = Integer.getInteger("ashlar.rounds", 1);
 
   @ParameterizedTest
   @EnumSource

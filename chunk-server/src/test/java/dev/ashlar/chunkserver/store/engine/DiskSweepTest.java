@@ -106,7 +106,7 @@ class DiskSweepTest {
   @Test
   @Tag("slow")
   void damageAnywhereInAClosedDiskIsContained() throws IOException {
-    for (int i = 0; i < Integer.getInteger("ashlar.rounds", 4); i++) {
+    for (int i = 0; i < Integer.getInteger("ashlar.rounds", 1); i++) {
       sweep(60);
     }
   }

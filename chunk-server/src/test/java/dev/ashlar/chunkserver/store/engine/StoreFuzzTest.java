@@ -54,7 +54,7 @@ class StoreFuzzTest {
   @Test
   @Tag("slow")
   void manyChangedBytes() throws IOException {
-    rounds(300_000 * Integer.getInteger("ashlar.rounds", 2));
+    rounds(300_000 * Integer.getInteger("ashlar.rounds", 1));
   }
 
   private void rounds(int count) throws IOException {

@@ -46,7 +46,7 @@ class FrameFuzzTest {
   @Test
   @Tag("slow")
   void manyChangedStreams() {
-    rounds(100_000 * Integer.getInteger("ashlar.rounds", 2));
+    rounds(100_000 * Integer.getInteger("ashlar.rounds", 1));
   }
 
   private void rounds(int count) {

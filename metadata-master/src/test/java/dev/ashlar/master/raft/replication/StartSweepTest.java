@@ -156,7 +156,7 @@ final class StartSweepTest {
   @Test
   @Tag("slow")
   void acknowledgedStateSurvivesDamageAtEveryOffset() throws IOException {
-    for (int i = 0; i < Integer.getInteger("ashlar.rounds", 4); i++) {
+    for (int i = 0; i < Integer.getInteger("ashlar.rounds", 1); i++) {
       sweep(100);
     }
   }

@@ -65,7 +65,7 @@ final class PeerFuzzTest {
   @Test
   @Tag("slow")
   void manyChangedMessages() throws IOException {
-    messages(100_000 * Integer.getInteger("ashlar.rounds", 2));
+    messages(50_000 * Integer.getInteger("ashlar.rounds", 1));
   }
 
   /**

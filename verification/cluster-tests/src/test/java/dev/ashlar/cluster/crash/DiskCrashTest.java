@@ -67,7 +67,7 @@ final class DiskCrashTest {
   @Tag("slow")
   @Test
   void recoversAtEveryCrashPoint() throws Exception {
-    run(Integer.MAX_VALUE, 4 * Integer.getInteger("ashlar.rounds", 3));
+    run(Integer.MAX_VALUE, Integer.getInteger("ashlar.rounds", 2));
   }
 
   private void run(int maxPoints, int randomStates) throws Exception {

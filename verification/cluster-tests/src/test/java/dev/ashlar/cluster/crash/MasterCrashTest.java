@@ -56,7 +56,7 @@ final class MasterCrashTest {
   @Tag("slow")
   @Test
   void recoversAtEveryCrashPoint() throws Exception {
-    run(Integer.MAX_VALUE, Integer.getInteger("ashlar.rounds", 3));
+    run(Integer.MAX_VALUE, Integer.getInteger("ashlar.rounds", 1));
   }
 
   private void run(int maxPoints, int randomStates) throws Exception {

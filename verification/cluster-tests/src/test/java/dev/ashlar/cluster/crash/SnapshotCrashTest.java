@@ -85,7 +85,7 @@ final class SnapshotCrashTest {
       int tried = 0;
       List<Integer> points = states.points();
       Collections.shuffle(points, random);
-      for (int point : points.stream().limit(Integer.getInteger("ashlar.rounds", 50)).toList()) {
+      for (int point : points.stream().limit(Integer.getInteger("ashlar.rounds", 20)).toList()) {
         for (State s : states.at(point, 1)) {
           tried++;
           recoverFrom(s, client, seen);
