@@ -22,9 +22,7 @@ import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.client.internal.session.HedgeBudget;
 import dev.ashlar.client.internal.session.KeepAlive;
 import dev.ashlar.client.internal.session.MasterClient;
-import dev.ashlar.client.internal.session.RpcTransport;
 import dev.ashlar.client.internal.session.ServerHealth;
-import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
@@ -55,6 +53,7 @@ import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import dev.ashlar.protocol.rpc.Role;
+import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.Credentials;
 import java.net.InetAddress;
@@ -92,7 +91,12 @@ public final class AshlarFileSystem implements AutoCloseable {
   private final RevocationFeed revocations;
   private final @Nullable Credentials credentials;
 
-  private AshlarFileSystem(ClientServices services, @Nullable Credentials credentials) {
+  /** Empty if the caller owns the network. */
+  private final List<RpcClient> connections;
+
+  private AshlarFileSystem(
+      ClientServices services, @Nullable Credentials credentials, List<RpcClient> connections) {
+    this.connections = connections;
     this.credentials = credentials;
     this.services = services;
     this.config = services.config();
@@ -124,13 +128,12 @@ public final class AshlarFileSystem implements AutoCloseable {
    */
   public static AshlarFileSystem connect(ClientConfig config, @Nullable Credentials credentials)
       throws AshlarException {
-    return connect(
-        config.withOwnerOf(credentials),
-        RealWorld.INSTANCE,
-        hostName(),
-        new RpcTransport("client-to-master", Role.MASTER, credentials),
-        new RpcTransport("client-to-chunk-server", Role.CHUNK_SERVER, credentials),
-        credentials);
+    RpcClient toMasters = new RpcClient("client-to-master", Role.MASTER, credentials);
+    RpcClient toServers = new RpcClient("client-to-chunk-server", Role.CHUNK_SERVER, credentials);
+    ClientServices services =
+        services(
+            config.withOwnerOf(credentials), RealWorld.INSTANCE, hostName(), toMasters, toServers);
+    return new AshlarFileSystem(services, credentials, List.of(toMasters, toServers));
   }
 
   /**
@@ -140,18 +143,12 @@ public final class AshlarFileSystem implements AutoCloseable {
   public static AshlarFileSystem connect(
       ClientConfig config, World world, RpcSender toMasters, RpcSender toServers)
       throws AshlarException {
-    return connect(
-        config, world, "client", new RpcTransport(toMasters), new RpcTransport(toServers), null);
+    return new AshlarFileSystem(
+        services(config, world, "client", toMasters, toServers), null, List.of());
   }
 
-  /** The client takes ownership of the transports. */
-  private static AshlarFileSystem connect(
-      ClientConfig config,
-      World world,
-      String host,
-      Transport toMasters,
-      Transport toServers,
-      @Nullable Credentials credentials)
+  private static ClientServices services(
+      ClientConfig config, World world, String host, RpcSender toMasters, RpcSender toServers)
       throws AshlarException {
     MasterClient masters =
         new MasterClient(
@@ -163,24 +160,22 @@ public final class AshlarFileSystem implements AutoCloseable {
             host,
             Compatibility.queries());
     ClusterLevel level = new ClusterLevel(masters);
-    return new AshlarFileSystem(
-        new ClientServices(
-            config.settings(),
-            world,
-            masters,
-            Compatibility.commits(masters, level),
-            toServers,
-            level,
-            new BufferPool(config.memoryBytes()),
-            new WriteBackMemory(config.memoryBytes()),
-            new MemoryBudget(config.memoryBytes()),
-            new CodeCache(),
-            new ServerHealth(world::nanoTime),
-            new ServerHealth(world::nanoTime),
-            new HedgeBudget(config.hedgeShare()),
-            new KeepAlive(world, masters, KEEP_ALIVE),
-            new Counters()),
-        credentials);
+    return new ClientServices(
+        config.settings(),
+        world,
+        masters,
+        Compatibility.commits(masters, level),
+        toServers,
+        level,
+        new BufferPool(config.memoryBytes()),
+        new WriteBackMemory(config.memoryBytes()),
+        new MemoryBudget(config.memoryBytes()),
+        new CodeCache(),
+        new ServerHealth(world::nanoTime),
+        new ServerHealth(world::nanoTime),
+        new HedgeBudget(config.hedgeShare()),
+        new KeepAlive(world, masters, KEEP_ALIVE),
+        new Counters());
   }
 
   /** The credentials of this client; null without TLS. */
@@ -760,7 +755,7 @@ public final class AshlarFileSystem implements AutoCloseable {
     revocations.close();
     services.keepAlive().close();
     masters.close();
-    services.blocks().close();
+    connections.forEach(RpcClient::close);
   }
 
   // Administration, kept for programs that were written against 0.3.0.

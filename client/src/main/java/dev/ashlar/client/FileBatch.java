@@ -4,7 +4,7 @@ import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.client.internal.batch.SmallFile;
 import dev.ashlar.client.internal.file.PutOptions;
 import dev.ashlar.client.internal.session.ClientSettings;
-import dev.ashlar.client.internal.session.Transport;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
@@ -108,7 +108,7 @@ public final class FileBatch {
       throws AshlarException {
     CompletableFuture<Optional<Attr>> outcome = packed.outcome();
     if (outcome.isCompletedExceptionally()) {
-      throw Transport.asAshlar(outcome.exceptionNow());
+      throw Failures.asAshlar(outcome.exceptionNow());
     }
     Optional<Attr> attr = outcome.getNow(Optional.empty());
     if (attr.isPresent()) {

@@ -2,7 +2,7 @@ package dev.ashlar.client.internal.batch;
 
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.ClientSettings;
-import dev.ashlar.client.internal.session.Transport;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -112,7 +112,7 @@ public final class SmallFileCommitter {
         }
       }
     } catch (ExecutionException e) {
-      throw Transport.asAshlar(e.getCause() == null ? e : e.getCause());
+      throw Failures.asAshlar(e);
     } finally {
       if (interrupted) {
         Thread.currentThread().interrupt();

@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.delegation;
 
 import dev.ashlar.client.internal.posix.SharedHandle;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
 import java.nio.ByteBuffer;
@@ -87,7 +88,7 @@ public final class MemoryHandle {
       if (content != null) {
         owner.queueContent(content);
       }
-      checkFailure();
+      Failures.rethrow(failure);
       return shared == null;
     }
   }
@@ -102,18 +103,11 @@ public final class MemoryHandle {
       if (isInMemory()) {
         owner.handOver(node);
       }
-      checkFailure();
+      Failures.rethrow(failure);
       if (shared == null) {
         shared = owner.openShared(inode(), writable);
       } // the delegation was revoked
       return Objects.requireNonNull(shared);
-    }
-  }
-
-  void checkFailure() throws AshlarException {
-    AshlarException cause = failure;
-    if (cause != null) {
-      throw new AshlarException(cause.code(), cause.getMessage(), cause);
     }
   }
 
@@ -125,7 +119,7 @@ public final class MemoryHandle {
     if (shared == null) {
       owner.close(this);
     }
-    checkFailure();
+    Failures.rethrow(failure);
     return shared;
   }
 }

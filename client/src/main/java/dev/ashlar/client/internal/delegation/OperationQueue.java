@@ -4,7 +4,7 @@ import dev.ashlar.client.internal.batch.PackWriter;
 import dev.ashlar.client.internal.batch.SmallFile;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Detached;
-import dev.ashlar.client.internal.session.Transport;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -263,7 +263,7 @@ final class OperationQueue {
         }
       }
     } catch (AshlarException | InterruptedException | RuntimeException | VirtualMachineError e) {
-      fail(Transport.asAshlar(e));
+      fail(Failures.asAshlar(e));
     }
   }
 
@@ -299,7 +299,7 @@ final class OperationQueue {
     int count = (int) batch.stream().takeWhile(SmallFile::isCommitted).count();
     remove(count);
     if (count < batch.size() && batch.get(count).outcome().isCompletedExceptionally()) {
-      throw Transport.asAshlar(batch.get(count).outcome().exceptionNow());
+      throw Failures.asAshlar(batch.get(count).outcome().exceptionNow());
     }
     if (count == 0) {
       Waits.sleep(services.world(), RETRY_MS);

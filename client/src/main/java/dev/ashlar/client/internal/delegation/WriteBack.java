@@ -6,6 +6,7 @@ import dev.ashlar.client.internal.posix.SharedHandle;
 import dev.ashlar.client.internal.posix.UnreportedLosses;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
@@ -312,9 +313,7 @@ public final class WriteBack {
   private @Nullable Node apply(Command command) throws AshlarException {
     AshlarException loss = lossForChange;
     lossForChange = null;
-    if (loss != null) {
-      throw new AshlarException(loss.code(), loss.getMessage(), loss);
-    }
+    Failures.rethrow(loss);
     Delegation d = delegation;
     if (d == null || d.isEmpty()) {
       return null;

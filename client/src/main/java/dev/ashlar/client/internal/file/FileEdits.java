@@ -5,8 +5,8 @@ import dev.ashlar.client.internal.read.Ranges;
 import dev.ashlar.client.internal.read.ReadableFile;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.CodeCache;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.client.internal.session.Lease;
-import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -334,7 +334,7 @@ final class FileEdits {
     Throwable cause = failure;
     if (cause != null) {
       throw new AshlarException(
-          Transport.asAshlar(cause).code(),
+          Failures.asAshlar(cause).code(),
           "An earlier change to "
               + name
               + " has an unknown outcome ("

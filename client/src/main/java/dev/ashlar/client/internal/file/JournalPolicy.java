@@ -1,20 +1,17 @@
 package dev.ashlar.client.internal.file;
 
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.client.internal.session.Mutex;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.World;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Tracks which changes of a {@link MutableFile} are durable only in its journal, and has them
  * committed when the journal grows old. Changing calls need the file's commit lock.
  */
 final class JournalPolicy {
-  private static final Logger LOG = LoggerFactory.getLogger(JournalPolicy.class);
-
   private final World world;
   private final String name;
   private final JournalWriter journal;
@@ -61,7 +58,9 @@ final class JournalPolicy {
     journaledSequence = sequence;
     journaledModifiedNs = entry.modifiedNs();
     if (!commitScheduled) {
-      world.startLight("ashlar-client-journal", this::commitWhenOld);
+      String failure = "The journal of " + name + " is left to the leader";
+      world.startLight(
+          "ashlar-client-journal", () -> Failures.tolerate(this::commitWhenOld, failure));
       commitScheduled = true;
     }
     return true;
@@ -71,20 +70,16 @@ final class JournalPolicy {
    * Commits the journal of an idle writer. If that is not possible, the next fsync or the leader
    * ends it.
    */
-  private void commitWhenOld() {
-    try {
-      for (long waitMs = JournalWriter.MAX_AGE.toMillis(); waitMs > 0; ) {
-        Waits.sleep(world, waitMs);
-        try (var _ = commitLock.lock()) {
-          waitMs = journal.isActive() ? journal.remainingMs() : 0;
-          commitScheduled = waitMs > 0;
-          if (journal.isActive() && waitMs <= 0) {
-            commit.run(journaledModifiedNs);
-          }
+  private void commitWhenOld() throws AshlarException {
+    for (long waitMs = JournalWriter.MAX_AGE.toMillis(); waitMs > 0; ) {
+      Waits.sleep(world, waitMs);
+      try (var _ = commitLock.lock()) {
+        waitMs = journal.isActive() ? journal.remainingMs() : 0;
+        commitScheduled = waitMs > 0;
+        if (journal.isActive() && waitMs <= 0) {
+          commit.run(journaledModifiedNs);
         }
       }
-    } catch (AshlarException e) {
-      LOG.debug("The journal of {} is left to the leader: {}", name, e.getMessage());
     }
   }
 }

@@ -11,6 +11,7 @@ import dev.ashlar.client.internal.read.ExtentSource;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.Detached;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.client.internal.stripe.ChunkAllocator;
@@ -38,8 +39,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Uploads the pending changes of a leased file, commits them, and tracks the committed version.
@@ -50,8 +49,6 @@ import org.slf4j.LoggerFactory;
  * conflict then proves that the first attempt succeeded.
  */
 final class Publisher implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(Publisher.class);
-
   private static final int MAX_REWRITES = 3;
 
   /** An early upload holds shared memory, so it waits only this long for the rest of its buffer. */
@@ -145,14 +142,9 @@ final class Publisher implements AutoCloseable {
   }
 
   private void startUpload(PendingChanges.Flush flush, long length, ChunkUpload.Source source) {
+    String failure = "Write-back of " + name + " failed and will be retried";
     new WorkerThread(services.world(), "ashlar-client-upload")
-        .start(() -> {
-          try {
-            var _ = tryUpload(flush, length, source);
-          } catch (AshlarException e) {
-            LOG.debug("Write-back of {} failed and will be retried: {}", name, e.getMessage());
-          }
-        });
+        .start(() -> Failures.tolerate(() -> tryUpload(flush, length, source), failure));
   }
 
   /** Returns once the flush is durable or no longer needed. */

@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.posix;
 
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -201,10 +202,8 @@ public final class HoldRegistry {
 
   private void backOff(AshlarException e) {
     LOG.debug("A background request for open files failed, will retry: {}", e.getMessage());
-    try {
-      Waits.sleep(services.world(), RETRY_MS);
-    } catch (AshlarException interrupted) {
-      LOG.debug("The pause before the retry was interrupted");
-    }
+    Failures.tolerate(
+        () -> Waits.sleep(services.world(), RETRY_MS),
+        "The pause before the retry was interrupted");
   }
 }

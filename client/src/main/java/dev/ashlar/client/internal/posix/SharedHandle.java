@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.posix;
 
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.protocol.AshlarException;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +37,7 @@ public final class SharedHandle {
   }
 
   void check() throws AshlarException {
-    rethrow(failure);
+    Failures.rethrow(failure);
   }
 
   void noteLoss(AshlarException cause) {
@@ -45,12 +46,6 @@ public final class SharedHandle {
 
   /** Throws a noted loss. With {@code once}, it is then forgotten. */
   void reportLoss(boolean once) throws AshlarException {
-    rethrow(once ? loss.getAndSet(null) : loss.get());
-  }
-
-  private static void rethrow(@Nullable AshlarException cause) throws AshlarException {
-    if (cause != null) {
-      throw new AshlarException(cause.code(), cause.getMessage(), cause);
-    }
+    Failures.rethrow(once ? loss.getAndSet(null) : loss.get());
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.posix;
 
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.protocol.AshlarException;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
@@ -26,9 +27,6 @@ public final class UnreportedLosses {
 
   /** Throws the loss of a file, once. */
   public synchronized void report(long inode) throws AshlarException {
-    AshlarException cause = losses.remove(inode);
-    if (cause != null) {
-      throw new AshlarException(cause.code(), cause.getMessage(), cause);
-    }
+    Failures.rethrow(losses.remove(inode));
   }
 }

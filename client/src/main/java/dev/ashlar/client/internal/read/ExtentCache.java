@@ -1,18 +1,16 @@
 package dev.ashlar.client.internal.read;
 
 import dev.ashlar.client.internal.buffer.RangeMap;
+import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A bounded cache of one file's extent map. Holes are entries too, so a missing entry never reads
  * as zeros. Thread-safe; no lock is held while a page is fetched.
  */
 public final class ExtentCache implements ExtentSource {
-  private static final Logger LOG = LoggerFactory.getLogger(ExtentCache.class);
   private static final int MAX_EXTENTS = 32_768;
   private static final long REFRESH_INTERVAL_NS = 1_000_000_000L;
 
@@ -56,7 +54,9 @@ public final class ExtentCache implements ExtentSource {
       if (offset >= prefetchFrom && offset < lastPageEnd) {
         prefetchFrom = Long.MAX_VALUE;
         long next = lastPageEnd;
-        world.startLight("ashlar-client-extents", () -> prefetch(next));
+        world.startLight(
+            "ashlar-client-extents",
+            () -> Failures.tolerate(() -> fetch(next), "Could not fetch extents ahead"));
       }
     }
     return cached != null ? cached : fetch(offset).getFirst();
@@ -83,14 +83,6 @@ public final class ExtentCache implements ExtentSource {
     ExtentPage page = fetcher.fetch(offset, nextPageSize(offset));
     add(page);
     return page.extents();
-  }
-
-  private void prefetch(long offset) {
-    try {
-      var _ = fetch(offset);
-    } catch (AshlarException e) {
-      LOG.debug("Could not fetch extents ahead: {}", e.getMessage());
-    }
   }
 
   /** Pages grow while the file is read in order. */
@@ -153,9 +145,7 @@ public final class ExtentCache implements ExtentSource {
 
   private void refreshInBackground(long offset) {
     try {
-      var _ = refresh(offset);
-    } catch (AshlarException e) {
-      LOG.debug("Could not refresh block locations: {}", e.getMessage());
+      Failures.tolerate(() -> refresh(offset), "Could not refresh block locations");
     } finally {
       synchronized (this) {
         refreshing = false;

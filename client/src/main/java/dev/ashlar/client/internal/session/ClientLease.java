@@ -236,12 +236,9 @@ public final class ClientLease implements AutoCloseable {
     World world = services.world();
     Calls.Action<AshlarException> end =
         () -> services.masters().run(new PosixCommand.CloseClientLease(last));
-    try {
-      var _ =
-          Detached.await(
-              world, Detached.start(world, "ashlar-client-close", end), CLOSE_WAIT, "Closing");
-    } catch (AshlarException e) {
-      LOG.debug("The client lease is left to expire: {}", e.getMessage());
-    }
+    CompletableFuture<Boolean> ended = Detached.start(world, "ashlar-client-close", end);
+    Failures.tolerate(
+        () -> Detached.await(world, ended, CLOSE_WAIT, "Closing"),
+        "The client lease is left to expire");
   }
 }

@@ -4,6 +4,7 @@ import dev.ashlar.client.internal.buffer.BufferPool;
 import dev.ashlar.client.internal.buffer.MemoryBudget;
 import dev.ashlar.client.internal.buffer.WriteBackMemory;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.rpc.RpcSender;
 
 /**
  * The state that all transfers of one client share.
@@ -20,7 +21,7 @@ public record ClientServices(
     World world,
     MasterClient masters,
     CommitSender commits,
-    Transport blocks,
+    RpcSender blocks,
     ClusterLevel level,
     BufferPool pool,
     WriteBackMemory writeBack,

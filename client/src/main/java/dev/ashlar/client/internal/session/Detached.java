@@ -5,7 +5,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import java.time.Duration;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -39,7 +38,7 @@ public final class Detached {
     try {
       return awaitInSteps(world, result, limit.toNanos());
     } catch (ExecutionException e) {
-      AshlarException cause = Transport.asAshlar(Objects.requireNonNullElse(e.getCause(), e));
+      AshlarException cause = Failures.asAshlar(e);
       throw new AshlarException(cause.code(), cause.getMessage(), e);
     } catch (TimeoutException e) {
       throw new AshlarException(

@@ -9,13 +9,9 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** The right to change one file, renewed until it is closed. Thread-safe. */
 public final class Lease implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(Lease.class);
-
   private final ClientServices services;
   private final long inode;
   private final long epoch;
@@ -106,10 +102,6 @@ public final class Lease implements AutoCloseable {
   /** Like {@link #release}, but leaves the lease to expire if that fails. */
   @Override
   public void close() {
-    try {
-      release();
-    } catch (AshlarException e) {
-      LOG.debug("Could not release the lease on file {}: {}", inode, e.getMessage());
-    }
+    Failures.tolerate(this::release, "Could not release the lease on file " + inode);
   }
 }

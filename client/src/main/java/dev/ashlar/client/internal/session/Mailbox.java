@@ -43,7 +43,7 @@ public final class Mailbox<K> implements AutoCloseable {
                 new Answer<>(
                     request,
                     reply,
-                    error == null ? null : Transport.asAshlar(error),
+                    error == null ? null : Failures.asAshlar(error),
                     world.nanoTime() - startNs)));
   }
 

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.rpc.FailoverWatch;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.TlsFailure;
 import java.time.Duration;
 import java.util.HashSet;
@@ -44,7 +45,7 @@ public final class MasterClient implements AutoCloseable {
   private static final Duration PAUSE_MARGIN = Duration.ofSeconds(5);
 
   private final World world;
-  private final Transport transport;
+  private final RpcSender transport;
   private final LeaderFinder finder;
   private final FailoverWatch failover;
   private final OutageTracker outages;
@@ -73,12 +74,9 @@ public final class MasterClient implements AutoCloseable {
   /** A session that is open at the masters. */
   private record Session(long client, SeqWindow window) {}
 
-  /**
-   * @param transport closed by this client
-   */
   public MasterClient(
       World world,
-      Transport transport,
+      RpcSender transport,
       LeaderFinder finder,
       Duration deadline,
       Duration tryTimeout,
@@ -288,7 +286,7 @@ public final class MasterClient implements AutoCloseable {
       return world.await(outcome, 2 * deadline.toNanos());
     } catch (ExecutionException e) {
       throw e.getCause() instanceof AshlarException a
-          ? new AshlarException(a.code(), String.valueOf(a.getMessage()), a)
+          ? new AshlarException(a.code(), a.getMessage(), a)
           : new AshlarException(ErrorCode.INTERNAL, "Opening a session failed: " + e, e);
     } catch (TimeoutException e) {
       throw new AshlarException(
@@ -342,7 +340,6 @@ public final class MasterClient implements AutoCloseable {
         // The session and its leases expire.
       }
     }
-    transport.close();
   }
 
   /**

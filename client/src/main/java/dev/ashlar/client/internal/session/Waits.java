@@ -36,7 +36,7 @@ public final class Waits {
     } catch (InterruptedException e) {
       throw interrupted(e);
     } catch (ExecutionException e) {
-      throw Transport.asAshlar(e.getCause() == null ? e : e.getCause());
+      throw Failures.asAshlar(e);
     }
   }
 

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.client.internal.session.ClusterLevel;
 import dev.ashlar.client.internal.session.MasterClient;
-import dev.ashlar.client.internal.session.Transport;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -15,6 +14,7 @@ import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.protocol.rpc.RpcSender;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.time.Duration;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 class OldCommitsTest {
   /** Masters that only tell their feature level. */
-  private static final class Masters implements Transport {
+  private static final class Masters implements RpcSender {
     int level = FeatureLevel.FILE_COMMITS - 1;
     int queries;
 
@@ -35,9 +35,6 @@ class OldCommitsTest {
       var features = new FeatureReply.Features(level, FeatureLevel.LATEST, false, 0);
       return CompletableFuture.completedFuture(new RpcReply(features, Unpooled.EMPTY_BUFFER));
     }
-
-    @Override
-    public void close() {}
   }
 
   @Test

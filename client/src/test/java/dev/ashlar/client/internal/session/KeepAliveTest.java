@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.protocol.rpc.RpcSender;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.time.Duration;
@@ -34,7 +35,7 @@ import org.junit.jupiter.api.Test;
 
 class KeepAliveTest {
   /** Fake masters that never expire a lease. The first request throws an OutOfMemoryError. */
-  private static final class Masters implements Transport {
+  private static final class Masters implements RpcSender {
     final AtomicInteger requests = new AtomicInteger();
     final AtomicInteger versions = new AtomicInteger();
     volatile MasterRequest.@Nullable KeepAlive renewed;
@@ -60,9 +61,6 @@ class KeepAliveTest {
       return CompletableFuture.completedFuture(
           new RpcReply(new MasterReply.Alive(new long[0]), Unpooled.EMPTY_BUFFER));
     }
-
-    @Override
-    public void close() {}
   }
 
   private static MasterClient client(Masters masters) {
