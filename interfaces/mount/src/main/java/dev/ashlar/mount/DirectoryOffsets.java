@@ -1,10 +1,10 @@
 package dev.ashlar.mount;
 
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.internal.BoundedMap;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +20,7 @@ final class DirectoryOffsets {
 
   private static final int MAX_NAMES = 65_536;
 
-  private final SequencedMap<Long, String> recent = new LinkedHashMap<>();
+  private final SequencedMap<Long, String> recent = new BoundedMap<>(MAX_NAMES);
 
   static long of(long directory, String name) {
     try {
@@ -38,9 +38,6 @@ final class DirectoryOffsets {
     long offset = of(directory, name);
     synchronized (recent) {
       recent.putLast(offset, name);
-      if (recent.size() > MAX_NAMES) {
-        recent.pollFirstEntry();
-      }
     }
     return offset;
   }

@@ -2,6 +2,7 @@ package dev.ashlar.mount;
 
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.linux.Errno;
+import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.message.Attr;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -22,7 +23,7 @@ final class HandleTable {
 
   private final Map<Long, Handle> handles = new HashMap<>();
   private final Map<Long, Integer> countByInode = new HashMap<>();
-  private final LinkedHashMap<Long, Long> cachedVersions = new LinkedHashMap<>();
+  private final LinkedHashMap<Long, Long> cachedVersions = new BoundedMap<>(REMEMBERED_VERSIONS);
   private long lastId;
 
   /**
@@ -97,9 +98,6 @@ final class HandleTable {
   /** Records that no cached page is older than this version. */
   synchronized void markCached(long inode, long version) {
     cachedVersions.putLast(inode, version);
-    if (cachedVersions.size() > REMEMBERED_VERSIONS) {
-      cachedVersions.pollFirstEntry();
-    }
   }
 
   synchronized boolean isCached(Attr attr) {

@@ -2,10 +2,10 @@ package dev.ashlar.mount;
 
 import dev.ashlar.linux.Errno;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
@@ -21,8 +21,8 @@ final class LastAttributes {
   private record Open(@Nullable Attr attr, int count) {}
 
   // Special files have their own table, so that a walk of a large tree does not displace them.
-  private final SequencedMap<Long, Attr> ordinary = new LinkedHashMap<>();
-  private final SequencedMap<Long, Attr> special = new LinkedHashMap<>();
+  private final SequencedMap<Long, Attr> ordinary = new BoundedMap<>(MAX_INODES);
+  private final SequencedMap<Long, Attr> special = new BoundedMap<>(MAX_INODES);
   private final Map<Long, Open> openDirectories = new HashMap<>();
 
   /** The top of the mount, which is never displaced. */
@@ -31,9 +31,6 @@ final class LastAttributes {
   synchronized void put(Attr attr) {
     SequencedMap<Long, Attr> table = NodeType.of(attr).isSpecial() ? special : ordinary;
     table.putLast(attr.inode(), attr);
-    if (table.size() > MAX_INODES) {
-      table.pollFirstEntry();
-    }
     openDirectories.computeIfPresent(attr.inode(), (_, open) -> new Open(attr, open.count));
   }
 

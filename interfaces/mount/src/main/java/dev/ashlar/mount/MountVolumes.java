@@ -5,8 +5,8 @@ import dev.ashlar.linux.Errno;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.message.Attr;
-import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,7 +25,7 @@ final class MountVolumes {
   private record Entry(long parent, String name) {}
 
   private final VolumeGuard guard;
-  private final SequencedMap<Long, Entry> entries = new LinkedHashMap<>();
+  private final SequencedMap<Long, Entry> entries = new BoundedMap<>(MAX_ENTRIES);
 
   MountVolumes(VolumeGuard guard) {
     this.guard = guard;
@@ -37,9 +37,6 @@ final class MountVolumes {
     if (!attr.isDirectory() && guard.isVolumeDirectory(parent)) {
       synchronized (entries) {
         entries.putLast(attr.inode(), new Entry(parent, name));
-        if (entries.size() > MAX_ENTRIES) {
-          entries.pollFirstEntry();
-        }
       }
     }
     return attr;

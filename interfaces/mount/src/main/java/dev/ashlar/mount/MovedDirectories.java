@@ -1,6 +1,7 @@
 package dev.ashlar.mount;
 
 import dev.ashlar.mount.fuse.NodeInfo;
+import dev.ashlar.protocol.internal.BoundedMap;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -43,7 +44,7 @@ final class MovedDirectories {
   private final Map<Entry, Long> directories = new HashMap<>();
 
   /** The replies for moved directories that the kernel has not used yet, with their times. */
-  private final SequencedMap<Reply, Long> pending = new LinkedHashMap<>();
+  private final SequencedMap<Reply, Long> pending = new BoundedMap<>(MAX_PENDING);
 
   /** The inodes of the temporary ids that the kernel has not forgotten. */
   private final Map<Long, Long> temporary = new ConcurrentHashMap<>();
@@ -77,9 +78,6 @@ final class MovedDirectories {
     drop(reply -> reply.thread == thread && reply.inode == inode);
     if (!follows) {
       pending.put(new Reply(thread, entry, inode, retried), System.nanoTime());
-      if (pending.size() > MAX_PENDING) {
-        pending.pollFirstEntry();
-      }
     }
     long node = inode;
     if (retried || follows) {

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -18,7 +19,6 @@ import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
 import dev.ashlar.protocol.message.ExtentRequest;
 import java.util.ArrayList;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -62,10 +62,10 @@ public final class Compaction {
    * The version of each file that was last merged. Merging one of two diverged clones fragments the
    * other, so without this they would take turns for ever.
    */
-  private final SequencedMap<Long, Long> mergedVersions = new LinkedHashMap<>();
+  private final SequencedMap<Long, Long> mergedVersions = new BoundedMap<>(MAX_REMEMBERED_FILES);
 
   /** Where to continue in files that took more than one round. */
-  private final SequencedMap<Long, Long> cursors = new LinkedHashMap<>();
+  private final SequencedMap<Long, Long> cursors = new BoundedMap<>(MAX_REMEMBERED_FILES);
 
   /** The policies that lacked disks in this round. */
   private final Set<String> unwritable = new HashSet<>();
@@ -208,7 +208,7 @@ public final class Compaction {
     }
     relocator.finish();
     if (!narrowOnly) {
-      finished.forEach(file -> remember(mergedVersions, file.inode(), file.version()));
+      finished.forEach(file -> mergedVersions.putLast(file.inode(), file.version()));
     }
     compacted += relocator.movedBytes() > 0 ? files.size() : 0;
   }
@@ -233,7 +233,7 @@ public final class Compaction {
                 : narrow.negate().and(hasOtherPolicy.or(extent -> extent.length() < large)));
     for (List<Extent> run = scanner.next(); !run.isEmpty(); run = scanner.next()) {
       if (!proceed.getAsBoolean() || relocator.movedBytes() >= MAX_BYTES_PER_FILE) {
-        remember(cursors, file.inode(), run.getFirst().offset());
+        cursors.putLast(file.inode(), run.getFirst().offset());
         return false;
       }
       if (run.stream().anyMatch(hasOtherPolicy)
@@ -242,13 +242,6 @@ public final class Compaction {
       }
     }
     return true;
-  }
-
-  private static void remember(SequencedMap<Long, Long> byInode, long inode, long value) {
-    byInode.putLast(inode, value);
-    if (byInode.size() > MAX_REMEMBERED_FILES) {
-      byInode.pollFirstEntry();
-    }
   }
 
   private void compactChunks(Chunks chunks, BooleanSupplier proceed) throws AshlarException {

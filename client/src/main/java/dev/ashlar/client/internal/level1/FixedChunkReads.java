@@ -4,6 +4,7 @@ import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -13,7 +14,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -35,7 +35,7 @@ final class FixedChunkReads implements MasterClient.Fallback {
   private record Opened(long sinceNs, Set<Long> packs) {}
 
   /** The most recently opened or renewed last. */
-  private final SequencedMap<ExtentRequest.Pin, Opened> opened = new LinkedHashMap<>();
+  private final SequencedMap<ExtentRequest.Pin, Opened> opened = new BoundedMap<>(MAX_REMEMBERED);
 
   @Override
   public Optional<MasterReply> answer(MasterClient masters, MasterRequest query)
@@ -110,9 +110,6 @@ final class FixedChunkReads implements MasterClient.Fallback {
       known.packs.add(slice.pack().inode());
     }
     opened.putLast(version, known);
-    if (opened.size() > MAX_REMEMBERED) {
-      opened.pollFirstEntry();
-    }
     return layout;
   }
 

@@ -5,6 +5,7 @@ import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ErrorReply;
@@ -13,7 +14,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.NodeReply;
 import dev.ashlar.protocol.message.NodeRequest;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.SequencedMap;
@@ -33,7 +33,7 @@ public final class NodeQueries {
   private record Known(NodeReply.Details details, long askedNs) {}
 
   private final ClientServices services;
-  private final SequencedMap<Long, Known> known = new LinkedHashMap<>();
+  private final SequencedMap<Long, Known> known = new BoundedMap<>(MAX_DETAILS);
 
   /** When this client last finished setting an extended attribute. Earlier answers may lack it. */
   private long xattrSetNs;
@@ -92,9 +92,6 @@ public final class NodeQueries {
 
   private synchronized void remember(Known fact) {
     known.putLast(fact.details.inode(), fact);
-    if (known.size() > MAX_DETAILS) {
-      known.pollFirstEntry();
-    }
   }
 
   private synchronized @Nullable Known find(long inode) {

@@ -9,6 +9,7 @@ import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +49,7 @@ public final class OpenFileTable {
   private final Map<Long, Used> files = new LinkedHashMap<>();
 
   /** The final attributes of closed files, for answers that their last commit overtook. */
-  private final LinkedHashMap<Long, Attr> recentlyClosed = new LinkedHashMap<>();
+  private final SequencedMap<Long, Attr> recentlyClosed = new BoundedMap<>(REMEMBERED_FILES);
 
   /** The files that may have a journal. */
   private final Set<SharedFile> journaling = new LinkedHashSet<>();
@@ -90,9 +92,6 @@ public final class OpenFileTable {
       Attr last = file.published().attr();
       if (last != null) {
         recentlyClosed.putLast(file.inode(), last);
-      }
-      if (recentlyClosed.size() > REMEMBERED_FILES) {
-        recentlyClosed.pollFirstEntry();
       }
     }
     file.dispose();

@@ -2,7 +2,7 @@ package dev.ashlar.client.internal.posix;
 
 import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.protocol.AshlarException;
-import java.util.LinkedHashMap;
+import dev.ashlar.protocol.internal.BoundedMap;
 import java.util.SequencedMap;
 
 /**
@@ -12,13 +12,10 @@ import java.util.SequencedMap;
 public final class UnreportedLosses {
   private static final int MAX_FILES = 65_536;
 
-  private final SequencedMap<Long, AshlarException> losses = new LinkedHashMap<>();
+  private final SequencedMap<Long, AshlarException> losses = new BoundedMap<>(MAX_FILES);
 
   public synchronized void add(long inode, AshlarException cause) {
     losses.putLast(inode, cause);
-    if (losses.size() > MAX_FILES) {
-      losses.pollFirstEntry();
-    }
   }
 
   synchronized void reported(long inode) {
