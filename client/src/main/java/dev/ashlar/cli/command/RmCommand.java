@@ -209,17 +209,10 @@ public final class RmCommand extends FileCommand {
 
     /** An entry that another client has already removed is not an error. */
     private void remove(long parent, String name, boolean directory) throws IOException {
-      try {
-        if (directory) {
-          files.rmdir(parent, name);
-        } else {
-          files.unlink(parent, name);
-        }
+      Calls.Action<AshlarException> removal =
+          directory ? () -> files.rmdir(parent, name) : () -> files.unlink(parent, name);
+      if (Calls.unlessMissing(parent, removal)) {
         progress.file();
-      } catch (AshlarException e) {
-        if (!e.isMissing(parent)) {
-          throw e;
-        }
       }
     }
   }

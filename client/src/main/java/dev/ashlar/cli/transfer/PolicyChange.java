@@ -5,6 +5,7 @@ import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import java.io.IOException;
@@ -67,12 +68,15 @@ public final class PolicyChange {
       progress.expect(1, attr.size());
       if (!attr.policy().equals(policy)) {
         tasks.start(
-            node.path(), () -> unlessRemoved(attr, () -> files.setPolicy(attr.inode(), policy)));
+            node.path(),
+            () -> Calls.unlessMissing(attr.inode(), () -> files.setPolicy(attr.inode(), policy)));
       }
     } else if (attr.isDirectory() && !attr.policy().isEmpty() && !attr.policy().equals(policy)) {
       tasks.start(
           node.path(),
-          () -> unlessRemoved(attr, () -> files.setDirectoryPolicy(attr.inode(), policy)));
+          () ->
+              Calls.unlessMissing(
+                  attr.inode(), () -> files.setDirectoryPolicy(attr.inode(), policy)));
     }
   }
 
@@ -123,16 +127,6 @@ public final class PolicyChange {
       }
     } finally {
       transfers.release();
-    }
-  }
-
-  private static void unlessRemoved(Attr file, Tasks.Task task) throws IOException {
-    try {
-      task.run();
-    } catch (AshlarException e) {
-      if (!e.isMissing(file.inode())) {
-        throw e;
-      }
     }
   }
 

@@ -159,18 +159,13 @@ final class Names {
       return true;
     }
     MasterReply.Resolved parent = find(to.getParent(), true);
-    if (parent == null) {
-      return false;
-    }
-    try {
-      move(from, parent.attr().inode(), to.getName(), false);
-      return true;
-    } catch (AshlarException e) {
-      return switch (e.code()) {
-        case NOT_FOUND, NOT_DIRECTORY, EXISTS, INVALID -> false;
-        default -> throw e;
-      };
-    }
+    return parent != null
+        && Calls.attempt(
+            () -> move(from, parent.attr().inode(), to.getName(), false),
+            ErrorCode.NOT_FOUND,
+            ErrorCode.NOT_DIRECTORY,
+            ErrorCode.EXISTS,
+            ErrorCode.INVALID);
   }
 
   /** Renames to exactly this path, and throws instead of returning false. */
@@ -241,12 +236,9 @@ final class Names {
       return;
     }
     String aside = CONCATENATED + UUID.randomUUID();
-    try {
-      fs.rename(found.parent(), found.name(), found.parent(), aside, true, false);
-    } catch (AshlarException e) {
-      if (!e.isMissing(found.parent())) {
-        throw e;
-      }
+    if (!Calls.unlessMissing(
+        found.parent(),
+        () -> fs.rename(found.parent(), found.name(), found.parent(), aside, true, false))) {
       return;
     }
 

@@ -198,13 +198,13 @@ public final class Compaction {
         new Relocator(services, CodeCache.policy(files.getFirst().policy()), useReserve, _ -> {});
     List<Attr> finished = new ArrayList<>();
     for (Attr file : files) {
-      try {
-        if (queue(file, relocator, proceed)) {
-          finished.add(file);
-        }
-      } catch (AshlarException e) {
-        Reencoder.ignoreIfDeleted(e, file.inode());
-      }
+      Calls.unlessMissing(
+          file.inode(),
+          () -> {
+            if (queue(file, relocator, proceed)) {
+              finished.add(file);
+            }
+          });
     }
     relocator.finish();
     if (!narrowOnly) {

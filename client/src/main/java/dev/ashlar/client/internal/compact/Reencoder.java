@@ -7,6 +7,7 @@ import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -64,13 +65,13 @@ public final class Reencoder {
     // All policies first: shared data then moves once and stays shared.
     List<Attr> files = new ArrayList<>();
     for (long inode : inodes) {
-      try {
-        Attr file = services.masters().getattr(inode);
-        boolean alreadySet = file.type() == FileType.FILE && file.policy().equals(policy);
-        files.add(alreadySet ? file : setPolicy(services, inode, policy));
-      } catch (AshlarException e) {
-        ignoreIfDeleted(e, inode);
-      }
+      Calls.unlessMissing(
+          inode,
+          () -> {
+            Attr file = services.masters().getattr(inode);
+            boolean alreadySet = file.type() == FileType.FILE && file.policy().equals(policy);
+            files.add(alreadySet ? file : setPolicy(services, inode, policy));
+          });
     }
     if (!files.isEmpty()) {
       new Reencoder(services, progress)
@@ -106,7 +107,7 @@ public final class Reencoder {
   private boolean pass(List<Long> inodes, Policy policy) throws AshlarException {
     Relocator relocator = new Relocator(services, policy, false, this::copied);
     for (long inode : inodes) {
-      queue(inode, relocator);
+      Calls.unlessMissing(inode, () -> queue(inode, relocator));
     }
     relocator.finish();
     if (relocator.movedBytes() > 0) {
@@ -124,15 +125,11 @@ public final class Reencoder {
             policy,
             0,
             extent -> !extent.chunk().policy().equals(policy));
-    try {
-      int stalls = relocator.stalls();
-      for (List<Extent> run = scanner.next();
-          !run.isEmpty() && relocator.stalls() == stalls;
-          run = scanner.next()) {
-        relocator.add(run);
-      }
-    } catch (AshlarException e) {
-      ignoreIfDeleted(e, inode);
+    int stalls = relocator.stalls();
+    for (List<Extent> run = scanner.next();
+        !run.isEmpty() && relocator.stalls() == stalls;
+        run = scanner.next()) {
+      relocator.add(run);
     }
   }
 
@@ -158,7 +155,9 @@ public final class Reencoder {
           bytes += file.usage().foreignBytes();
         }
       } catch (AshlarException e) {
-        ignoreIfDeleted(e, inode);
+        if (!e.isMissing(inode)) {
+          throw e;
+        }
       }
     }
     if (bytes < leftBytes) {
@@ -174,11 +173,5 @@ public final class Reencoder {
   private void copied(long bytes) {
     doneBytes = Math.min(totalBytes, doneBytes + bytes);
     progress.update(doneBytes, totalBytes);
-  }
-
-  static void ignoreIfDeleted(AshlarException e, long inode) throws AshlarException {
-    if (!e.isMissing(inode)) {
-      throw e;
-    }
   }
 }

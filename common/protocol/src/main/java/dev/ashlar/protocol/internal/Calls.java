@@ -49,6 +49,20 @@ public final class Calls {
     return orElse(asCall(action), false, expected);
   }
 
+  /** Returns false if the action failed because of {@link AshlarException#isMissing}. */
+  public static <E extends IOException> boolean unlessMissing(long inode, Action<E> action)
+      throws E {
+    try {
+      action.run();
+      return true;
+    } catch (IOException e) {
+      if (!(e instanceof AshlarException known && known.isMissing(inode))) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
   /** Returns a call that runs the action and returns true. */
   public static <E extends IOException> Call<Boolean, E> asCall(Action<E> action) {
     return () -> {
