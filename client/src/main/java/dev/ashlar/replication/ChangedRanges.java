@@ -1,10 +1,13 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.internal.read.Extent;
+import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,8 +15,6 @@ import org.jspecify.annotations.Nullable;
  * reading data. A concurrent relocation can only add ranges. Both versions must stay readable.
  */
 public final class ChangedRanges {
-  private static final int PAGE = 1_000;
-
   /** A range in which each file has either data or a hole. */
   public record Range(long offset, long length, boolean hadData, boolean hasData) {
     public long end() {
@@ -63,8 +64,7 @@ public final class ChangedRanges {
   private static final class Cursor {
     private final AshlarFileSystem fs;
     private final @Nullable Attr file;
-    private ExtentReply.@Nullable Extents page;
-    private int index;
+    private final Deque<Extent> page = new ArrayDeque<>();
     long end;
 
     /** 0 for a hole. */
@@ -83,26 +83,19 @@ public final class ChangedRanges {
         end = Long.MAX_VALUE;
         return;
       }
-      if (page == null || offset >= page.end()) {
-        page =
-            fs.extents(
-                new ExtentRequest.GetExtents(
-                    file.inode(), file.version(), offset, Long.MAX_VALUE, PAGE, 0));
-        index = 0;
+      while (!page.isEmpty() && page.getFirst().end() <= offset) {
+        page.remove();
       }
-      while (index < page.extents().size() && page.extents().get(index).end() <= offset) {
-        index++;
+      if (page.isEmpty()) {
+        ExtentRequest.GetExtents request =
+            new ExtentRequest.GetExtents(
+                file.inode(), file.version(), offset, Long.MAX_VALUE, ExtentPage.LARGE, 0);
+        page.addAll(ExtentPage.of(fs.extents(request), offset).extents());
       }
-      ExtentReply.Extent next = index < page.extents().size() ? page.extents().get(index) : null;
-      if (next != null && next.offset() <= offset) {
-        end = next.end();
-        chunk = page.chunks().get(next.chunk()).place().chunk();
-        shift = next.chunkOffset() - next.offset();
-      } else {
-        end = next == null ? page.end() : next.offset();
-        chunk = 0;
-        shift = 0;
-      }
+      Extent extent = page.getFirst();
+      end = extent.end();
+      chunk = extent.isHole() ? 0 : extent.chunk().id();
+      shift = extent.isHole() ? 0 : extent.chunkOffset() - extent.offset();
     }
   }
 }

@@ -151,11 +151,7 @@ public final class PackWriter implements AutoCloseable {
       StagingFile staged, List<SmallFile> files, @Nullable FixedChunks fixed)
       throws AshlarException {
     ChunkUpload.Source content =
-        writer -> {
-          for (SmallFile file : files) {
-            writer.write(file.content());
-          }
-        };
+        writer -> writer.write(files.stream().map(SmallFile::content).toList());
     long bytes = files.stream().mapToLong(SmallFile::bytes).sum();
     return fixed != null
         ? fixed.upload(staged, bytes, content)

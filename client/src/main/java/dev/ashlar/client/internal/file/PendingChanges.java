@@ -57,9 +57,7 @@ final class PendingChanges {
     /** Only for the thread that claimed the upload, and not while the buffer is open. */
     void writeTo(ContentWriter writer) throws AshlarException {
       for (WriteBuffer.Run run : buffer.runs().toList()) {
-        for (ByteBuffer view : buffer.views(run)) {
-          writer.write(view);
-        }
+        writer.write(buffer.views(run));
       }
     }
   }

@@ -174,9 +174,7 @@ final class Publisher implements AutoCloseable {
     long endNs = services.world().nanoTime() + MAX_GROWTH_NS;
     while (true) {
       PendingChanges.Appended next = pending.appended(flush, writer.size());
-      for (ByteBuffer view : next.views()) {
-        writer.write(view);
-      }
+      writer.write(next.views());
       if (next.changed() == null) {
         return;
       }
@@ -444,7 +442,9 @@ final class Publisher implements AutoCloseable {
                   0,
                   flush.length(),
                   flush.length())) {
-            writer.writeAll(stream);
+            while (stream.position() < flush.length()) {
+              writer.write(stream.next(Long.MAX_VALUE));
+            }
           }
         };
     pending.setStaged(

@@ -7,7 +7,6 @@ import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.read.StripedReader;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Lease;
-import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.client.internal.stripe.StagingFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -74,14 +73,9 @@ record PackCompaction(ClientServices services, Duration minAge) implements Compa
         }
       }
       if (!moves.isEmpty()) {
-        ChunkUpload.Source content =
-            writer -> {
-              for (ByteBuffer file : contents) {
-                writer.write(file);
-              }
-            };
         List<CommittedChunk> chunks =
-            new FixedChunkWrites(services).upload(target, end(moves), content);
+            new FixedChunkWrites(services)
+                .upload(target, end(moves), writer -> writer.write(contents));
         Lease lease = target.lease();
         Command commit =
             new Command.CommitPack(

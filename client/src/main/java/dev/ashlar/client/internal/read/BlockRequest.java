@@ -14,12 +14,12 @@ final class BlockRequest {
     FAILED
   }
 
-  private final RangeRead range;
-  private final int block;
-  private final BlockPlace place;
-  private final long from;
-  private final long to;
-  private final long sentAtNs;
+  final RangeRead range;
+  final int block;
+  final BlockPlace place;
+  final long from;
+  final long to;
+  final long sentAtNs;
   private State state = State.WAITING;
   private boolean late;
   private @Nullable ByteBuf bytes;
@@ -49,32 +49,8 @@ final class BlockRequest {
     return slot;
   }
 
-  RangeRead range() {
-    return range;
-  }
-
-  int block() {
-    return block;
-  }
-
-  BlockPlace place() {
-    return place;
-  }
-
-  long from() {
-    return from;
-  }
-
-  long to() {
-    return to;
-  }
-
   int length() {
     return (int) (to - from);
-  }
-
-  long sentAtNs() {
-    return sentAtNs;
   }
 
   State state() {
@@ -89,6 +65,10 @@ final class BlockRequest {
   /** Whether the read still counts on the reply. */
   boolean isAwaited() {
     return state == State.WAITING && !late;
+  }
+
+  boolean isReceived() {
+    return state == State.RECEIVED;
   }
 
   void markLate() {

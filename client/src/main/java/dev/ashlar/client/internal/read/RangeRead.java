@@ -70,7 +70,7 @@ final class RangeRead {
   }
 
   BlockKey key(BlockRequest request) {
-    return new BlockKey(place.chunk(), place.version(), request.block());
+    return new BlockKey(place.chunk(), place.version(), request.block);
   }
 
   /** The bytes that are received if no block fails: whole slices. */
@@ -151,11 +151,11 @@ final class RangeRead {
    * block, which cannot be compared.
    */
   boolean rootMatches(BlockRequest request, int[] crcs) {
-    long length = blockLength(request.block());
-    if (request.from() != 0 || request.to() != length || place.roots().length <= request.block()) {
+    long length = blockLength(request.block);
+    if (request.from != 0 || request.to != length || place.roots().length <= request.block) {
       return true;
     }
-    return Checksums.root(crcs, crcs.length, length) == place.roots()[request.block()];
+    return Checksums.root(crcs, crcs.length, length) == place.roots()[request.block];
   }
 
   boolean done() {
@@ -168,7 +168,7 @@ final class RangeRead {
 
   /** Advances the read after a request has changed state. Returns further requests to send. */
   List<BlockRequest> advance(long nowNs, Predicate<BlockPlace> avoided) {
-    if (done || allReceived()) {
+    if (done || !anyOutstanding(_ -> true)) {
       done = true;
       return List.of();
     }
@@ -190,25 +190,19 @@ final class RangeRead {
     return send;
   }
 
-  private boolean allReceived() {
+  /** Whether a needed block has not been received, and its request meets a condition. */
+  private boolean anyOutstanding(Predicate<BlockRequest> condition) {
     for (BlockRequest request : primary) {
-      if (request != null && request.state() != BlockRequest.State.RECEIVED) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  /** Whether a needed block has failed or is late. */
-  private boolean missing() {
-    for (BlockRequest request : primary) {
-      if (request != null
-          && request.state() != BlockRequest.State.RECEIVED
-          && !request.isAwaited()) {
+      if (request != null && !request.isReceived() && condition.test(request)) {
         return true;
       }
     }
     return false;
+  }
+
+  /** Whether a needed block has failed or is late. */
+  private boolean missing() {
+    return anyOutstanding(request -> !request.isAwaited());
   }
 
   /** Whether neither the requests in flight nor any further ones can complete the read. */
@@ -232,7 +226,7 @@ final class RangeRead {
   /** The request that covers the rows of block {@code i}, if any. */
   private @Nullable BlockRequest source(int i) {
     BlockRequest own = i < policy.k() ? primary[i] : null;
-    if (own != null && own.from() <= rowsFrom && own.to() >= Math.min(rowsTo, blockLength(i))) {
+    if (own != null && own.from <= rowsFrom && own.to >= Math.min(rowsTo, blockLength(i))) {
       boolean usable = own.state() != BlockRequest.State.FAILED || recovery[i] == null;
       return usable ? own : recovery[i];
     }
@@ -246,7 +240,7 @@ final class RangeRead {
 
   private boolean hasArrived(int i) {
     BlockRequest request = source(i);
-    return isZero(i) || (request != null && request.state() == BlockRequest.State.RECEIVED);
+    return isZero(i) || (request != null && request.isReceived());
   }
 
   private boolean isExpected(int i) {
@@ -279,7 +273,7 @@ final class RangeRead {
           continue;
         }
         BlockRequest own = source(i);
-        if (own == null || (own.state() == BlockRequest.State.FAILED && own.sentAtNs() == 0)) {
+        if (own == null || (own.state() == BlockRequest.State.FAILED && own.sentAtNs == 0)) {
           BlockRequest request =
               new BlockRequest(this, i, at, rowsFrom, Math.min(rowsTo, blockLength(i)), nowNs);
           recovery[i] = request;
@@ -301,14 +295,14 @@ final class RangeRead {
         BlockRequest request = source(i);
         if (isZero(i)) {
           present[i] = true;
-        } else if (request != null && request.state() == BlockRequest.State.RECEIVED) {
+        } else if (request != null && request.isReceived()) {
           present[i] = true;
           shards[i] = rows(request, rows, padded);
         }
       }
       for (int i = 0; i < policy.k(); i++) {
         BlockRequest request = primary[i];
-        if (request != null && request.state() != BlockRequest.State.RECEIVED && !present[i]) {
+        if (request != null && !request.isReceived() && !present[i]) {
           ByteBuf output = PayloadPool.buffer(rows).writerIndex(rows);
           decoded[i] = output;
           shards[i] = MemorySegment.ofBuffer(output.nioBuffer());
@@ -327,7 +321,7 @@ final class RangeRead {
   /** The rows of a received block, padded with zeros if the block ends before them. */
   private MemorySegment rows(BlockRequest request, int rows, List<ByteBuf> padded) {
     ByteBuf bytes = request.bytes();
-    int skip = (int) (rowsFrom - request.from());
+    int skip = (int) (rowsFrom - request.from);
     int available = Math.min(rows, bytes.readableBytes() - skip);
     if (available == rows) {
       return MemorySegment.ofBuffer(bytes.nioBuffer(bytes.readerIndex() + skip, rows));
@@ -354,14 +348,14 @@ final class RangeRead {
       return computed.nioBuffer((int) (offset - rowsFrom), length);
     }
     BlockRequest request = primary[block];
-    if (request != null && request.state() != BlockRequest.State.RECEIVED) {
+    if (request != null && !request.isReceived()) {
       request = recovery[block];
     }
     if (request == null) {
       throw new IllegalStateException("Block " + block + " is outside the range");
     }
     ByteBuf bytes = request.bytes();
-    return bytes.nioBuffer(bytes.readerIndex() + (int) (offset - request.from()), length);
+    return bytes.nioBuffer(bytes.readerIndex() + (int) (offset - request.from), length);
   }
 
   /** All requests made so far. */

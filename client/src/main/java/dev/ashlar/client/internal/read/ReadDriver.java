@@ -59,18 +59,18 @@ final class ReadDriver implements AutoCloseable {
   private void send(List<BlockRequest> requests) {
     for (BlockRequest request : requests) {
       services.hedges().credit();
-      services.stats().blockReads().increment();
+      services.stats().blockReads.increment();
       // Reads under a range token cannot be batched, because the server masks each reply.
       if (request.length() > ReadBlocks.MAX_BYTES
-          || request.range().place().token().rights() == BlockToken.READ_RANGES
-          || !services.readHealth().takesBatches(request.place().server())) {
+          || request.range.place().token().rights() == BlockToken.READ_RANGES
+          || !services.readHealth().takesBatches(request.place.server())) {
         sendTogether(List.of(request));
         continue;
       }
-      List<BlockRequest> batch = unsent.computeIfAbsent(request.place(), _ -> new ArrayList<>());
+      List<BlockRequest> batch = unsent.computeIfAbsent(request.place, _ -> new ArrayList<>());
       batch.add(request);
       if (batch.size() == ReadBlocks.MAX_READS) {
-        unsent.remove(request.place());
+        unsent.remove(request.place);
         sendTogether(batch);
       }
     }
@@ -92,16 +92,16 @@ final class ReadDriver implements AutoCloseable {
         requests,
         services
             .blocks()
-            .send(first.place().server(), message, null, services.config().blockTimeout()));
+            .send(first.place.server(), message, null, services.config().blockTimeout()));
   }
 
   private static ChunkRequest.ReadBlock message(BlockRequest request) {
-    RangeRead range = request.range();
+    RangeRead range = request.range;
     return new ChunkRequest.ReadBlock(
         range.key(request),
-        request.place().disk(),
+        request.place.disk(),
         range.place().token(),
-        request.from(),
+        request.from,
         request.length());
   }
 
@@ -125,14 +125,14 @@ final class ReadDriver implements AutoCloseable {
 
   private void finished(RangeRead range) {
     if (range.decodedBlocks() > 0) {
-      services.stats().decodedRanges().increment();
+      services.stats().decodedRanges.increment();
     }
     long now = services.world().nanoTime();
     for (BlockRequest request : range.requests()) {
       if (request.state() == BlockRequest.State.WAITING
           && request.late()
-          && now - request.sentAtNs() >= services.readHealth().lateNs(request.place())) {
-        services.readHealth().recordSlow(request.place());
+          && now - request.sentAtNs >= services.readHealth().lateNs(request.place)) {
+        services.readHealth().recordSlow(request.place);
       }
     }
   }
@@ -157,7 +157,7 @@ final class ReadDriver implements AutoCloseable {
         if (request.isAwaited()) {
           wait =
               Math.min(
-                  wait, request.sentAtNs() + services.readHealth().lateNs(request.place()) - nowNs);
+                  wait, request.sentAtNs + services.readHealth().lateNs(request.place) - nowNs);
         }
       }
     }
@@ -170,7 +170,7 @@ final class ReadDriver implements AutoCloseable {
       for (BlockRequest request : range.requests()) {
         if (request.isAwaited() && isLate(request, nowNs)) {
           request.markLate();
-          services.stats().hedgedReads().increment();
+          services.stats().hedgedReads.increment();
           changed = true;
         }
       }
@@ -181,12 +181,11 @@ final class ReadDriver implements AutoCloseable {
   }
 
   private boolean isLate(BlockRequest request, long nowNs) {
-    long age = nowNs - request.sentAtNs();
-    if (age < services.readHealth().lateNs(request.place())) {
+    long age = nowNs - request.sentAtNs;
+    if (age < services.readHealth().lateNs(request.place)) {
       return false;
     }
-    return (age > FORCED_HEDGE_NS
-            && services.readHealth().isSilent(request.place(), FORCED_HEDGE_NS))
+    return (age > FORCED_HEDGE_NS && services.readHealth().isSilent(request.place, FORCED_HEDGE_NS))
         || services.hedges().trySpend();
   }
 
@@ -195,7 +194,7 @@ final class ReadDriver implements AutoCloseable {
     RpcReply reply = answer.reply();
     AshlarException error = answer.error();
     if (reply != null) {
-      services.readHealth().recordLatency(requests.getFirst().place(), answer.tookNs());
+      services.readHealth().recordLatency(requests.getFirst().place, answer.tookNs());
     }
     boolean silent = error != null && Retry.isOutage(error);
     if (requests.size() == 1 || silent) {
@@ -204,12 +203,12 @@ final class ReadDriver implements AutoCloseable {
     }
     if (error != null
         && (error.code() == ErrorCode.UNSUPPORTED_VERSION || error.code() == ErrorCode.INVALID)) {
-      services.readHealth().recordRefusedBatch(requests.getFirst().place().server());
+      services.readHealth().recordRefusedBatch(requests.getFirst().place.server());
     }
     // A server may also end a batch before the first read that fails.
     for (BlockRequest request :
         requests.subList(reply == null ? 0 : split(requests, reply), requests.size())) {
-      if (!request.range().closed() && !request.range().done()) {
+      if (!request.range.closed() && !request.range.done()) {
         sendTogether(List.of(request));
       }
     }
@@ -238,7 +237,7 @@ final class ReadDriver implements AutoCloseable {
 
   private void onOutcome(
       BlockRequest request, @Nullable RpcReply reply, @Nullable AshlarException error) {
-    RangeRead range = request.range();
+    RangeRead range = request.range;
     if (reply == null) {
       onFailure(request, error);
     } else if (range.closed() || range.done()) {
@@ -253,7 +252,7 @@ final class ReadDriver implements AutoCloseable {
   }
 
   private void onFailure(BlockRequest request, @Nullable AshlarException error) {
-    String server = request.place().server();
+    String server = request.place.server();
     ErrorCode code = error == null ? ErrorCode.INTERNAL : error.code();
     String failure =
         "on " + server + ": " + (error == null ? "no reason given" : error.getMessage());
@@ -284,12 +283,12 @@ final class ReadDriver implements AutoCloseable {
   private void accept(BlockRequest request, RpcReply reply) {
     ByteBuf bytes = reply.payload();
     if (!(reply.message() instanceof ChunkReply.BlockData data)
-        || data.offset() != request.from()
+        || data.offset() != request.from
         || bytes.readableBytes() != request.length()) {
       reply.close();
       request.failPermanently(
           "on "
-              + request.place().server()
+              + request.place.server()
               + " is shorter than it should be, or the server sent something else");
       return;
     }
@@ -298,13 +297,13 @@ final class ReadDriver implements AutoCloseable {
       whole = PooledByteBufAllocator.DEFAULT.directBuffer(request.length()).writeBytes(bytes);
       reply.close();
     }
-    if (matches(whole, data.crcs()) && request.range().rootMatches(request, data.crcs())) {
+    if (matches(whole, data.crcs()) && request.range.rootMatches(request, data.crcs())) {
       request.complete(whole);
     } else {
       whole.release();
-      services.stats().corruptBlocks().increment();
+      services.stats().corruptBlocks.increment();
       report(request, "A reader got bytes that do not match their checksums");
-      request.failPermanently("on " + request.place().server() + " does not match its checksums");
+      request.failPermanently("on " + request.place.server() + " does not match its checksums");
     }
   }
 
@@ -315,7 +314,7 @@ final class ReadDriver implements AutoCloseable {
   /** Reports a bad block to the leader in the background. */
   private void report(BlockRequest request, String reason) {
     MasterRequest.ReportBad bad =
-        new MasterRequest.ReportBad(request.range().key(request), request.place().disk(), reason);
+        new MasterRequest.ReportBad(request.range.key(request), request.place.disk(), reason);
     // A failure is ignored, because the scrub finds the block too.
     var _ =
         Detached.start(

@@ -209,21 +209,14 @@ public final class StripedReader implements AutoCloseable {
   }
 
   private static long write(List<ByteBuffer> views, WritableByteChannel target) throws IOException {
+    ByteBuffer[] buffers = views.toArray(new ByteBuffer[0]);
     long total = 0;
-    if (target instanceof GatheringByteChannel gathering) {
-      ByteBuffer[] buffers = views.toArray(new ByteBuffer[0]);
-      int first = 0;
-      while (first < buffers.length) {
-        total += gathering.write(buffers, first, buffers.length - first);
-        while (first < buffers.length && !buffers[first].hasRemaining()) {
-          first++;
-        }
-      }
-      return total;
-    }
-    for (ByteBuffer view : views) {
-      while (view.hasRemaining()) {
-        total += target.write(view);
+    for (int first = 0; first < buffers.length; first++) {
+      while (buffers[first].hasRemaining()) {
+        total +=
+            target instanceof GatheringByteChannel gathering
+                ? gathering.write(buffers, first, buffers.length - first)
+                : target.write(buffers[first]);
       }
     }
     return total;

@@ -3,20 +3,11 @@ package dev.ashlar.client.internal.session;
 import java.util.concurrent.atomic.LongAdder;
 
 /** Event counters of one client. Thread-safe. */
-public record Counters(
-    LongAdder blockReads,
-    LongAdder hedgedReads,
-    LongAdder decodedRanges,
-    LongAdder corruptBlocks,
-    LongAdder givenUpBlocks,
-    LongAdder restartedChunks) {
-  public Counters() {
-    this(
-        new LongAdder(),
-        new LongAdder(),
-        new LongAdder(),
-        new LongAdder(),
-        new LongAdder(),
-        new LongAdder());
-  }
+public final class Counters {
+  public final LongAdder blockReads = new LongAdder();
+  public final LongAdder hedgedReads = new LongAdder();
+  public final LongAdder decodedRanges = new LongAdder();
+  public final LongAdder corruptBlocks = new LongAdder();
+  public final LongAdder givenUpBlocks = new LongAdder();
+  public final LongAdder restartedChunks = new LongAdder();
 }

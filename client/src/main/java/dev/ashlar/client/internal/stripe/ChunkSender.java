@@ -86,10 +86,7 @@ final class ChunkSender implements AutoCloseable {
 
   /** Removes and returns the sealed chunks that precede the first one still in flight. */
   List<CommittedChunk> takeSealed() {
-    int end = Integer.MAX_VALUE;
-    for (ChunkWrite chunk : inFlight) {
-      end = Math.min(end, chunk.index());
-    }
+    int end = inFlight.stream().mapToInt(ChunkWrite::index).min().orElse(Integer.MAX_VALUE);
     Map<Integer, CommittedChunk> contiguous = sealed.headMap(end);
     List<CommittedChunk> taken = List.copyOf(contiguous.values());
     contiguous.clear();
@@ -301,7 +298,7 @@ final class ChunkSender implements AutoCloseable {
   private void dropServer(
       ChunkWrite chunk, BlockStream stream, String reason, boolean serverInTrouble) {
     chunk.fail(stream, reason);
-    services.stats().givenUpBlocks().increment();
+    services.stats().givenUpBlocks.increment();
     if (serverInTrouble) {
       services.writeHealth().recordFailure(stream.place().server());
     }
@@ -438,7 +435,7 @@ final class ChunkSender implements AutoCloseable {
       Waits.sleep(
           services.world(), RESTART_PAUSE_MS << Math.min(chunk.restarts(), MAX_RESTARTS - 1));
     }
-    services.stats().restartedChunks().increment();
+    services.stats().restartedChunks.increment();
     chunk.restart(chooseOtherGroup(chunk));
     dropAvoidedServers(chunk);
   }
@@ -464,14 +461,11 @@ final class ChunkSender implements AutoCloseable {
 
   /** Whether the group has enough reachable servers only if recently failed ones are counted. */
   private boolean hasRecentFailures(ChunkPlace place) {
-    int reachableBlocks = 0;
-    int healthyBlocks = 0;
-    for (BlockPlace block : place.blocks()) {
-      reachableBlocks += block.reachable() ? 1 : 0;
-      healthyBlocks +=
-          block.reachable() && !services.writeHealth().isAvoided(block.server()) ? 1 : 0;
-    }
-    return reachableBlocks >= policy.minimumBlocks() && healthyBlocks < policy.minimumBlocks();
+    List<String> servers =
+        place.blocks().stream().filter(BlockPlace::reachable).map(BlockPlace::server).toList();
+    long healthy =
+        servers.size() - servers.stream().filter(services.writeHealth()::isAvoided).count();
+    return servers.size() >= policy.minimumBlocks() && healthy < policy.minimumBlocks();
   }
 
   private AshlarException noSpaceError(ChunkWrite chunk, String full) {

@@ -230,25 +230,12 @@ final class ChunkWrite {
    * every root.
    */
   private boolean rootsUnknown() {
-    for (BlockStream stream : streams) {
-      if (stream.failure() != null && !stream.checksumsKnown()) {
-        return true;
-      }
-    }
-    return false;
+    return streams.stream().anyMatch(block -> block.failure() != null && !block.checksumsKnown());
   }
 
   /** Whether every block is durable or has failed. */
   boolean ended() {
-    if (!complete) {
-      return false;
-    }
-    for (BlockStream stream : streams) {
-      if (!stream.ended()) {
-        return false;
-      }
-    }
-    return true;
+    return complete && streams.stream().allMatch(BlockStream::ended);
   }
 
   /**
@@ -325,11 +312,7 @@ final class ChunkWrite {
    * The slice checksums of each block. Requires {@link #ended} and not {@link #hasTooFewBlocks}.
    */
   int[][] crcs() {
-    int[][] all = new int[policy.width()][];
-    for (BlockStream stream : streams) {
-      all[stream.index()] = stream.crcs();
-    }
-    return all;
+    return streams.stream().map(BlockStream::crcs).toArray(int[][]::new);
   }
 
   void free() {

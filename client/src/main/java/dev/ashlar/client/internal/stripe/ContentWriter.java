@@ -132,14 +132,9 @@ public final class ContentWriter implements AutoCloseable {
     }
   }
 
-  /** Writes the rest of a stream. */
-  public void writeAll(ContentStream stream) throws AshlarException {
-    for (List<ByteBuffer> views = stream.next(Long.MAX_VALUE);
-        !views.isEmpty();
-        views = stream.next(Long.MAX_VALUE)) {
-      for (ByteBuffer view : views) {
-        write(view);
-      }
+  public void write(List<ByteBuffer> sources) throws AshlarException {
+    for (ByteBuffer source : sources) {
+      write(source);
     }
   }
 
