@@ -15,7 +15,6 @@ import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,7 +22,6 @@ import org.jspecify.annotations.Nullable;
  * Below feature level 5, each object has only the version "null", and the setters fail.
  * Thread-safe.
  */
-@NullMarked
 public final class ObjectVersions {
   private final ClientServices services;
   private final ObjectStore store;

@@ -23,7 +23,7 @@ final class TransferCheck {
   private static final Set<ErrorCode> INCONCLUSIVE =
       Set.of(ErrorCode.NOT_FOUND, ErrorCode.VERSION_GONE, ErrorCode.INVALID);
 
-  /** Produces the records of a transfer after its header. It may stop before their end. */
+  /** Produces records of a transfer. Those for a check may stop before the end. */
   interface Records {
     void sendTo(ChangeSink sink) throws IOException;
   }

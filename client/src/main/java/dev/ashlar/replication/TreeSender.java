@@ -287,7 +287,7 @@ final class TreeSender implements AutoCloseable {
               : clones.search(before, attr);
       CloneIndex index = found.equals(CloneIndex.Clones.NONE) ? null : clones;
       Change first = opening.of(metadata(attr), found.shared());
-      Content rest =
+      TransferCheck.Records rest =
           target -> {
             if (content && original != null && !outline) {
               ContentSender.sendDifferences(fs, original, attr, target);
@@ -322,11 +322,6 @@ final class TreeSender implements AutoCloseable {
         }
       };
     });
-  }
-
-  /** The records of an object after its first. */
-  private interface Content {
-    void sendTo(ChangeSink sink) throws IOException;
   }
 
   private Change.Metadata metadata(Attr attr) throws AshlarException {

@@ -17,13 +17,11 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The part of a {@link AotTraining} in which a client uses a volume through the NBD gateway.
  * Without it, a gateway loads those classes during its first read and its first write.
  */
-@NullMarked
 final class TrainingGateway {
   private static final String VOLUME = "gateway";
   private static final int MIB = 1 << 20;

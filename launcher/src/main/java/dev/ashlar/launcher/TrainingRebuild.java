@@ -12,13 +12,11 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The part of a {@link AotTraining} in which a server loses a disk and rebuilds it onto its other
  * one. Without it, every process loads and links the healing code just when redundancy is reduced.
  */
-@NullMarked
 final class TrainingRebuild {
   static final int DISKS_PER_SERVER = 2;
 

@@ -20,7 +20,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,7 +27,6 @@ import org.slf4j.LoggerFactory;
  * Periodically backs the metadata up onto the cluster's own disks. It also updates the manifest on
  * each disk, which tells a recovery without masters where the backups are.
  */
-@NullMarked
 public final class BackgroundBackup implements Job {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundBackup.class);
 

@@ -10,10 +10,8 @@ import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.volume.VolumeReclaimer;
 import java.time.Duration;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /** Cleans detached volumes, and passes the sizes of all volumes on to the leader's health check. */
-@NullMarked
 public final class BackgroundReclamation implements Job {
   private final ClusterAdmin admin;
   private final VolumeReclaimer reclaimer;

@@ -19,7 +19,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,7 +26,6 @@ import org.slf4j.LoggerFactory;
  * Re-encodes the data that got a narrower code during an outage. Each thread of each maintenance
  * process takes a fixed share of it. Shares that overlap for a moment cost only a useless copy.
  */
-@NullMarked
 final class BackgroundReencoding implements Job {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundReencoding.class);
 

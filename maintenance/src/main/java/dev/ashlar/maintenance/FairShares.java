@@ -9,7 +9,6 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,7 +16,6 @@ import org.jspecify.annotations.Nullable;
  * equal shares of the turns, so a tenant with thousands of items gets no more than its neighbor.
  * For one thread.
  */
-@NullMarked
 final class FairShares<T> {
   /** A directory, whose next entry to be served comes first, or an item. */
   private final class Node {

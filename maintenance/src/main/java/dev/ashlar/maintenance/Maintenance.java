@@ -2,10 +2,8 @@ package dev.ashlar.maintenance;
 
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.s3.LifecycleJob;
-import org.jspecify.annotations.NullMarked;
 
 /** The jobs of a master's maintenance process. */
-@NullMarked
 public final class Maintenance {
   private Maintenance() {}
 

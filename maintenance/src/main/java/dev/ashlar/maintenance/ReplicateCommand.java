@@ -47,10 +47,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 
 /** {@code ashlar replicate}: keeps a copy of a directory or a volume in another cluster. */
-@NullMarked
 public final class ReplicateCommand extends DescribedCommand {
   private static final Duration RETRY = Duration.ofSeconds(5);
   private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
@@ -231,10 +229,7 @@ public final class ReplicateCommand extends DescribedCommand {
     } catch (AshlarException e) {
       throw new UsageException(e.getMessage(), e);
     }
-    if (name.isEmpty()) {
-      throw new UsageException("The path is empty: use '/' for the root directory");
-    }
-    return Paths.normalize(name);
+    return Paths.normalize(CommandOptions.remote(name));
   }
 
   private static ClientConfig remoteConfig(Invocation in) throws UsageException {
@@ -365,17 +360,8 @@ public final class ReplicateCommand extends DescribedCommand {
         bytes = progress.doneBytes();
       }
       counters.copiedMs.set(point.createdNs() / 1_000_000);
-      in.terminal()
-          .out()
-          .println(
-              "Replicated "
-                  + in.terminal().printable(source)
-                  + "@"
-                  + point.name()
-                  + " ("
-                  + Sizes.human(bytes)
-                  + " of data).");
-      in.terminal().out().flush();
+      String sent = in.terminal().printable(source) + "@" + point.name();
+      say(in, "Replicated " + sent + " (" + Sizes.human(bytes) + " of data)");
     }
 
     private static boolean contains(String outer, String inner) {

@@ -18,11 +18,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The scheduled snapshots of one directory or volume. */
-@NullMarked
 interface ScheduledHistory {
   /** In the order of their creation. */
   List<String> names() throws AshlarException;

@@ -22,7 +22,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +29,6 @@ import org.jspecify.annotations.Nullable;
  * taken twice when this job moves to another process. A schedule acts on the inode of its
  * directory; its path decides only its {@linkplain FairShares share} of this job's time.
  */
-@NullMarked
 public final class ScheduledSnapshots implements Job {
   /** How soon a new schedule is noticed. */
   public static final Duration POLL = Duration.ofSeconds(1);

@@ -5,6 +5,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
@@ -136,8 +137,8 @@ record FileLayout(
 
   void print(PrintStream out) {
     out.printf(
-        "  data %d bytes (%s) in %d %s%n",
-        allocatedBytes, Sizes.human(allocatedBytes), extents, extents == 1 ? "extent" : "extents");
+        "  data %d bytes (%s) in %s%n",
+        allocatedBytes, Sizes.human(allocatedBytes), Plural.of(extents, "extent"));
     if (bytesToReencode > 0) {
       out.println("       " + Sizes.human(bytesToReencode) + " still to be re-encoded");
     }

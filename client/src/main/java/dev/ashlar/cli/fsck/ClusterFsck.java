@@ -58,35 +58,31 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
     return fs.admin().journals();
   }
 
-  private RpcReply call(String server, ChunkRequest request) throws AshlarException {
-    return servers.call(server, request, TIMEOUT);
-  }
-
   /** Prefers the token for all chunks, whose reads bypass the page cache and yield to clients. */
   private RpcReply read(ChunkPlace chunk, int index, long offset, int length)
       throws AshlarException {
     BlockToken all = token();
     BlockPlace place = chunk.blocks().get(index);
-    return call(
+    BlockKey key = new BlockKey(chunk.chunk(), chunk.version(), index);
+    BlockToken token = all.rights() == BlockToken.READ ? all : chunk.token();
+    return servers.call(
         place.server(),
-        new ChunkRequest.ReadBlock(
-            new BlockKey(chunk.chunk(), chunk.version(), index),
-            place.disk(),
-            all.rights() == BlockToken.READ ? all : chunk.token(),
-            offset,
-            length));
+        new ChunkRequest.ReadBlock(key, place.disk(), token, offset, length),
+        TIMEOUT);
   }
 
-  private static <T> T expect(RpcReply reply, Class<T> type) throws AshlarException {
-    if (type.isInstance(reply.message())) {
-      return type.cast(reply.message());
+  private <T> T query(String server, ChunkRequest request, Class<T> type) throws AshlarException {
+    try (RpcReply reply = servers.call(server, request, TIMEOUT)) {
+      if (type.isInstance(reply.message())) {
+        return type.cast(reply.message());
+      }
+      throw new AshlarException(
+          ErrorCode.INTERNAL,
+          "A chunk server answered with "
+              + reply.message().getClass().getSimpleName()
+              + " instead of "
+              + type.getSimpleName());
     }
-    throw new AshlarException(
-        ErrorCode.INTERNAL,
-        "A chunk server answered with "
-            + reply.message().getClass().getSimpleName()
-            + " instead of "
-            + type.getSimpleName());
   }
 
   @Override
@@ -112,17 +108,15 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   @Override
   public ChunkReply.Blocks listBlocks(String server, long disk, BlockKey after, int limit)
       throws AshlarException {
-    try (RpcReply reply = call(server, new ChunkRequest.ListBlocks(disk, token(), after, limit))) {
-      return expect(reply, ChunkReply.Blocks.class);
-    }
+    return query(
+        server, new ChunkRequest.ListBlocks(disk, token(), after, limit), ChunkReply.Blocks.class);
   }
 
   @Override
   public ChunkReply.BlockInfo statBlock(String server, long disk, BlockKey block)
       throws AshlarException {
-    try (RpcReply reply = call(server, new ChunkRequest.StatBlock(block, disk, token()))) {
-      return expect(reply, ChunkReply.BlockInfo.class);
-    }
+    return query(
+        server, new ChunkRequest.StatBlock(block, disk, token()), ChunkReply.BlockInfo.class);
   }
 
   @Override

@@ -15,16 +15,10 @@ public final class Times {
   private Times() {}
 
   public static String minutes(long ns) {
-    return text(MINUTES, ns);
+    return MINUTES.format(Instant.EPOCH.plusNanos(ns).atZone(ZoneId.systemDefault()));
   }
 
   public static String exact(long ns) {
-    return text(EXACT, ns);
-  }
-
-  private static String text(DateTimeFormatter format, long ns) {
-    return format.format(
-        Instant.ofEpochSecond(Math.floorDiv(ns, 1_000_000_000L), Math.floorMod(ns, 1_000_000_000L))
-            .atZone(ZoneId.systemDefault()));
+    return EXACT.format(Instant.EPOCH.plusNanos(ns).atZone(ZoneId.systemDefault()));
   }
 }

@@ -12,6 +12,7 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
 import java.time.Instant;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
@@ -40,14 +41,9 @@ final class LocalAttributes {
 
   /** Permissions without the set-id and sticky bits, as a new file can be given them. */
   static Set<PosixFilePermission> permissions(int mode) {
-    Set<PosixFilePermission> set = EnumSet.noneOf(PosixFilePermission.class);
-    int bit = 0400;
-    for (PosixFilePermission permission : PosixFilePermission.values()) {
-      if ((mode & bit) != 0) {
-        set.add(permission);
-      }
-      bit >>= 1;
-    }
+    List<PosixFilePermission> fromOwnerRead = List.of(PosixFilePermission.values());
+    Set<PosixFilePermission> set = EnumSet.copyOf(fromOwnerRead);
+    set.removeIf(permission -> (mode & (0400 >> fromOwnerRead.indexOf(permission))) == 0);
     return set;
   }
 

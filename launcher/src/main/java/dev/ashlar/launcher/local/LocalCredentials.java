@@ -14,11 +14,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The CA and the credentials of a cluster started with {@code up --secure}. */
-@NullMarked
 public record LocalCredentials(ClusterDirectory directory, ClusterSettings settings) {
   public static final String ADMIN = "admin";
 

@@ -14,11 +14,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** The HTTP addresses of a local cluster's processes; see docs/start/LOCAL-CLUSTER.md. */
-@NullMarked
 public record LocalHttp(ClusterSettings settings) {
   public static final String AUTO = "auto";
   public static final String ANY_PORT = ClusterSettings.HOST + ":0";

@@ -11,10 +11,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** Reads the metadata backup of a local cluster that has lost its masters. */
-@NullMarked
 public final class LocalRecovery implements MetadataCommand.LocalClusters {
   @Override
   public List<Path> masters(Path dir) throws IOException {

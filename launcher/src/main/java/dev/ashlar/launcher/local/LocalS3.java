@@ -17,13 +17,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The S3 gateway of {@code up --s3}, in a process of its own. The file {@code s3.env} has its
  * endpoint and its key, and makes every later {@code up} start it too.
  */
-@NullMarked
 record LocalS3(ClusterDirectory directory, ClusterSettings settings) {
   static final String NAME = "s3";
 

@@ -68,11 +68,8 @@ public record PidFile(Path file) {
 
   /** The process, if it still runs. */
   public Optional<ProcessHandle> process() throws IOException {
-    Optional<Long> pid = pid();
-    if (pid.isEmpty()) {
-      return Optional.empty();
-    }
-    Optional<ProcessHandle> process = ProcessHandle.of(pid.get()).filter(ProcessHandle::isAlive);
+    Optional<ProcessHandle> process =
+        pid().flatMap(ProcessHandle::of).filter(ProcessHandle::isAlive);
     return process.isPresent() && isOurs(process.get()) ? process : Optional.empty();
   }
 

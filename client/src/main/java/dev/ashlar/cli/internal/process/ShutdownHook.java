@@ -9,15 +9,9 @@ import org.slf4j.LoggerFactory;
 /** Turns SIGTERM and SIGINT into an orderly stop with exit code 0. One per process. */
 public final class ShutdownHook {
   private static final Thread THREAD = WorkerThread.factory("stop").newThread(ShutdownHook::stop);
-  private static volatile Stop action = () -> {};
+  private static volatile AutoCloseable action = () -> {};
   private static volatile boolean running;
   private static boolean installed;
-
-  /** An action that runs at shutdown. */
-  @FunctionalInterface
-  public interface Stop {
-    void run() throws Exception;
-  }
 
   private ShutdownHook() {}
 
@@ -30,7 +24,7 @@ public final class ShutdownHook {
   }
 
   /** Replaces the action that runs at shutdown. */
-  public static void onStop(Stop next) {
+  public static void onStop(AutoCloseable next) {
     action = next;
   }
 
@@ -38,7 +32,7 @@ public final class ShutdownHook {
    * Waits for SIGTERM or SIGINT, then stops and ends the process. Does not return, unless the
    * thread is interrupted.
    */
-  public static void await(Stop stop) throws InterruptedException {
+  public static void await(AutoCloseable stop) throws InterruptedException {
     onStop(stop);
     install();
     new CountDownLatch(1).await(); // never counted down: the hook ends the process
@@ -61,7 +55,7 @@ public final class ShutdownHook {
     running = true;
     int code = ExitCode.GOOD;
     try {
-      action.run();
+      action.close();
     } catch (Exception e) {
       LoggerFactory.getLogger(ShutdownHook.class).error("Shutdown failed", e);
       code = ExitCode.FAILED;
