@@ -2,6 +2,7 @@ package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.MountEntry;
@@ -131,7 +132,7 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
 
   /** All servers, and the maintenance processes of the masters. */
   List<Long> pids() throws IOException {
-    return Processes.running(dir).values().stream()
+    return Processes.running(new ClusterDirectory(dir)).values().stream()
         .flatMap(server -> Stream.concat(Stream.of(server), server.children()))
         .map(ProcessHandle::pid)
         .toList();
@@ -184,7 +185,7 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
   }
 
   ProcessHandle process(String name) throws IOException {
-    ProcessHandle process = Processes.running(dir).get(name);
+    ProcessHandle process = Processes.running(new ClusterDirectory(dir)).get(name);
     if (process == null) {
       throw new IOException(name + " does not run: see logs/" + name + ".log in " + dir);
     }

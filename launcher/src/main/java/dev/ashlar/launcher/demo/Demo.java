@@ -20,8 +20,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.launcher.local.LocalCredentials;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.internal.WorkerThread;
+import dev.ashlar.protocol.internal.BackgroundCall;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
@@ -36,9 +35,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 
 /** Runs the steps of {@code ashlar demo}, and stops at the first failure. Not thread-safe. */
@@ -49,6 +45,7 @@ final class Demo {
   private static final long SHOW_NS = 700_000_000;
   private static final Duration REBUILD_LIMIT = Duration.ofMinutes(3);
   private static final Duration PUT_LIMIT = Duration.ofMinutes(2);
+  private static final Duration FOREVER = Duration.ofNanos(Long.MAX_VALUE);
 
   private final DemoCluster cluster;
   private final Terminal terminal;
@@ -103,9 +100,9 @@ final class Demo {
 
   private void runSteps() throws IOException, InterruptedException {
     long t = begin("start the cluster" + (cluster.settings().secure() ? " with mutual TLS" : ""));
-    Future<ExpectedFiles> gathering = start("gather", this::gather);
+    BackgroundCall<ExpectedFiles> gathering = new BackgroundCall<>("gather", this::gather);
     cluster.up();
-    ExpectedFiles expected = await(gathering);
+    ExpectedFiles expected = gathering.await(FOREVER).orElseThrow();
     try (AshlarFileSystem fs =
         new LocalCredentials(cluster.directory(), cluster.settings()).connect()) {
       end(
@@ -139,22 +136,6 @@ final class Demo {
         DemoFiles.bytes(files.tree()) + Files.size(files.big()),
         DemoFiles.digests(files.tree()),
         DemoFiles.sha256(files.big()));
-  }
-
-  private static <T> Future<T> start(String name, Calls.Call<T, IOException> work) {
-    FutureTask<T> task = new FutureTask<>(work::run);
-    new WorkerThread(name).start(task::run);
-    return task;
-  }
-
-  private static <T> T await(Future<T> work) throws IOException, InterruptedException {
-    try {
-      return work.get();
-    } catch (ExecutionException e) {
-      throw e.getCause() instanceof IOException io
-          ? io
-          : new IOException(String.valueOf(e.getCause()), e);
-    }
   }
 
   private void store(AshlarFileSystem fs, ExpectedFiles expected) throws IOException {
@@ -205,10 +186,7 @@ final class Demo {
             sources.stream().map(Path::toString).toList(),
             Destination.of(files, remote, false),
             true);
-    if (tasks.failures() > 0) {
-      throw new FailedException(
-          "put: " + errors.getFirst() + " (" + tasks.failures() + " failures)");
-    }
+    requireSuccess("put", tasks, errors);
   }
 
   private void get(AshlarFileSystem fs, List<String> sources, Path target) throws IOException {
@@ -217,9 +195,14 @@ final class Demo {
     try (Get get = new Get(new ClusterFiles(fs), tasks, silentProgress())) {
       get.copy(sources, LocalDestination.of(target.toString()), true);
     }
+    requireSuccess("get", tasks, errors);
+  }
+
+  private static void requireSuccess(String command, Tasks tasks, List<String> errors)
+      throws FailedException {
     if (tasks.failures() > 0) {
       throw new FailedException(
-          "get: " + errors.getFirst() + " (" + tasks.failures() + " failures)");
+          command + ": " + errors.getFirst() + " (" + tasks.failures() + " failures)");
     }
   }
 
@@ -328,21 +311,23 @@ final class Demo {
     long t = begin("kill -9 the leading master, " + leader + ", in the middle of a put");
     long size = Files.size(expected.files.big());
     Progress progress = silentProgress();
-    Future<Boolean> put =
-        start(
+    BackgroundCall<Boolean> put =
+        new BackgroundCall<>(
             "put",
-            Calls.asCall(() -> put(fs, List.of(expected.files.big()), "/demo/again", progress)));
-    while (progress.doneBytes() < size / 3 && !put.isDone()) {
-      TimeUnit.MILLISECONDS.sleep(1);
+            () -> {
+              put(fs, List.of(expected.files.big()), "/demo/again", progress);
+              return true;
+            });
+    do {
+      if (put.await(Duration.ofMillis(1)).isPresent()) {
+        throw new FailedException("The put was over before the leader could be killed");
+      }
       if (System.nanoTime() - t > PUT_LIMIT.toNanos()) {
         throw new FailedException("The put makes no progress");
       }
-    }
-    if (put.isDone()) {
-      throw new FailedException("The put was over before the leader could be killed");
-    }
+    } while (progress.doneBytes() < size / 3);
     cluster.kill(leader);
-    await(put);
+    var _ = put.await(FOREVER);
     Attr stored = fs.resolve("/demo/again").attr();
     if (stored.size() != size) {
       throw new FailedException("/demo/again has " + stored.size() + " bytes instead of " + size);

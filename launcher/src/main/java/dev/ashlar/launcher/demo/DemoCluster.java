@@ -64,7 +64,7 @@ record DemoCluster(Path dir, boolean keep, ClusterDirectory directory, ClusterSe
     PrintStream text = new PrintStream(discard, false, StandardCharsets.UTF_8);
     Terminal silent =
         new Terminal(System.in, text, Channels.newChannel(discard), text, false, false, Map.of());
-    try (ClusterDirectory.Lock _ = directory.lock()) {
+    try (var _ = directory.lock()) {
       new LocalCluster(directory, known, silent).start(true);
     }
   }

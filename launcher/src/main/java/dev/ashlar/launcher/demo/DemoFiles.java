@@ -3,11 +3,13 @@ package dev.ashlar.launcher.demo;
 import dev.ashlar.launcher.local.ClusterDirectory;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.security.DigestOutputStream;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.util.HexFormat;
@@ -20,7 +22,6 @@ import java.util.stream.Stream;
 /** The demo's input, taken from this machine: one large file and a tree of small ones. */
 record DemoFiles(Path big, Path tree) {
   private static final Set<String> LEFT_OUT = Set.of("target", ".git", ClusterDirectory.DEFAULT);
-  private static final int BUFFER_BYTES = 1 << 20;
 
   /**
    * Builds the tree below {@code at} from the JDK's text files and, in a checkout, Ashlar's
@@ -73,10 +74,7 @@ record DemoFiles(Path big, Path tree) {
   static String sha256(Path file) throws IOException {
     try (InputStream in = Files.newInputStream(file)) {
       MessageDigest digest = MessageDigest.getInstance("SHA-256");
-      byte[] buffer = new byte[BUFFER_BYTES];
-      for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
-        digest.update(buffer, 0, n);
-      }
+      in.transferTo(new DigestOutputStream(OutputStream.nullOutputStream(), digest));
       return HexFormat.of().formatHex(digest.digest());
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("Every JDK has SHA-256", e);

@@ -1,6 +1,7 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -70,7 +71,7 @@ public record ClusterDirectory(Path root) {
   }
 
   /** Takes the lock that excludes a concurrent {@code up} or {@code down} of this cluster. */
-  public Lock lock() throws IOException {
+  public Closeable lock() throws IOException {
     FileChannel channel =
         FileChannel.open(
             root.resolve(".lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
@@ -89,14 +90,6 @@ public record ClusterDirectory(Path root) {
       throw new FailedException(
           "Another 'up' or 'down' is running for " + root + ": wait for it to finish");
     }
-    return new Lock(channel);
-  }
-
-  /** Held while processes are started or stopped. */
-  public record Lock(FileChannel channel) implements AutoCloseable {
-    @Override
-    public void close() throws IOException {
-      channel.close();
-    }
+    return channel;
   }
 }

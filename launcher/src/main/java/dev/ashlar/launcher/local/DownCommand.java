@@ -44,7 +44,7 @@ public final class DownCommand extends DescribedCommand {
           "There is no cluster in " + directory.root() + ": specify its directory with --dir");
     }
     Map<String, ProcessHandle> running;
-    try (ClusterDirectory.Lock _ = directory.lock()) {
+    try (var _ = directory.lock()) {
       running = Processes.running(directory);
       List<String> killed = stop(running);
       for (String name : running.keySet()) {

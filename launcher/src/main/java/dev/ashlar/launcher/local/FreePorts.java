@@ -1,6 +1,9 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.FailedException;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 
@@ -16,7 +19,8 @@ public final class FreePorts {
   public static int base(int count) throws FailedException {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
       int base = ThreadLocalRandom.current().nextInt(FIRST, LAST - count);
-      if (areFree(base, count)) {
+      if (IntStream.range(base, base + count)
+          .allMatch(port -> isFree(ClusterSettings.HOST, port))) {
         return base;
       }
     }
@@ -24,11 +28,13 @@ public final class FreePorts {
         "Cannot find " + count + " consecutive free ports between " + FIRST + " and " + LAST);
   }
 
-  private static boolean areFree(int base, int count) {
-    try {
-      Processes.requireFreePorts(IntStream.range(base, base + count).boxed().toList());
+  /** Whether a server could listen on this port. */
+  static boolean isFree(String host, int port) {
+    try (ServerSocket socket = new ServerSocket()) {
+      socket.setReuseAddress(true); // like the servers, so that TIME_WAIT is no conflict
+      socket.bind(new InetSocketAddress(host, port));
       return true;
-    } catch (FailedException e) {
+    } catch (IOException e) {
       return false;
     }
   }

@@ -56,11 +56,7 @@ public final class LocalCluster {
    * @param leave whether the command returns at once
    */
   public record Started(
-      boolean leave, Map<String, Process> processes, @Nullable EmbeddedCluster embedded) {
-    List<String> names() {
-      return List.copyOf(processes.keySet());
-    }
-  }
+      boolean leave, Map<String, Process> processes, @Nullable EmbeddedCluster embedded) {}
 
   /** Starts the missing servers and waits until the cluster is ready. */
   public Started start(boolean detach) throws IOException, InterruptedException {
@@ -133,7 +129,9 @@ public final class LocalCluster {
     terminal
         .out()
         .println(
-            (running.isEmpty() ? "" : "Started " + String.join(", ", started.names()) + ". ")
+            (running.isEmpty()
+                    ? ""
+                    : "Started " + String.join(", ", started.processes.keySet()) + ". ")
                 + "The cluster is ready: "
                 + composition()
                 + ", data in "
@@ -326,7 +324,7 @@ public final class LocalCluster {
    */
   int serveInBackground() throws IOException, InterruptedException {
     EmbeddedCluster embedded = startEmbedded();
-    ShutdownHook.await(embedded::close);
+    ShutdownHook.await(embedded);
     return ExitCode.GOOD;
   }
 

@@ -7,9 +7,6 @@ import dev.ashlar.host.config.Setting;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.monitor.cluster.MasterPoll;
 import dev.ashlar.protocol.security.Credentials;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -99,13 +96,6 @@ public record LocalHttp(ClusterSettings settings) {
   }
 
   private boolean isAvailable(String host, int port) {
-    if (port > MAX_PORT || settings.ports().contains(port)) {
-      return false;
-    }
-    try (ServerSocket _ = new ServerSocket(port, 1, InetAddress.getByName(host))) {
-      return true;
-    } catch (IOException e) {
-      return false;
-    }
+    return port <= MAX_PORT && !settings.ports().contains(port) && FreePorts.isFree(host, port);
   }
 }

@@ -38,7 +38,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
         Stream.concat(Stream.of(LocalCluster.EMBEDDED), settings.serverNames().stream()).toList()) {
       running |= new PidFile(directory.pid(name)).process().isPresent();
     }
-    try (ClusterDirectory.Lock _ = directory.lock();
+    try (var _ = directory.lock();
         EmbeddedCluster _ =
             running
                 ? null

@@ -1,9 +1,11 @@
 package dev.ashlar.launcher.local;
 
+import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.JavaCommand.Kind;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -37,20 +39,13 @@ public record LocalServers(ClusterDirectory directory, ClusterSettings settings)
 
   private Member master(int i) {
     String name = settings.masterNames().get(i - 1);
-    List<String> a =
-        new ArrayList<>(
-            List.of("master", "--name", name, "--dir", directory.master(name).toString()));
-    a.addAll(
-        List.of(
-            "--client", address(settings.masterPort(i)), "--raft", address(settings.raftPort(i))));
-    a.addAll(
-        List.of(
-            "--peers",
-            peers(),
-            "--policy",
-            settings.policy(),
-            "--down-after",
-            dev.ashlar.cli.Durations.exact(settings.downAfter())));
+    List<String> a = new ArrayList<>(List.of("master", "--name", name));
+    Collections.addAll(a, "--dir", directory.master(name).toString());
+    Collections.addAll(a, "--client", address(settings.masterPort(i)));
+    Collections.addAll(a, "--raft", address(settings.raftPort(i)));
+    Collections.addAll(a, "--peers", peers());
+    Collections.addAll(a, "--policy", settings.policy());
+    Collections.addAll(a, "--down-after", Durations.exact(settings.downAfter()));
     a.add(new LocalCredentials(directory, settings).flag(name));
     a.addAll(settings.each().masterArguments());
     return new Member(name, true, List.of(settings.masterPort(i), settings.raftPort(i)), a);
@@ -81,16 +76,9 @@ public record LocalServers(ClusterDirectory directory, ClusterSettings settings)
 
   private Member server(int i) {
     String name = settings.serverNames().get(i - 1);
-    List<String> a =
-        new ArrayList<>(
-            List.of(
-                "chunk-server",
-                "--name",
-                name,
-                "--listen",
-                address(settings.serverPort(i)),
-                "--masters",
-                settings.address()));
+    List<String> a = new ArrayList<>(List.of("chunk-server", "--name", name));
+    Collections.addAll(a, "--listen", address(settings.serverPort(i)));
+    Collections.addAll(a, "--masters", settings.address());
     List<Path> disks =
         IntStream.rangeClosed(1, settings.disks())
             .mapToObj(disk -> directory.disk(name, disk))
@@ -113,12 +101,8 @@ public record LocalServers(ClusterDirectory directory, ClusterSettings settings)
   public List<String> arguments(Member m) {
     List<String> arguments = new ArrayList<>(m.arguments);
     arguments.add("--http=" + new LocalHttp(settings).of(m.name));
-    arguments.addAll(
-        List.of(
-            "--pid-file",
-            directory.pid(m.name).toString(),
-            "--log",
-            directory.log(m.name).toString()));
+    Collections.addAll(arguments, "--pid-file", directory.pid(m.name).toString());
+    Collections.addAll(arguments, "--log", directory.log(m.name).toString());
     return arguments;
   }
 

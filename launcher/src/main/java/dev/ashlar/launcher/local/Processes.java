@@ -5,7 +5,6 @@ import dev.ashlar.cli.internal.process.PidFile;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -64,16 +63,7 @@ public final class Processes {
     }
   }
 
-  /**
-   * The live processes of a local cluster, by name: {@code server-1}.
-   *
-   * @param root its directory, as given to {@code up --dir}
-   */
-  public static Map<String, ProcessHandle> running(Path root) throws IOException {
-    return running(new ClusterDirectory(root));
-  }
-
-  /** The live processes by the names of their pid files. */
+  /** The live processes by the names of their pid files, such as {@code server-1}. */
   public static Map<String, ProcessHandle> running(ClusterDirectory directory) throws IOException {
     Map<String, ProcessHandle> found = new LinkedHashMap<>();
     if (!Files.isDirectory(directory.pids())) {
@@ -138,17 +128,13 @@ public final class Processes {
   /** Fails if one of the ports is in use. */
   static void requireFreePorts(List<Integer> ports) throws FailedException {
     for (int port : ports) {
-      try (ServerSocket socket = new ServerSocket()) {
-        socket.setReuseAddress(true); // like the servers, so that TIME_WAIT is no conflict
-        socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
-      } catch (IOException e) {
+      if (!FreePorts.isFree(ClusterSettings.HOST, port)) {
         throw new FailedException(
             "Port "
                 + port
                 + " of "
                 + ClusterSettings.HOST
-                + " is in use by another program: stop that program, or choose other ports with --port (in a new --dir)",
-            e);
+                + " is in use by another program: stop that program, or choose other ports with --port (in a new --dir)");
       }
     }
   }

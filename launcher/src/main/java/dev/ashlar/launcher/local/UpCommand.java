@@ -103,7 +103,7 @@ public final class UpCommand extends DescribedCommand {
     directory.create();
     LocalCluster cluster;
     LocalCluster.Started started;
-    try (ClusterDirectory.Lock _ = directory.lock()) {
+    try (var _ = directory.lock()) {
       boolean known = Files.exists(directory.settings());
       ClusterSettings settings =
           known ? merged(ClusterSettings.load(directory.settings()), requested, in) : requested;

@@ -1,13 +1,13 @@
 package dev.ashlar.torture;
 
 import dev.ashlar.cli.internal.process.ProcessSetup;
-import dev.ashlar.launcher.Launcher;
+import dev.ashlar.launcher.local.LocalServers;
 
 /** Entry point of {@code ashlar torture}. */
 public final class Main {
   private Main() {}
 
   public static void main(String[] arguments) {
-    ProcessSetup.runTool(new TortureCommand(Launcher::serverCommand), arguments);
+    ProcessSetup.runTool(new TortureCommand(LocalServers::process), arguments);
   }
 }
