@@ -3,6 +3,7 @@ package dev.ashlar.linux;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,15 +28,15 @@ public final class Programs {
 
   /**
    * The output goes to files, because a process that stays in the background would keep a pipe
-   * open. After {@link #TIMEOUT}, the cause of the failure is a {@link TimeoutException}.
+   * open. After {@link #TIMEOUT}, the cause of the failure is a {@link TimeoutException}. An
+   * interrupt causes an {@link InterruptedIOException}, and the thread stays interrupted.
    */
-  public static Result run(List<String> command) throws IOException, InterruptedException {
+  public static Result run(List<String> command) throws IOException {
     return run(command, TIMEOUT);
   }
 
   /** Like {@link #run(List)}, with another timeout. */
-  public static Result run(List<String> command, Duration timeout)
-      throws IOException, InterruptedException {
+  public static Result run(List<String> command, Duration timeout) throws IOException {
     Path output = temporaryFile();
     Path errors = temporaryFile();
     try {
@@ -50,6 +51,9 @@ public final class Programs {
         throw new IOException(command + " did not end", new TimeoutException());
       }
       return new Result(process.exitValue(), text(output), text(errors));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("Interrupted while " + command.getFirst() + " ran");
     } finally {
       Files.delete(output);
       Files.delete(errors);
@@ -57,7 +61,7 @@ public final class Programs {
   }
 
   /** Returns the output of a program that must succeed. */
-  public static String output(String... command) throws IOException, InterruptedException {
+  public static String output(String... command) throws IOException {
     return run(List.of(command)).checked(command[0]);
   }
 

@@ -209,14 +209,14 @@ public final class ClusterCommand extends CompoundCommand {
   }
 
   private void systemctl(Invocation in, List<String> hosts, String... arguments)
-      throws UsageException, IOException, InterruptedException {
+      throws UsageException, IOException {
     for (String name : hosts) {
       var _ = systemctl(in, name, List.of(arguments));
     }
   }
 
   private String systemctl(Invocation in, String name, List<String> arguments)
-      throws UsageException, IOException, InterruptedException {
+      throws UsageException, IOException {
     boolean remote = !name.equals(host.requireServer(in.terminal()).name());
     List<String> command = new ArrayList<>();
     if (remote) {

@@ -132,8 +132,7 @@ public final class DiskActions {
   }
 
   /** Finds a configured disk by its id, its path or its device. */
-  private DiskDir find(Cluster cluster, ChunkServerConfig server, String text)
-      throws IOException, InterruptedException {
+  private DiskDir find(Cluster cluster, ChunkServerConfig server, String text) throws IOException {
     List<String> note = Files.exists(replacedDisk) ? Files.readAllLines(replacedDisk) : List.of();
     if (note.size() >= 2 && note.subList(0, 2).contains(text)) {
       Path path = Path.of(note.get(1));
@@ -175,7 +174,7 @@ public final class DiskActions {
 
   private void retire(
       Plan plan, Cluster cluster, ChunkServerConfig server, String replaced, DiskDir successor)
-      throws IOException, InterruptedException {
+      throws IOException {
     DiskDir old = find(cluster, server, replaced);
     String line = Host.asBytes(line(old));
     if (old.path().equals(successor.path())) {

@@ -86,7 +86,7 @@ final class Host {
   }
 
   /** Checks that this process may change the host, and keeps other such commands out. */
-  Closeable lock() throws IOException, InterruptedException {
+  Closeable lock() throws IOException {
     if (!machine.isSuperuser()) {
       throw new FailedException("This command changes the host, so run it as root");
     }
@@ -137,21 +137,21 @@ final class Host {
     return Files.readString(path("/proc/sys/kernel/hostname")).strip();
   }
 
-  void run(String... command) throws IOException, InterruptedException {
+  void run(String... command) throws IOException {
     var _ = output(command);
   }
 
   /** Returns the output of a program that must succeed. */
-  String output(String... command) throws IOException, InterruptedException {
+  String output(String... command) throws IOException {
     return machine.run(List.of(command)).checked(command[0]);
   }
 
-  boolean succeeds(String... command) throws IOException, InterruptedException {
+  boolean succeeds(String... command) throws IOException {
     return machine.run(List.of(command)).exitCode() == 0;
   }
 
   /** Whether the services' user passes a check of test(1), such as -w. */
-  boolean isAllowed(String test, Path path) throws IOException, InterruptedException {
+  boolean isAllowed(String test, Path path) throws IOException {
     return succeeds(
         "setpriv",
         "--reuid=" + USER,
@@ -162,7 +162,7 @@ final class Host {
         path.toString());
   }
 
-  void giveToService(Path path) throws IOException, InterruptedException {
+  void giveToService(Path path) throws IOException {
     run("chown", "-h", USER + ":", path.toString());
   }
 

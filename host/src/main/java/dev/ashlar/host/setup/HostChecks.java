@@ -130,7 +130,7 @@ final class HostChecks {
     }
   }
 
-  private void checkCredentials() throws IOException, InterruptedException {
+  private void checkCredentials() throws IOException {
     Set<Path> directories = new TreeSet<>();
     for (IdentityRole role :
         host.machine.isSuperuser() ? IdentityRole.values() : new IdentityRole[0]) {
@@ -159,7 +159,7 @@ final class HostChecks {
   }
 
   /** A container has no clock of its own. The leader compares the servers' clocks. */
-  private void checkClock() throws IOException, InterruptedException {
+  private void checkClock() throws IOException {
     if (host.hasSystemd()
         && !host.succeeds("systemd-detect-virt", "--container")
         && host.machine
@@ -177,7 +177,7 @@ final class HostChecks {
     }
   }
 
-  private void checkServices() throws IOException, InterruptedException {
+  private void checkServices() throws IOException {
     for (String unit : List.of(Host.MASTER_UNIT, Host.SERVER_UNIT)) {
       if ((unit.equals(Host.MASTER_UNIT) ? master : server) == null) {
         continue;
@@ -214,7 +214,7 @@ final class HostChecks {
         .orElse(true);
   }
 
-  private void checkDirectories() throws UsageException, IOException, InterruptedException {
+  private void checkDirectories() throws UsageException, IOException {
     if (master != null && !Files.isDirectory(master.dir())) {
       problem(
           master.dir() + " does not exist: its device is missing, locked or dead",
@@ -252,8 +252,7 @@ final class HostChecks {
     }
   }
 
-  private void checkDirectory(Path directory, String types)
-      throws UsageException, IOException, InterruptedException {
+  private void checkDirectory(Path directory, String types) throws UsageException, IOException {
     if (!host.isAllowed("-w", directory)) {
       problem(
           "The services cannot write to " + directory,

@@ -33,7 +33,7 @@ final class LinuxMachine implements Machine {
   }
 
   @Override
-  public Programs.Result run(List<String> command) throws IOException, InterruptedException {
+  public Programs.Result run(List<String> command) throws IOException {
     return Programs.run(command);
   }
 

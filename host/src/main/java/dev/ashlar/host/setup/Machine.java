@@ -19,7 +19,7 @@ interface Machine {
   Path root();
 
   /** Runs a program to its end. */
-  Programs.Result run(List<String> command) throws IOException, InterruptedException;
+  Programs.Result run(List<String> command) throws IOException;
 
   /** Replaces a file durably. It never has more rights than {@code mode}. */
   void write(Path file, byte[] content, int mode) throws IOException;

@@ -229,7 +229,7 @@ final class ServerSetup {
   }
 
   /** The others answer without this master, so a new one can take its place. */
-  private void dropMaster(Path directory) throws IOException, InterruptedException {
+  private void dropMaster(Path directory) throws IOException {
     if (founder || host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)) {
       throw new FailedException(
           "This host's master is in "
@@ -277,7 +277,7 @@ final class ServerSetup {
     }
   }
 
-  private void writeCredentials() throws IOException, InterruptedException {
+  private void writeCredentials() throws IOException {
     host.mark(host.etc);
     invitation.unpack(host, host.ca);
     Host.makeDirectory(host.credentials, 0755);
@@ -296,7 +296,7 @@ final class ServerSetup {
   }
 
   private void configure(String masterName, Path masterDirectory, List<DiskDir> disks)
-      throws UsageException, IOException, InterruptedException {
+      throws UsageException, IOException {
     String client = address + ":" + Host.MASTER_PORT;
     String raft = address + ":" + Host.RAFT_PORT;
     List<String> masters = founder ? List.of(client) : invitation.masters();

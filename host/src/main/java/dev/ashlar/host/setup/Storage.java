@@ -67,8 +67,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   }
 
   /** Plans the disks of a chunk server, and returns their directories. */
-  List<DiskDir> addDisks(List<DiskDir> sources, List<DiskDir> configured)
-      throws IOException, InterruptedException {
+  List<DiskDir> addDisks(List<DiskDir> sources, List<DiskDir> configured) throws IOException {
     List<DiskDir> disks = new ArrayList<>();
     for (DiskDir source : sources) {
       Path directory = add(source.path(), Host.SERVER_UNIT, configured);
@@ -112,7 +111,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
    *
    * @param source null for the system's disk
    */
-  Path addMaster(@Nullable Path source, String name) throws IOException, InterruptedException {
+  Path addMaster(@Nullable Path source, String name) throws IOException {
     if (source != null && Files.isDirectory(source)) {
       return add(source.resolve(name), Host.MASTER_UNIT, List.of());
     }
@@ -120,7 +119,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
         .resolve(name);
   }
 
-  private Path addSystemDisk() throws IOException, InterruptedException {
+  private Path addSystemDisk() throws IOException {
     Path state = host.path(STATE);
     Path image = host.path(MASTER_IMAGE);
     if (!encrypted || host.machine.isEncrypted(state)) {
@@ -144,8 +143,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
         image, exists ? signatures(host, image) : List.of(), Host.MASTER_UNIT, List.of());
   }
 
-  private Path add(Path source, String unit, List<DiskDir> configured)
-      throws IOException, InterruptedException {
+  private Path add(Path source, String unit, List<DiskDir> configured) throws IOException {
     if (host.machine.isBlockDevice(source)) {
       List<Signature> found = signatures(host, source);
       if (found.stream().noneMatch(signature -> signature.label.equals(label))) {
@@ -208,8 +206,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   }
 
   /** All file systems, partition tables and other known headers on a device. */
-  private static List<Signature> signatures(Host host, Path device)
-      throws IOException, InterruptedException {
+  private static List<Signature> signatures(Host host, Path device) throws IOException {
     return host.output(
             "wipefs",
             "--no-act",
@@ -225,8 +222,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   }
 
   /** The mount point of a device that has been prepared, or else null. */
-  static @Nullable Path mountPointOf(Host host, Path device)
-      throws IOException, InterruptedException {
+  static @Nullable Path mountPointOf(Host host, Path device) throws IOException {
     List<Signature> found =
         host.machine.isBlockDevice(device) ? signatures(host, device) : List.of();
     return found.size() == 1 && found.getFirst().label.startsWith("ashlar-")
@@ -235,8 +231,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   }
 
   /** Whether a directory lies on a device that has been prepared, or in another directory. */
-  static boolean holds(Host host, Path source, Path directory)
-      throws IOException, InterruptedException {
+  static boolean holds(Host host, Path source, Path directory) throws IOException {
     return directory.startsWith(Objects.requireNonNullElse(mountPointOf(host, source), source));
   }
 
@@ -254,7 +249,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   }
 
   private Path addDevice(Path device, List<Signature> found, String unit, List<DiskDir> configured)
-      throws IOException, InterruptedException {
+      throws IOException {
     String type = encrypted ? LUKS : "ext4";
     if (!found.stream().allMatch(s -> s.label.equals(label) && s.type.equals(type))) {
       if (found.getFirst().label.startsWith("ashlar-")) {
@@ -310,7 +305,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     return host.etc.resolve("luks.key");
   }
 
-  private void format(Path device, String uuid) throws IOException, InterruptedException {
+  private void format(Path device, String uuid) throws IOException {
     if (!encrypted) {
       makeFileSystem(device, uuid);
       return;
@@ -335,13 +330,13 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
         device.toString());
   }
 
-  private void makeFileSystem(Path device, String uuid) throws IOException, InterruptedException {
+  private void makeFileSystem(Path device, String uuid) throws IOException {
     host.run(
         "mkfs.ext4", "-q", "-m", "0", "-i", "262144", "-L", label, "-U", uuid, device.toString());
   }
 
   /** Unlocks a device as the boot will, and returns the decrypted one. */
-  private String unlock(Path device, String uuid) throws IOException, InterruptedException {
+  private String unlock(Path device, String uuid) throws IOException {
     Path point = mountPoint(host, uuid);
     String source = device.equals(host.path(MASTER_IMAGE)) ? device.toString() : "UUID=" + uuid;
     host.edit(
@@ -360,8 +355,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     return decrypted.toString();
   }
 
-  private void mount(String source, Path device, Path point, String unit)
-      throws IOException, InterruptedException {
+  private void mount(String source, Path device, Path point, String unit) throws IOException {
     Host.makeDirectory(point, 0755);
     host.edit(
         host.fstab,

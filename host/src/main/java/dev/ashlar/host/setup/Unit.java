@@ -1,12 +1,11 @@
 package dev.ashlar.host.setup;
 
 import java.io.IOException;
-import java.io.InterruptedIOException;
 
 /** What systemd knows about one of this host's services. */
 record Unit(Host host, String name) {
   String property(String property) throws IOException {
-    return output("systemctl", "show", "--value", "--property=" + property, name);
+    return host.output("systemctl", "show", "--value", "--property=" + property, name);
   }
 
   /** How often systemd has restarted it after a failure. */
@@ -16,7 +15,7 @@ record Unit(Host host, String name) {
 
   /** Quotes its last error in the journal, or says where to look. */
   String lastError() throws IOException {
-    return output(
+    return host.output(
             "journalctl",
             "--boot",
             "--quiet",
@@ -29,14 +28,5 @@ record Unit(Host host, String name) {
         .reduce((_, later) -> later)
         .map(line -> "its last error was: " + line)
         .orElse("see 'journalctl -u " + name + "'");
-  }
-
-  private String output(String... command) throws IOException {
-    try {
-      return host.output(command);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("Interrupted while " + command[0] + " ran");
-    }
   }
 }

@@ -28,7 +28,7 @@ record Ext4(BlockStorage blocks, Id id, String device) {
    * Replays the journal and repairs errors. Without CAP_SYS_RESOURCE, this also grows the file
    * system. An offline resize is not journaled, so a snapshot protects it.
    */
-  void prepare() throws IOException, InterruptedException {
+  void prepare() throws IOException {
     Id snapshot = snapshot();
     try {
       check("-p");
@@ -68,7 +68,7 @@ record Ext4(BlockStorage blocks, Id id, String device) {
     }
   }
 
-  private void check(String options) throws IOException, InterruptedException {
+  private void check(String options) throws IOException {
     Programs.Result check = Programs.run(List.of("e2fsck", options, device), TIMEOUT);
     if (check.exitCode() > E2FSCK_CORRECTED) {
       throw new IOException(
@@ -83,7 +83,7 @@ record Ext4(BlockStorage blocks, Id id, String device) {
     }
   }
 
-  private void growUnmounted(long growth) throws IOException, InterruptedException {
+  private void growUnmounted(long growth) throws IOException {
     long blockBytes = field("Block size");
     long reservedGroups = field("Reserved GDT blocks") * blockBytes / GROUP_DESCRIPTOR_BYTES;
     if (growth > reservedGroups * field("Blocks per group") * blockBytes) {
@@ -95,7 +95,7 @@ record Ext4(BlockStorage blocks, Id id, String device) {
   }
 
   /** See {@link FileSystems#grow}. */
-  Optional<String> growMounted() throws IOException, InterruptedException {
+  Optional<String> growMounted() throws IOException {
     if (canGrowMounted()) {
       var _ = Programs.output("resize2fs", device);
     } else if (unusedBytes() > 0) {
@@ -112,7 +112,7 @@ record Ext4(BlockStorage blocks, Id id, String device) {
   }
 
   /** Returns 0 for a remainder that is too small for the metadata of another block group. */
-  private long unusedBytes() throws IOException, InterruptedException {
+  private long unusedBytes() throws IOException {
     long blockBytes = field("Block size");
     long count = field("Block count");
     long unused =
@@ -123,7 +123,7 @@ record Ext4(BlockStorage blocks, Id id, String device) {
   }
 
   /** A number in the superblock; 0 if it is absent. */
-  private long field(String name) throws IOException, InterruptedException {
+  private long field(String name) throws IOException {
     return Programs.output("env", "LC_ALL=C", "dumpe2fs", "-h", device)
         .lines()
         .filter(line -> line.matches(name + ": +\\d+"))

@@ -24,7 +24,7 @@ record FileSystems(Cluster cluster) {
    * it, except by an unfinished mkfs.
    */
   String prepare(Id id, String device, VolumeCapability capability, boolean readOnly)
-      throws IOException, InterruptedException {
+      throws IOException {
     String found = signature(device);
     String unfinished = cluster.formatting().get(id.toString()).orElse(null);
     boolean mayFormat =
@@ -58,7 +58,7 @@ record FileSystems(Cluster cluster) {
 
   /** A pod cannot run fstrim, so deleted files are discarded unless the class says otherwise. */
   static void mount(String device, String type, Path target, boolean readOnly, List<String> flags)
-      throws IOException, InterruptedException {
+      throws IOException {
     List<String> options = new ArrayList<>(List.of("discard"));
     // A clone may be on the same node as its source.
     options.add(type.equals("xfs") ? "nouuid" : "errors=remount-ro");
@@ -85,7 +85,7 @@ record FileSystems(Cluster cluster) {
   }
 
   /** The type of the file system or of the partition table; empty for none. */
-  private static String signature(String device) throws IOException, InterruptedException {
+  private static String signature(String device) throws IOException {
     Programs.Result result =
         Programs.run(List.of("blkid", "-p", "-s", "TYPE", "-s", "PTTYPE", "-o", "value", device));
     return result.exitCode() == BLKID_FOUND_NOTHING
@@ -106,7 +106,7 @@ record FileSystems(Cluster cluster) {
   }
 
   /** Runs mkfs without discarding, which a new thin volume does not need. */
-  private void format(Id id, String device, String type) throws IOException, InterruptedException {
+  private void format(Id id, String device, String type) throws IOException {
     if (!cluster.formatting().putIfAbsent(id.toString(), type).equals(type)) {
       cluster.formatting().remove(id.toString());
       var _ = cluster.formatting().putIfAbsent(id.toString(), type);
@@ -118,8 +118,7 @@ record FileSystems(Cluster cluster) {
   }
 
   /** Returns why the file system cannot grow now, if so. It stays usable at its old size. */
-  Optional<String> grow(Id id, String device, MountEntry mount)
-      throws IOException, InterruptedException {
+  Optional<String> grow(Id id, String device, MountEntry mount) throws IOException {
     if (cluster.blocks().freeBytes(id) == 0) {
       return Optional.of(
           id + " cannot grow while the cluster is full: free some space, and restart the pod");

@@ -38,7 +38,7 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
   }
 
   /** Returns the device. A mapping that exists is reused, and grows to the size of its volume. */
-  String map(String name, List<String> options) throws IOException, InterruptedException {
+  String map(String name, List<String> options) throws IOException {
     return mounter.ashlar(
         Stream.concat(Stream.of("volume", "map", name, timeoutOption()), options.stream())
             .toArray(String[]::new));
@@ -49,7 +49,7 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
     return STALE.matcher(String.valueOf(failureOfMap.getMessage())).find();
   }
 
-  List<Row> all() throws IOException, InterruptedException {
+  List<Row> all() throws IOException {
     return mounter
         .ashlar("volume", "mapped")
         .lines()
@@ -60,12 +60,12 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
         .toList();
   }
 
-  List<Row> of(Id id) throws IOException, InterruptedException {
+  List<Row> of(Id id) throws IOException {
     return all().stream().filter(row -> row.name.equals(id.name())).toList();
   }
 
   /** Removes the devices of a volume and their mount, once the cluster has all that was written. */
-  void release(Id id, Path staging) throws IOException, InterruptedException {
+  void release(Id id, Path staging) throws IOException {
     // Read-only devices come first: they never wait for the cluster, and no fence removes them.
     List<Row> rows = of(id).stream().sorted(Comparator.comparing(row -> !row.readOnly)).toList();
     for (Row row : rows) {
@@ -90,7 +90,7 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
   }
 
   /** Removes a device that has failed. The pods that still have it get errors. */
-  void discard(Id id, boolean readOnly) throws IOException, InterruptedException {
+  void discard(Id id, boolean readOnly) throws IOException {
     List<Row> rows = of(id);
     for (Row row : rows) {
       if (row.readOnly == readOnly) {
@@ -100,7 +100,7 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
   }
 
   /** Reconnects the NBD devices whose supervisor has ended. Their I/O waits until then. */
-  void resume() throws IOException, InterruptedException {
+  void resume() throws IOException {
     if (Files.exists(NBD_MODULE)) {
       var _ = mounter.ashlar("volume", "resume");
     }

@@ -23,10 +23,10 @@ import org.slf4j.LoggerFactory;
  */
 @FunctionalInterface
 interface Mounter {
-  RunResponse run(RunRequest request) throws IOException, InterruptedException;
+  RunResponse run(RunRequest request) throws IOException;
 
   /** Returns the output of an {@code ashlar} command that must succeed. */
-  default String ashlar(String... arguments) throws IOException, InterruptedException {
+  default String ashlar(String... arguments) throws IOException {
     RunResponse result = run(RunRequest.newBuilder().addAllArguments(List.of(arguments)).build());
     if (result.getExitCode() == ExitCode.USAGE) {
       throw Refusals.invalid(result.getErrors());

@@ -89,7 +89,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
     return new Staging.Request(id, path, capability, context.containsKey(AttachmentService.NODE));
   }
 
-  private Empty stage(StageRequest request) throws IOException, InterruptedException {
+  private Empty stage(StageRequest request) throws IOException {
     staging()
         .stage(
             check(
@@ -106,7 +106,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
     return DONE;
   }
 
-  private Empty publish(PublishRequest request) throws IOException, InterruptedException {
+  private Empty publish(PublishRequest request) throws IOException {
     var _ = Refusals.required("the volume's id", request.getVolumeId());
     Path target = path("the target path", request.getTargetPath());
     VolumeCapability capability = request.getVolumeCapability();
@@ -142,7 +142,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
     return DONE;
   }
 
-  private void requireUnpublished(Staging.Request staged) throws IOException, InterruptedException {
+  private void requireUnpublished(Staging.Request staged) throws IOException {
     List<String> devices =
         staged.id().kind() == Id.Kind.BLOCK
             ? mappings.of(staged.id()).stream().map(Mappings.Row::device).toList()
@@ -165,7 +165,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
    */
   private void bind(
       Path source, Path target, List<String> options, Predicate<MountEntry> isOfSource)
-      throws IOException, InterruptedException {
+      throws IOException {
     MountEntry present = Targets.at(target).orElse(null);
     if (present != null && !isOfSource.test(present) && hasFailed(target, present)) {
       Targets.unmount(target);
@@ -179,15 +179,14 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
     }
   }
 
-  private boolean hasFailed(Path target, MountEntry mount)
-      throws IOException, InterruptedException {
+  private boolean hasFailed(Path target, MountEntry mount) throws IOException {
     String device = Targets.deviceOf(mount);
     return device.isEmpty()
         ? KernelMount.at(target).filter(KernelMount::isDead).isPresent()
         : mappings.all().stream().noneMatch(row -> row.device().equals(device));
   }
 
-  private static Empty unpublish(PathRequest request) throws IOException, InterruptedException {
+  private static Empty unpublish(PathRequest request) throws IOException {
     var _ = Refusals.required("the volume's id", request.getVolumeId());
     Targets.remove(path("the target path", request.getPath()));
     return DONE;
@@ -204,7 +203,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
   }
 
   /** A read-only device keeps the size and the content that it had at its start. */
-  ExpandResponse expand(PathRequest request) throws IOException, InterruptedException {
+  ExpandResponse expand(PathRequest request) throws IOException {
     MountEntry mount = published(request);
     Id id = cluster.existing(request.getVolumeId());
     long bytes = cluster.size(id).orElse(0);
@@ -236,8 +235,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
   }
 
   /** The pod's own mount may be read-only. */
-  private void grow(Id id, String device, MountEntry published)
-      throws IOException, InterruptedException {
+  private void grow(Id id, String device, MountEntry published) throws IOException {
     Optional<MountEntry> writable =
         MountEntry.all().stream()
             .filter(mount ->

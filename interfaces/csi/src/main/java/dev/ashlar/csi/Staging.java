@@ -34,7 +34,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
    */
   record Request(Id id, Path path, VolumeCapability capability, boolean attached) {}
 
-  void stage(Request request) throws IOException, InterruptedException {
+  void stage(Request request) throws IOException {
     Files.createDirectories(
         KernelMount.at(request.path).isEmpty() ? request.path : request.path.getRoot());
     boolean readOnly = Requirements.isReadOnly(request.capability);
@@ -48,8 +48,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
     }
   }
 
-  private void stageDirectory(Request request, boolean readOnly)
-      throws IOException, InterruptedException {
+  private void stageDirectory(Request request, boolean readOnly) throws IOException {
     String remote = DirectoryStorage.path(request.id);
     if (KernelMount.at(request.path).filter(mount -> !mount.isDead()).isPresent()) {
       if (!Targets.at(request.path).orElseThrow().source().endsWith(":" + remote)) {
@@ -79,8 +78,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
         request.path + " is staged with another volume, file system or mode");
   }
 
-  private void stageFileSystem(Request request, boolean readOnly)
-      throws IOException, InterruptedException {
+  private void stageFileSystem(Request request, boolean readOnly) throws IOException {
     if (!readOnly && access(request.id, request.attached) != Attachments.Access.EXCLUSIVE) {
       throw Refusals.of(
           Status.FAILED_PRECONDITION,
@@ -140,7 +138,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
   }
 
   private void removeUnusable(Request request, MountEntry staged, String device, boolean readOnly)
-      throws IOException, InterruptedException {
+      throws IOException {
     if (staged.source().equals(device)) {
       discard(request, readOnly);
       return;
@@ -165,8 +163,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
    * The snapshot of a mounted file system needs its journal replayed, which a read-only device does
    * not allow. The first reader therefore mounts it writable for a moment.
    */
-  private void mount(Request request, String device, boolean readOnly)
-      throws IOException, InterruptedException {
+  private void mount(Request request, String device, boolean readOnly) throws IOException {
     FileSystems fileSystems = new FileSystems(cluster);
     String type = fileSystems.prepare(request.id, device, request.capability, readOnly);
     List<String> flags = MountFlags.of(request.capability);
@@ -188,7 +185,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
   }
 
   /** Maps a volume, and replaces a mapping that has failed. */
-  String device(Request request, boolean readOnly) throws IOException, InterruptedException {
+  String device(Request request, boolean readOnly) throws IOException {
     try {
       return map(request.id, request.attached, readOnly);
     } catch (IOException e) {
@@ -200,13 +197,13 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
     }
   }
 
-  private void discard(Request request, boolean readOnly) throws IOException, InterruptedException {
+  private void discard(Request request, boolean readOnly) throws IOException {
     mappings.discard(request.id, readOnly);
     Targets.unmount(request.path);
   }
 
   /** A node that has lost its attachment must not map the volume again. */
-  String map(Id id, boolean attached, boolean readOnly) throws IOException, InterruptedException {
+  String map(Id id, boolean attached, boolean readOnly) throws IOException {
     Attachments.Access access = access(id, attached);
     List<String> options = List.of();
     if (readOnly || access == Attachments.Access.READ) {

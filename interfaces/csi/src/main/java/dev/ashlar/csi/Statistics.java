@@ -34,7 +34,7 @@ final class Statistics {
     this.mappings = mappings;
   }
 
-  VolumeStats of(Id id, MountEntry mount) throws IOException, InterruptedException {
+  VolumeStats of(Id id, MountEntry mount) throws IOException {
     VolumeStats.Builder stats = VolumeStats.newBuilder();
     String device = Targets.deviceOf(mount);
     String fault = "";
@@ -59,8 +59,7 @@ final class Statistics {
         .build();
   }
 
-  private synchronized boolean isServed(Id id, String device)
-      throws IOException, InterruptedException {
+  private synchronized boolean isServed(Id id, String device) throws IOException {
     Predicate<Mappings.Row> serves =
         row -> row.name().equals(id.name()) && row.device().equals(device) && !row.stopped();
     if (System.nanoTime() - listedNs > LISTING_AGE.toNanos()
@@ -72,8 +71,7 @@ final class Statistics {
   }
 
   /** Returns the fault of a file system, or an empty text. */
-  private static String addUsage(MountEntry mount, VolumeStats.Builder stats)
-      throws IOException, InterruptedException {
+  private static String addUsage(MountEntry mount, VolumeStats.Builder stats) throws IOException {
     String output;
     try {
       var _ = stat("-c", "%i", mount.point()); // XFS fails this after a shutdown
@@ -92,8 +90,7 @@ final class Statistics {
         : "";
   }
 
-  private static String stat(String option, String format, String path)
-      throws IOException, InterruptedException {
+  private static String stat(String option, String format, String path) throws IOException {
     return Programs.run(List.of("stat", option, format, path), STAT_TIMEOUT)
         .checked("The file system has");
   }

@@ -53,7 +53,7 @@ final class Targets {
    *
    * @param flags see {@link MountFlags#bits}
    */
-  static void bind(Path source, Path target, long flags) throws IOException, InterruptedException {
+  static void bind(Path source, Path target, long flags) throws IOException {
     Path draft = draftOf(target);
     delete(draft);
     for (Path point : List.of(draft, target)) {
@@ -77,18 +77,18 @@ final class Targets {
     return target.resolveSibling(target.getFileName() + DRAFT_SUFFIX);
   }
 
-  static void remove(Path target) throws IOException, InterruptedException {
+  static void remove(Path target) throws IOException {
     delete(draftOf(target));
     delete(target);
   }
 
-  private static void delete(Path mountPoint) throws IOException, InterruptedException {
+  private static void delete(Path mountPoint) throws IOException {
     unmount(mountPoint);
     Files.deleteIfExists(mountPoint);
   }
 
   /** Also if a process outside of the pod, such as a log collector, has a file open. */
-  static void unmount(Path target) throws IOException, InterruptedException {
+  static void unmount(Path target) throws IOException {
     while (KernelMount.at(target).isPresent()) {
       var _ =
           Programs.output(

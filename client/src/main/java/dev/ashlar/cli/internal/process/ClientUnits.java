@@ -25,7 +25,7 @@ public final class ClientUnits {
    * service. Returns it unchanged without root, systemd or the units.
    */
   static List<String> inScope(String kind, String subject, List<String> command)
-      throws IOException, InterruptedException {
+      throws IOException {
     if (!prepareScope()) {
       return command;
     }
@@ -38,7 +38,7 @@ public final class ClientUnits {
   }
 
   /** Returns whether a process that starts now gets a scope of its own. */
-  public static boolean prepareScope() throws IOException, InterruptedException {
+  public static boolean prepareScope() throws IOException {
     return isManaged() && !isShuttingDown() && startUnmountService();
   }
 
@@ -51,17 +51,17 @@ public final class ClientUnits {
   }
 
   /** It is ordered after mounts that may still be waiting for the cluster, but must not wait. */
-  private static boolean startUnmountService() throws IOException, InterruptedException {
+  private static boolean startUnmountService() throws IOException {
     return systemctl("start", "--no-block", "--job-mode=ignore-dependencies", UNMOUNT).exitCode()
         == 0;
   }
 
-  public static boolean isShuttingDown() throws IOException, InterruptedException {
+  public static boolean isShuttingDown() throws IOException {
     return isManaged() && systemctl("is-system-running").output().equals("stopping");
   }
 
   /** Whether a unit other than {@value #UNMOUNT} is stopping right now. */
-  public static boolean othersAreStopping() throws IOException, InterruptedException {
+  public static boolean othersAreStopping() throws IOException {
     return jobs().stream().anyMatch(job -> job.endsWith(" stop running") && !job.contains(UNMOUNT));
   }
 
@@ -69,7 +69,7 @@ public final class ClientUnits {
    * Cancels the pending stop, which makes {@code systemctl stop} fail, and starts again what has
    * stopped already. Returns false instead if a shutdown has begun.
    */
-  public static boolean cancelStop() throws IOException, InterruptedException {
+  public static boolean cancelStop() throws IOException {
     List<String> cancel = new ArrayList<>(List.of("cancel"));
     for (String job : jobs()) {
       if (job.contains(" shutdown.target start ")) {
@@ -88,7 +88,7 @@ public final class ClientUnits {
   }
 
   /** Returns "ID UNIT TYPE STATE" for each job. */
-  private static List<String> jobs() throws IOException, InterruptedException {
+  private static List<String> jobs() throws IOException {
     return systemctl("list-jobs", "--full", "--no-legend")
         .output()
         .lines()
@@ -96,8 +96,7 @@ public final class ClientUnits {
         .toList();
   }
 
-  private static Programs.Result systemctl(String... arguments)
-      throws IOException, InterruptedException {
+  private static Programs.Result systemctl(String... arguments) throws IOException {
     List<String> command = new ArrayList<>(List.of("systemctl"));
     command.addAll(List.of(arguments));
     return Programs.run(command);

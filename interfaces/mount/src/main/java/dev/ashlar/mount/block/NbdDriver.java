@@ -2,13 +2,14 @@ package dev.ashlar.mount.block;
 
 import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.Programs;
 import java.io.IOException;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Scanner;
-import java.util.concurrent.TimeUnit;
 
 /**
  * The kernel's NBD client, configured through netlink (linux/nbd-netlink.h). It takes over sockets
@@ -39,17 +40,14 @@ public final class NbdDriver {
   private NbdDriver() {}
 
   /** Loads the driver if necessary. Devices have had backend identifiers since Linux 5.14. */
-  public static boolean isAvailable() throws InterruptedException {
+  public static boolean isAvailable() {
     Scanner version = new Scanner(System.getProperty("os.version")).useDelimiter("\\D+");
     if (version.nextInt() * 1000 + version.nextInt() < 5014) {
       return false;
     }
     try {
       if (!Files.exists(Path.of("/sys/module", FAMILY))) {
-        var _ =
-            new ProcessBuilder("modprobe", "-q", FAMILY)
-                .start()
-                .waitFor(MODPROBE_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        var _ = Programs.run(List.of("modprobe", "-q", FAMILY), MODPROBE_TIMEOUT);
       }
       var _ = Netlink.family(FAMILY); // absent in other network namespaces
       return true;

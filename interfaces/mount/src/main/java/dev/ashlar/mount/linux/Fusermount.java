@@ -5,12 +5,12 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.Programs;
 import java.io.IOException;
-import java.io.InputStream;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 
 /** Mounts without privileges, through the setuid program fusermount3. */
 final class Fusermount {
@@ -72,15 +72,11 @@ final class Fusermount {
   }
 
   static void unmount(Path target, boolean lazily) throws IOException {
-    Process process =
-        new ProcessBuilder(PROGRAM, lazily ? "-uz" : "-u", "--", target.toString())
-            .redirectErrorStream(true)
-            .start();
-    try (InputStream output = process.getInputStream()) {
-      String message = new String(output.readAllBytes(), StandardCharsets.UTF_8).strip();
-      if (process.onExit().join().exitValue() != 0) {
-        throw new IOException(message.contains("busy") ? KernelMount.inUse(target) : message);
-      }
+    Programs.Result result =
+        Programs.run(List.of(PROGRAM, lazily ? "-uz" : "-u", "--", target.toString()));
+    if (result.exitCode() != 0) {
+      throw new IOException(
+          result.errors().contains("busy") ? KernelMount.inUse(target) : result.errors());
     }
   }
 }

@@ -114,7 +114,7 @@ public record MountSet(List<Path> devices, Set<String> types) {
     for (List<MountEntry> left = select(MountEntry.all());
         !left.isEmpty();
         left = select(MountEntry.all())) {
-      Programs.Result result = run("umount", "-i", "-c", left.getLast().point());
+      Programs.Result result = Programs.run(List.of("umount", "-i", "-c", left.getLast().point()));
       if (result.exitCode() != 0) {
         return Optional.of(result.errors());
       }
@@ -134,25 +134,16 @@ public record MountSet(List<Path> devices, Set<String> types) {
   public void sync() throws IOException {
     List<String> failures = new ArrayList<>();
     for (MountEntry member : select(MountEntry.all())) {
-      failures.add(run("sync", "-f", member.point()).errors());
+      failures.add(Programs.run(List.of("sync", "-f", member.point())).errors());
     }
     for (Path device : devices.reversed()) {
       if (Files.exists(device)) {
-        failures.add(run("sync", device.toString()).errors());
+        failures.add(Programs.run(List.of("sync", device.toString())).errors());
       }
     }
     failures.removeIf(String::isEmpty);
     if (!failures.isEmpty()) {
       throw new IOException(String.join("; ", failures));
-    }
-  }
-
-  private static Programs.Result run(String... command) throws IOException {
-    try {
-      return Programs.run(List.of(command));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted during " + command[0], e);
     }
   }
 

@@ -218,7 +218,7 @@ public final class MapAction {
    * What mappings must have in common to share their processes. Without a scope of their own, those
    * end with the service that has started them.
    */
-  private List<String> setKey() throws IOException, InterruptedException {
+  private List<String> setKey() throws IOException {
     List<String> key = new ArrayList<>(settings.arguments());
     key.add(in.has("log") ? MappingProcesses.logFile(in).toString() : "");
     key.add(System.getProperty("java.class.path"));
@@ -249,7 +249,7 @@ public final class MapAction {
     set.send(MappingSet.Request.SERVE, mapping);
   }
 
-  private LocalDevice.Driver chooseDriver() throws FailedException, InterruptedException {
+  private LocalDevice.Driver chooseDriver() throws FailedException {
     if (!driver.equals("loop") && NbdDriver.isAvailable()) {
       return LocalDevice.Driver.NBD;
     }

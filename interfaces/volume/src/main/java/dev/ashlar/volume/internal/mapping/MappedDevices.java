@@ -190,7 +190,7 @@ public final class MappedDevices {
    * The mount is gone at once, but this waits until the cluster has everything that was written.
    */
   private static void unmount(LocalDevice device, Path directory, List<String> flushErrors)
-      throws IOException, InterruptedException {
+      throws IOException {
     MountSet mounts = new MountSet(device.withDependents(), Set.of());
     Optional<KernelMount> mount = KernelMount.at(directory);
     if (mount.isPresent() && mounts.points().contains(mount.get().target())) {
@@ -214,8 +214,7 @@ public final class MappedDevices {
   }
 
   /** A failure is final, and so must not keep the device. */
-  private static void flush(List<String> errors, String... command)
-      throws IOException, InterruptedException {
+  private static void flush(List<String> errors, String... command) throws IOException {
     Programs.Result result = Programs.run(List.of(command), FLUSH_TIMEOUT);
     if (result.exitCode() != 0) {
       errors.add(result.errors());
