@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.stream.Stream;
 
 /** Finds out from sysfs whether dm-crypt encrypts what is written to a path. */
 public final class Encryption {
@@ -41,7 +40,7 @@ public final class Encryption {
     // btrfs reports no real device number, and may span several devices.
     if (mount.type().equals("btrfs") && Files.exists(Path.of(mount.source()))) {
       Path name = Path.of(mount.source()).toRealPath().getFileName();
-      for (Path fileSystem : list(Path.of("/sys/fs/btrfs"))) {
+      for (Path fileSystem : ProcFs.paths(Path.of("/sys/fs/btrfs"))) {
         if (Files.exists(fileSystem.resolve("devices").resolve(name))) {
           return allEncrypted(fileSystem.resolve("devices"));
         }
@@ -62,21 +61,12 @@ public final class Encryption {
   }
 
   private static boolean allEncrypted(Path directory) throws IOException {
-    List<Path> devices = list(directory);
+    List<Path> devices = ProcFs.paths(directory);
     for (Path device : devices) {
       if (!isEncrypted(device)) {
         return false;
       }
     }
     return !devices.isEmpty();
-  }
-
-  private static List<Path> list(Path directory) throws IOException {
-    if (!Files.isDirectory(directory)) {
-      return List.of();
-    }
-    try (Stream<Path> entries = Files.list(directory)) {
-      return entries.toList();
-    }
   }
 }

@@ -1,9 +1,13 @@
 package dev.ashlar.linux;
 
 import java.io.IOException;
+import java.net.ConnectException;
+import java.net.UnixDomainSocketAddress;
 import java.nio.channels.FileChannel;
+import java.nio.channels.SocketChannel;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
@@ -16,6 +20,8 @@ import org.slf4j.LoggerFactory;
 /** Deletes and syncs local files and directories. */
 public final class LocalFiles {
   private static final Logger LOG = LoggerFactory.getLogger(LocalFiles.class);
+  private static final int FILE_TYPE_MASK = 0170000;
+  private static final int FILE_TYPE_SOCKET = 0140000;
 
   private LocalFiles() {}
 
@@ -63,6 +69,19 @@ public final class LocalFiles {
       delete(root);
     } catch (IOException e) {
       LOG.warn("Cannot delete {}: {}", root, e.toString());
+    }
+  }
+
+  /** Removes the socket that a killed server left behind, but no live socket and no other file. */
+  public static void deleteStaleSocket(Path path) throws IOException {
+    if (Files.exists(path)
+        && ((int) Files.getAttribute(path, "unix:mode", LinkOption.NOFOLLOW_LINKS) & FILE_TYPE_MASK)
+            == FILE_TYPE_SOCKET) {
+      try {
+        SocketChannel.open(UnixDomainSocketAddress.of(path)).close();
+      } catch (ConnectException e) {
+        Files.delete(path);
+      }
     }
   }
 

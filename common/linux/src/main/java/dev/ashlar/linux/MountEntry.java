@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * An entry of the kernel's mount table.
@@ -37,6 +38,23 @@ public record MountEntry(
     return Files.isReadable(TABLE)
         ? parse(new String(Files.readAllBytes(TABLE), StandardCharsets.UTF_8))
         : List.of();
+  }
+
+  /** The topmost mount on a path. Does not access a mount that is named directly: it may hang. */
+  public static Optional<MountEntry> at(Path path) throws IOException {
+    Path absolute = path.toAbsolutePath().normalize();
+    Path parent = absolute.getParent();
+    Optional<MountEntry> found = find(absolute);
+    if (found.isEmpty() && parent != null && Files.isDirectory(parent)) {
+      found = find(parent.toRealPath().resolve(absolute.getFileName()));
+    }
+    return found.isEmpty() && Files.exists(path) ? find(path.toRealPath()) : found;
+  }
+
+  private static Optional<MountEntry> find(Path point) throws IOException {
+    return all().reversed().stream()
+        .filter(entry -> entry.point.equals(point.toString()))
+        .findFirst();
   }
 
   /** Parses a table in the format of proc_pid_mountinfo(5). */

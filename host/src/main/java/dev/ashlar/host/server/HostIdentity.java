@@ -1,11 +1,8 @@
 package dev.ashlar.host.server;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
+import dev.ashlar.linux.ProcFs;
 import java.nio.file.Path;
 import java.util.HexFormat;
-import java.util.stream.Stream;
 
 /** Names this machine, so that the masters know which chunk servers fail together. */
 final class HostIdentity {
@@ -18,19 +15,11 @@ final class HostIdentity {
    * @param fallback used if the system reports no host name
    */
   static String detect(Path root, String fallback) {
-    String name = read(root.resolve("proc/sys/kernel/hostname"));
-    String machine = read(root.resolve("etc/machine-id"));
+    String name = ProcFs.read(root.resolve("proc/sys/kernel/hostname"));
+    String machine = ProcFs.read(root.resolve("etc/machine-id"));
     if (name.isEmpty()) {
       return fallback;
     }
     return machine.isEmpty() ? name : name + "-" + HexFormat.of().toHexDigits(machine.hashCode());
-  }
-
-  private static String read(Path file) {
-    try (Stream<String> lines = Files.lines(file)) {
-      return lines.findFirst().orElse("").strip();
-    } catch (IOException | UncheckedIOException e) {
-      return "";
-    }
   }
 }

@@ -1,10 +1,10 @@
 package dev.ashlar.csi;
 
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
 import java.math.BigInteger;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -105,10 +105,9 @@ record Ext4(BlockStorage blocks, Id id, String device) {
     return Optional.empty();
   }
 
-  private static boolean canGrowMounted() throws IOException {
-    return Files.readAllLines(Path.of("/proc/self/status")).stream()
-        .filter(line -> line.startsWith("CapEff:"))
-        .anyMatch(line -> new BigInteger(line.substring(7).strip(), 16).testBit(CAP_SYS_RESOURCE));
+  private static boolean canGrowMounted() {
+    return ProcFs.words(Path.of("/proc/self/status"), "CapEff:")
+        .anyMatch(mask -> new BigInteger(mask, 16).testBit(CAP_SYS_RESOURCE));
   }
 
   /** Returns 0 for a remainder that is too small for the metadata of another block group. */

@@ -135,7 +135,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
       bind(Path.of(device), target, options, mount -> Targets.deviceOf(mount).equals(device));
     } else {
       staging().stage(staged); // the kubelet does not stage again after a failure
-      MountEntry source = Targets.at(staged.path()).orElseThrow();
+      MountEntry source = MountEntry.at(staged.path()).orElseThrow();
       options.addAll(source.options());
       bind(staged.path(), target, options, mount -> mount.device().equals(source.device()));
     }
@@ -166,7 +166,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
   private void bind(
       Path source, Path target, List<String> options, Predicate<MountEntry> isOfSource)
       throws IOException {
-    MountEntry present = Targets.at(target).orElse(null);
+    MountEntry present = MountEntry.at(target).orElse(null);
     if (present != null && !isOfSource.test(present) && hasFailed(target, present)) {
       Targets.unmount(target);
       present = null;
@@ -197,7 +197,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
     Optional<MountEntry> mount =
         Id.ofVolume(request.getVolumeId()).isEmpty() || text.contains("\0")
             ? Optional.empty()
-            : Targets.at(Path.of(text));
+            : MountEntry.at(Path.of(text));
     return mount.orElseThrow(
         () -> Refusals.notFound("The volume " + request.getVolumeId() + " at " + text));
   }

@@ -1,6 +1,7 @@
 package dev.ashlar.csi;
 
 import dev.ashlar.cli.FailedException;
+import dev.ashlar.linux.LocalFiles;
 import io.grpc.HandlerRegistry;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
@@ -20,11 +21,8 @@ import io.netty.channel.epoll.EpollServerDomainSocketChannel;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
-import java.net.UnixDomainSocketAddress;
-import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
 import java.util.Map;
@@ -113,12 +111,10 @@ final class RpcServer implements AutoCloseable {
   /** Replaces the socket of a process that has died. */
   void start(Path socket) throws IOException {
     Files.createDirectories(socket.resolveSibling(""));
-    if (Files.exists(socket)
-        && (!Files.readAttributes(socket, BasicFileAttributes.class).isOther()
-            || isServed(socket))) {
+    LocalFiles.deleteStaleSocket(socket);
+    if (Files.exists(socket)) {
       throw new FailedException(socket + " is in use or is no socket: choose another --endpoint");
     }
-    Files.deleteIfExists(socket);
     server =
         NettyServerBuilder.forAddress(new DomainSocketAddress(socket.toString()))
             .channelType(EpollServerDomainSocketChannel.class)
@@ -137,14 +133,6 @@ final class RpcServer implements AutoCloseable {
             .build()
             .start();
     Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
-  }
-
-  private static boolean isServed(Path socket) {
-    try (SocketChannel _ = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
-      return true;
-    } catch (IOException e) {
-      return false;
-    }
   }
 
   @Override

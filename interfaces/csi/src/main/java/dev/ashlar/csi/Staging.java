@@ -51,7 +51,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
   private void stageDirectory(Request request, boolean readOnly) throws IOException {
     String remote = DirectoryStorage.path(request.id);
     if (KernelMount.at(request.path).filter(mount -> !mount.isDead()).isPresent()) {
-      if (!Targets.at(request.path).orElseThrow().source().endsWith(":" + remote)) {
+      if (!MountEntry.at(request.path).orElseThrow().source().endsWith(":" + remote)) {
         throw occupied(request);
       }
       return;
@@ -84,7 +84,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
           Status.FAILED_PRECONDITION,
           request.id + " is attached for several nodes, so its file system cannot be writable");
     }
-    MountEntry staged = Targets.at(request.path).orElse(null);
+    MountEntry staged = MountEntry.at(request.path).orElse(null);
     if (staged != null
         && (Targets.deviceOf(staged).isEmpty()
             || !Requirements.accepts(request.capability, staged.type()))) {
@@ -105,7 +105,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
         throw explainIfFull(request.id, e);
       }
     }
-    MountEntry mount = Targets.at(request.path).orElseThrow();
+    MountEntry mount = MountEntry.at(request.path).orElseThrow();
     // The volume may be larger than the snapshot that it came from.
     if (mount.options().contains("rw")) {
       try {

@@ -20,14 +20,6 @@ final class Targets {
 
   private Targets() {}
 
-  /** The topmost mount on a path. */
-  static Optional<MountEntry> at(Path path) throws IOException {
-    String point = KernelMount.at(path).map(mount -> mount.target().toString()).orElse("");
-    return MountEntry.all().stream()
-        .filter(entry -> entry.point().equals(point))
-        .reduce((_, upper) -> upper);
-  }
-
   /** The block device of a mounted file system, or the one whose node is mounted; else empty. */
   static String deviceOf(MountEntry entry) {
     if (entry.root().matches("/(loop|nbd)\\d+") && entry.type().endsWith("tmpfs")) {

@@ -26,6 +26,7 @@ import dev.ashlar.csi.v1.PublishRequest;
 import dev.ashlar.csi.v1.StageRequest;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.testing.ProcessCluster;
 import dev.ashlar.volume.internal.attachment.Attachments;
@@ -439,7 +440,7 @@ class NodeTest {
     pod.publish(pod.target, true);
     assertEquals(
         List.of("ro", "nosuid", "nodev", "noexec", "noatime"),
-        Targets.at(pod.target).orElseThrow().options());
+        MountEntry.at(pod.target).orElseThrow().options());
     fails(Status.Code.FAILED_PRECONDITION, () -> pod.publish(Path.of(pod.target + "2"), false));
   }
 

@@ -3,7 +3,7 @@ package dev.ashlar.mount.block;
 import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
-import dev.ashlar.mount.linux.ProcFs;
+import dev.ashlar.linux.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package dev.ashlar.mount.fuse;
 
-import dev.ashlar.mount.linux.ProcFs;
+import dev.ashlar.linux.ProcFs;
 
 /** The thread whose system call caused a request. */
 public record FuseCaller(int uid, int gid, int pid) {

@@ -1,6 +1,6 @@
 package dev.ashlar.mount.fuse;
 
-import dev.ashlar.mount.linux.ProcFs;
+import dev.ashlar.linux.ProcFs;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;

@@ -43,22 +43,10 @@ public record KernelMount(Path target, String type, String device) {
     }
   }
 
-  /** The topmost mount on a path. Does not access a mount that is named directly: it may hang. */
+  /** See {@link MountEntry#at}. */
   public static Optional<KernelMount> at(Path path) throws IOException {
-    Path absolute = path.toAbsolutePath().normalize();
-    Path parent = absolute.getParent();
-    Optional<KernelMount> found = find(absolute);
-    if (found.isEmpty() && parent != null && Files.isDirectory(parent)) {
-      found = find(parent.toRealPath().resolve(absolute.getFileName()));
-    }
-    return found.isEmpty() && Files.exists(path) ? find(path.toRealPath()) : found;
-  }
-
-  private static Optional<KernelMount> find(Path target) throws IOException {
-    return MountEntry.all().stream()
-        .filter(entry -> entry.point().equals(target.toString()))
-        .map(entry -> new KernelMount(target, entry.type(), entry.device()))
-        .reduce((_, upper) -> upper);
+    return MountEntry.at(path)
+        .map(entry -> new KernelMount(Path.of(entry.point()), entry.type(), entry.device()));
   }
 
   /**

@@ -3,6 +3,7 @@ package dev.ashlar.mount.linux;
 import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.linux.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -73,7 +74,7 @@ public record MountSet(List<Path> devices, Set<String> types) {
     Path proc = Path.of("/proc/" + process.pid());
     return Stream.concat(
             Stream.of("cwd", "root").map(proc::resolve),
-            Stream.of("fd", "map_files").flatMap(name -> entries(proc.resolve(name))))
+            Stream.of("fd", "map_files").flatMap(name -> ProcFs.paths(proc.resolve(name)).stream()))
         .anyMatch(file ->
             mountId(file).filter(ids::contains).isPresent()
                 || (ProcFs.linkTarget(file).startsWith("/dev/")
@@ -85,14 +86,13 @@ public record MountSet(List<Path> devices, Set<String> types) {
     try {
       int fd = Libc.open(file, Libc.O_PATH | Libc.O_CLOEXEC, 0);
       try {
-        return Files.readAllLines(Path.of("/proc/self/fdinfo/" + fd)).stream()
-            .filter(line -> line.startsWith("mnt_id:"))
-            .map(line -> Integer.valueOf(line.substring("mnt_id:".length()).strip()))
+        return ProcFs.words(Path.of("/proc/self/fdinfo/" + fd), "mnt_id:")
+            .map(Integer::valueOf)
             .findFirst();
       } finally {
         Libc.close(fd);
       }
-    } catch (IOException | Errno e) {
+    } catch (Errno e) {
       return Optional.empty(); // closed meanwhile
     }
   }
@@ -149,9 +149,5 @@ public record MountSet(List<Path> devices, Set<String> types) {
 
   private static List<MountEntry> mountsOf(ProcessHandle process) {
     return MountEntry.parse(ProcFs.read(process.pid(), "mountinfo"));
-  }
-
-  private static Stream<Path> entries(Path directory) {
-    return ProcFs.entries(directory).stream().map(directory::resolve);
   }
 }

@@ -1,8 +1,8 @@
 package dev.ashlar.volume.cli;
 
+import dev.ashlar.linux.ProcFs;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -18,25 +18,13 @@ record ScratchFile(FileChannel channel, Path path) implements AutoCloseable {
   static ScratchFile create(Path directory) throws IOException {
     Path name = Files.createTempFile(directory, "ashlar-import-", "").toRealPath();
     FileChannel channel = FileChannel.open(name, StandardOpenOption.WRITE);
-    if (Files.isDirectory(DESCRIPTORS)) {
-      try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(DESCRIPTORS)) {
-        for (Path descriptor : descriptors) {
-          if (isLinkTo(descriptor, name)) {
-            Files.delete(name);
-            return new ScratchFile(channel, descriptor);
-          }
-        }
+    for (Path descriptor : ProcFs.paths(DESCRIPTORS)) {
+      if (ProcFs.linkTarget(descriptor).equals(name.toString())) {
+        Files.delete(name);
+        return new ScratchFile(channel, descriptor);
       }
     }
     return new ScratchFile(channel, name);
-  }
-
-  private static boolean isLinkTo(Path descriptor, Path file) {
-    try {
-      return Files.readSymbolicLink(descriptor).equals(file);
-    } catch (IOException e) {
-      return false; // another thread has closed it
-    }
   }
 
   @Override

@@ -1,5 +1,6 @@
 package dev.ashlar.volume.nbd;
 
+import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.security.Credentials;
@@ -7,7 +8,6 @@ import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.HandshakeLimit;
 import dev.ashlar.protocol.security.RefusalLog;
 import java.io.IOException;
-import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.net.SocketAddress;
@@ -17,8 +17,6 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -46,8 +44,6 @@ public final class NbdServer implements AutoCloseable {
   private static final Duration ACCEPT_RETRY = Duration.ofSeconds(1);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(60);
   private static final Duration STOP_STALL_TIMEOUT = Duration.ofSeconds(5);
-  private static final int FILE_TYPE_MASK = 0170000;
-  private static final int FILE_TYPE_SOCKET = 0140000;
 
   private final ServerSocketChannel listener;
   private final SocketAddress address;
@@ -85,7 +81,7 @@ public final class NbdServer implements AutoCloseable {
       throws IOException {
     ServerSocketChannel listener;
     if (address instanceof UnixDomainSocketAddress unix) {
-      removeStaleSocket(unix);
+      LocalFiles.deleteStaleSocket(unix.getPath());
       listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     } else {
       listener = ServerSocketChannel.open();
@@ -101,20 +97,6 @@ public final class NbdServer implements AutoCloseable {
     } catch (IOException | RuntimeException e) {
       listener.close();
       throw e;
-    }
-  }
-
-  /** Removes the socket that a killed gateway left behind, but no live socket and no other file. */
-  private static void removeStaleSocket(UnixDomainSocketAddress address) throws IOException {
-    Path path = address.getPath();
-    if (Files.exists(path)
-        && ((int) Files.getAttribute(path, "unix:mode", LinkOption.NOFOLLOW_LINKS) & FILE_TYPE_MASK)
-            == FILE_TYPE_SOCKET) {
-      try {
-        SocketChannel.open(address).close();
-      } catch (ConnectException e) {
-        Files.delete(path);
-      }
     }
   }
 

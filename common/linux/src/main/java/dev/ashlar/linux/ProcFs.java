@@ -1,4 +1,4 @@
-package dev.ashlar.mount.linux;
+package dev.ashlar.linux;
 
 import java.io.File;
 import java.io.IOException;
@@ -50,13 +50,18 @@ public final class ProcFs {
   }
 
   private static Stream<String> status(int pid, String field) {
-    return read(pid, "status")
+    return words(Path.of("/proc/" + pid, "status"), field);
+  }
+
+  /** The words after the label of a line, such as "Groups:". */
+  public static Stream<String> words(Path file, String field) {
+    return read(file)
         .lines()
         .filter(line -> line.startsWith(field))
         .flatMap(line -> Stream.of(line.substring(field.length()).strip().split(" ", -1)));
   }
 
-  static String read(long pid, String file) {
+  public static String read(long pid, String file) {
     return read(Path.of("/proc/" + pid, file));
   }
 
@@ -71,6 +76,11 @@ public final class ProcFs {
   public static List<String> entries(Path directory) {
     String[] names = new File(directory.toString()).list();
     return names == null ? List.of() : List.of(names);
+  }
+
+  /** Like {@link #entries}, with the directory before each name. */
+  public static List<Path> paths(Path directory) {
+    return entries(directory).stream().map(directory::resolve).toList();
   }
 
   public static String linkTarget(Path link) {
