@@ -12,6 +12,7 @@ import dev.ashlar.host.server.MasterCommand;
 import dev.ashlar.host.setup.ClusterCommand;
 import dev.ashlar.host.setup.DiskActions;
 import dev.ashlar.host.setup.DoctorCommand;
+import dev.ashlar.host.setup.Host;
 import dev.ashlar.host.setup.InitCommand;
 import dev.ashlar.host.setup.InviteCommand;
 import dev.ashlar.host.setup.JoinCommand;
@@ -60,12 +61,12 @@ final class Commands {
                     MappedDevices.RESUME)),
             new NbdCommand(HttpOption.INSTANCE),
             new S3Command(HttpOption.INSTANCE),
-            new InitCommand(),
+            new InitCommand(Host.LOCAL),
             new InviteCommand(),
-            new JoinCommand(),
-            new LeaveCommand(),
+            new JoinCommand(Host.LOCAL),
+            new LeaveCommand(Host.LOCAL),
             new DoctorCommand(),
-            new ClusterCommand(),
+            new ClusterCommand(Host.LOCAL),
             new DiskCommand(DiskActions.ALL),
             new MasterCommand(),
             new ChunkServerCommand(),

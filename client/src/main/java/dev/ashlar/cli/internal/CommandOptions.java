@@ -20,6 +20,13 @@ public final class CommandOptions {
     return Option.builder().longOpt(name).hasArg().argName(argument).desc(description).get();
   }
 
+  /** An option with a value that may be given several times. */
+  public static Option repeated(String name, String argument, String description) {
+    Option option = value(name, argument, description);
+    option.setType(List.class);
+    return option;
+  }
+
   /** An option without a value, by its long name only. */
   public static Option flag(String name, String description) {
     return Option.builder().longOpt(name).desc(description).get();

@@ -208,8 +208,7 @@ public final class MetadataCommand extends CompoundCommand {
         in.has("servers") ? in.text("servers", "").split(",", -1) : new String[0]) {
       servers.add(
           Addresses.hostPort(
-              new Setting("--servers", address.strip(), Setting.Source.FLAG),
-              ChunkServerCommand.DEFAULT_PORT));
+              Setting.flag("--servers", address.strip()), ChunkServerCommand.DEFAULT_PORT));
     }
     List<Path> targets = emptyTargets(dir);
     Path file = RestoredDirectory.scratchFile(targets.getFirst());

@@ -68,14 +68,10 @@ public final class SecurityCommand extends CompoundCommand {
             CommandOptions.value(
                 "name", "NAME", "identifies the holder in logs and for revocation"),
             CommandOptions.value("out", "DIR", "directory for the credentials"),
-            Option.builder()
-                .longOpt("host")
-                .hasArg()
-                .argName("HOST,...")
-                .type(List.class)
-                .desc(
-                    "names or addresses that browsers and NBD clients connect to; may be repeated")
-                .get(),
+            CommandOptions.repeated(
+                "host",
+                "HOST,...",
+                "names or addresses that browsers and NBD clients connect to; may be repeated"),
             CommandOptions.value("uid", "N", "client: act as this user"),
             CommandOptions.value("gid", "N", "client: the user's group"),
             CommandOptions.value("groups", "N,...", "client: the user's supplementary groups"),
@@ -180,10 +176,10 @@ public final class SecurityCommand extends CompoundCommand {
     return in.integer(option, 0, 0, Integer.MAX_VALUE);
   }
 
-  private static @Nullable String volume(Invocation in) throws UsageException {
-    String name = in.text("volume");
+  private static String volume(Invocation in) throws UsageException {
+    String name = in.text("volume", "");
     try {
-      if (name != null && VolumeName.parse(name).isSnapshot()) {
+      if (VolumeName.parse(name).isSnapshot()) {
         throw new UsageException("--volume takes the name of a volume, not of a snapshot");
       }
     } catch (AshlarException e) {

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Turns path settings into paths. A shell idiom is expanded or refused, never taken for a name. */
-public final class PathSyntax {
+public record PathSyntax(Function<String, @Nullable String> environment) {
   private static final int MAX_DISKS = 1024;
   private static final long MIN_CAPACITY = 1 << 20;
   private static final Pattern RANGE = Pattern.compile("\\{(\\d{1,6})\\.{2,3}(\\d{1,6})}");
@@ -23,12 +23,6 @@ public final class PathSyntax {
   private static final Pattern PLACEHOLDER = Pattern.compile("[*?{}\\[\\]<>|]|%\\w");
   private static final Pattern STRAY_SIZE =
       Pattern.compile("(?i)(^|[\\h:,])\\(?\\d[\\d.]*\\h*[kmgtp]i?b?\\)?$");
-
-  private final Function<String, @Nullable String> environment;
-
-  public PathSyntax(Function<String, @Nullable String> environment) {
-    this.environment = environment;
-  }
 
   /** One absolute path. Relative ones start at the working directory. */
   public Path path(Setting setting) throws UsageException {
@@ -91,6 +85,13 @@ public final class PathSyntax {
       add(isLiteral(dir) ? dir : dir.part(dir.text()), capacity, disks);
     }
     return disks;
+  }
+
+  /** Writes a disk as an item of {@link #disks}. */
+  public static String item(DiskDir disk) {
+    String path = disk.path().toString();
+    boolean sized = disk.capacityBytes() > 0 || path.contains("=");
+    return sized ? path + "=" + Sizes.exact(disk.capacityBytes()) : path;
   }
 
   /** Catches a comma that was not meant as a separator. */

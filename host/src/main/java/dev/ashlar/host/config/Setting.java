@@ -18,6 +18,11 @@ public record Setting(String where, String text, Source source) {
     LITERAL
   }
 
+  /** The value of a command-line flag, or one that is treated like it. */
+  public static Setting flag(String where, String text) {
+    return new Setting(where, text, Source.FLAG);
+  }
+
   public UsageException error(String cause) {
     return new UsageException(where + ": " + cause);
   }

@@ -80,34 +80,31 @@ public final class BusyWorkload {
 
   private record Clients(AshlarFileSystem fs, BooleanSupplier proceed) implements Job {
     @Override
-    public void run() {
-      runClients(fs, proceed);
-    }
-
-    @Override
     public Duration pause() {
       return POLL;
     }
-  }
 
-  private static void runClients(AshlarFileSystem fs, BooleanSupplier proceed) {
-    Volumes volumes = volumes(fs);
-    try {
-      if (volumes.names().contains(VOLUME)) {
-        try (PosixFileSystem posix = new PosixFileSystem(fs);
-            ChangeWatcher watcher = posix.watch(Attr.ROOT, ChangeWatcher.Scope.TREE, false);
-            AttachedVolume volume = volumes.attach(VOLUME, () -> VOLUME_BYTES)) {
-          while (proceed.getAsBoolean()
-              && !volume.isFenced()
-              && !Thread.currentThread().isInterrupted()) {
-            LockSupport.parkNanos(POLL.toNanos()); // keeps the interrupt, so closing does not wait
+    @Override
+    public void run() {
+      Volumes volumes = volumes(fs);
+      try {
+        if (volumes.names().contains(VOLUME)) {
+          try (PosixFileSystem posix = new PosixFileSystem(fs);
+              ChangeWatcher watcher = posix.watch(Attr.ROOT, ChangeWatcher.Scope.TREE, false);
+              AttachedVolume volume = volumes.attach(VOLUME, () -> VOLUME_BYTES)) {
+            while (proceed.getAsBoolean()
+                && !volume.isFenced()
+                && !Thread.currentThread().isInterrupted()) {
+              // Parking keeps the interrupt, so closing does not wait.
+              LockSupport.parkNanos(POLL.toNanos());
 
-            var _ = watcher.poll(Duration.ofSeconds(1));
+              var _ = watcher.poll(Duration.ofSeconds(1));
+            }
           }
         }
+      } catch (AshlarException e) {
+        LOG.debug("The clients of the busy cluster failed, will retry: {}", e.getMessage());
       }
-    } catch (AshlarException e) {
-      LOG.debug("The clients of the busy cluster failed, will retry: {}", e.getMessage());
     }
   }
 

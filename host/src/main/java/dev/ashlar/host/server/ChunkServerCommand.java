@@ -123,20 +123,18 @@ public final class ChunkServerCommand extends DescribedCommand {
     return ServerRunner.serve(
         a,
         description,
-        () ->
-            HttpOption.serve(
-                http,
-                credentials,
-                monitor -> {
-                  ChunkServer server = start(config, credentials, encrypted, description, monitor);
-                  if (mastersFile != null) {
-                    MastersFile.keep(mastersFile, server::masters);
-                  }
-                  if (in.has(ServerArguments.CONFIG)) {
-                    HangUpSignal.handle(() -> reloadDisks(in, server));
-                  }
-                  return server;
-                }));
+        http,
+        credentials,
+        monitor -> {
+          ChunkServer server = start(config, credentials, encrypted, description, monitor);
+          if (mastersFile != null) {
+            MastersFile.keep(mastersFile, server::masters);
+          }
+          if (in.has(ServerArguments.CONFIG)) {
+            HangUpSignal.handle(() -> reloadDisks(in, server));
+          }
+          return server;
+        });
   }
 
   /** Some blank paths may be locked disks, which must not keep the others out of service. */

@@ -106,7 +106,7 @@ public final class HttpOption implements GatewayMonitor.Factory {
   }
 
   private static Setting flag(String name, String text) {
-    return new Setting("--" + name, text.strip(), Setting.Source.FLAG);
+    return Setting.flag("--" + name, text.strip());
   }
 
   private static String host(String address) {

@@ -146,9 +146,9 @@ public final class MasterCommand extends DescribedCommand {
     return ServerRunner.serve(
         a,
         description,
-        () ->
-            HttpOption.serve(
-                http, config.credentials(), monitor -> serve(start.start(), description, monitor)));
+        http,
+        config.credentials(),
+        monitor -> serve(start.start(), description, monitor));
   }
 
   /** Starts a master whose arguments have been checked. */

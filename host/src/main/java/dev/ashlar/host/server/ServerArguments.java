@@ -99,7 +99,7 @@ public final class ServerArguments {
     String[] flags = in.line().getOptionValues(key);
     for (String flag : flags == null ? new String[0] : flags) {
       if (list || !flag.isBlank()) {
-        items.add(new Setting("--" + key, list ? flag : flag.strip(), Setting.Source.FLAG));
+        items.add(Setting.flag("--" + key, list ? flag : flag.strip()));
       }
     }
     for (ConfigFile.Entry line : lines(key)) {
@@ -265,15 +265,8 @@ public final class ServerArguments {
       throw existing.explain(e);
     }
     existing.requireAmong(disks.stream().map(DiskDir::path).toList());
-    show(key, disks.stream().map(ServerArguments::describe).toList());
+    show(key, disks.stream().map(PathSyntax::item).toList());
     return disks;
-  }
-
-  private static String describe(DiskDir disk) {
-    String path = disk.path().toString();
-    return disk.capacityBytes() == 0 && !path.contains("=")
-        ? path
-        : path + "=" + Sizes.exact(disk.capacityBytes());
   }
 
   /** An error about settings that do not fit together. */

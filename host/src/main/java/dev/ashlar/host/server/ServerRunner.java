@@ -7,6 +7,8 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.PidFile;
 import dev.ashlar.cli.internal.process.ShutdownHook;
+import dev.ashlar.monitor.HttpSettings;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.BindException;
 import java.nio.file.Path;
@@ -19,19 +21,18 @@ public final class ServerRunner {
 
   private static final Logger LOG = LoggerFactory.getLogger(ServerRunner.class);
 
-  /** Starts a server. */
-  @FunctionalInterface
-  interface Start {
-    AutoCloseable start() throws IOException, InterruptedException;
-  }
-
   private ServerRunner() {}
 
-  /** Sets up the log and the pid file, then runs the server. */
-  static int serve(ServerArguments arguments, String description, Start start)
+  /** Sets up the log, the pid file and the HTTP endpoint, then runs the server. */
+  static int serve(
+      ServerArguments arguments,
+      String description,
+      @Nullable HttpSettings http,
+      @Nullable Credentials credentials,
+      HttpOption.Start start)
       throws UsageException, IOException, InterruptedException {
     Path log = arguments.path(ServerArguments.LOG);
-    Path pid = arguments.path(ServerArguments.PID_FILE);
+    Path pidFile = arguments.path(ServerArguments.PID_FILE);
     if (arguments.checkOnly()) {
       arguments.printEffective();
       return ExitCode.GOOD;
@@ -42,11 +43,7 @@ public final class ServerRunner {
       Logs.toFile(log);
     }
 
-    return serve(description, pid == null ? null : new PidFile(pid), start);
-  }
-
-  private static int serve(String description, @Nullable PidFile pid, Start start)
-      throws IOException, InterruptedException {
+    PidFile pid = pidFile == null ? null : new PidFile(pidFile);
     if (pid != null) {
       if (pid.process().isPresent() && pid.process().get().pid() != ProcessHandle.current().pid()) {
         throw new FailedException(
@@ -62,8 +59,8 @@ public final class ServerRunner {
     }
     AutoCloseable server;
     try {
-      server = start.start();
-    } catch (IOException | InterruptedException | RuntimeException e) {
+      server = HttpOption.serve(http, credentials, start);
+    } catch (IOException | RuntimeException e) {
       LOG.error("{} cannot start", description, e);
       if (pid != null) {
         pid.release();

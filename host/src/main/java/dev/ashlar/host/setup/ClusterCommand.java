@@ -30,11 +30,7 @@ public final class ClusterCommand extends CompoundCommand {
   /** The hosts that were stopped, one to a line, because a stopped cluster cannot name them. */
   private final Path stoppedHosts;
 
-  public ClusterCommand() {
-    this(Host.LOCAL);
-  }
-
-  ClusterCommand(Host host) {
+  public ClusterCommand(Host host) {
     super(
         "cluster",
         "stop or start the whole cluster in order",

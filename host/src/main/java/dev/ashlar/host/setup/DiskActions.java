@@ -4,10 +4,10 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
-import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
+import dev.ashlar.host.config.PathSyntax;
 import dev.ashlar.host.config.ValueSyntax;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.Plural;
@@ -113,10 +113,7 @@ public final class DiskActions {
   }
 
   static String line(DiskDir disk) {
-    String path = disk.path().toString();
-    boolean sized = disk.capacityBytes() > 0 || path.contains("=");
-    return (disk.ssd() ? "ssd=" : "disk=")
-        + ValueSyntax.quote(sized ? path + "=" + Sizes.exact(disk.capacityBytes()) : path);
+    return (disk.ssd() ? "ssd=" : "disk=") + ValueSyntax.quote(PathSyntax.item(disk));
   }
 
   /** Adds the disks that the chunk server's file lacks. */

@@ -30,8 +30,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The files, users and services of this host, where the Debian package expects them. */
-final class Host {
-  static final Host LOCAL = new Host(new LinuxMachine());
+public final class Host {
+  public static final Host LOCAL = new Host(new LinuxMachine());
 
   /** Marks a configuration directory whose CA and credentials are ours to replace and delete. */
   static final String MARKER = "setup";
@@ -171,12 +171,8 @@ final class Host {
     return readMaster(terminal, "--credentials=");
   }
 
-  /** Like {@link #master}, but also loads the credentials, as the master does. */
-  @Nullable MasterConfig checkedMaster(Terminal terminal) throws UsageException, IOException {
-    return readMaster(terminal);
-  }
-
-  private @Nullable MasterConfig readMaster(Terminal terminal, String... flags)
+  /** Like {@link #master}, but as the master reads them with these flags, credentials included. */
+  @Nullable MasterConfig readMaster(Terminal terminal, String... flags)
       throws UsageException, IOException {
     return Files.exists(masterConfig)
         ? MasterCommand.config(arguments(new MasterCommand(), masterConfig, terminal, flags))

@@ -115,7 +115,7 @@ final class HostChecks {
   private void readConfiguration() throws UsageException, IOException {
     client = HostDefaults.load(terminal);
     server = host.server(terminal);
-    master = host.checkedMaster(terminal);
+    master = host.readMaster(terminal);
     if (client == null && (server != null || master != null)) {
       problem(
           "There is no "
@@ -319,8 +319,7 @@ final class HostChecks {
     for (String address : addresses) {
       try (Socket socket = new Socket()) {
         InetSocketAddress resolved =
-            Addresses.resolve(
-                new Setting("A server", address, Setting.Source.FLAG), Host.MASTER_PORT);
+            Addresses.resolve(Setting.flag("A server", address), Host.MASTER_PORT);
         if (resolved.getAddress().isLoopbackAddress() && !address.startsWith("127.")) {
           problem(
               address + " resolves to loopback",

@@ -19,11 +19,7 @@ import org.apache.commons.cli.Options;
 public final class InitCommand extends DescribedCommand {
   private final Host host;
 
-  public InitCommand() {
-    this(Host.LOCAL);
-  }
-
-  InitCommand(Host host) {
+  public InitCommand(Host host) {
     super(
         "init --disk DISK... [--ssd DISK]... [--encrypt] [--dry-run]",
         "create a cluster on this host",

@@ -15,11 +15,7 @@ import org.apache.commons.cli.Options;
 public final class JoinCommand extends DescribedCommand {
   private final Host host;
 
-  public JoinCommand() {
-    this(Host.LOCAL);
-  }
-
-  JoinCommand(Host host) {
+  public JoinCommand(Host host) {
     super(
         "join FILE|- [--disk DISK]... [--ssd DISK]... [--dry-run]",
         "add this host to a cluster",

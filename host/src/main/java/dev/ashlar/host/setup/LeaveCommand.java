@@ -28,11 +28,7 @@ import org.jspecify.annotations.Nullable;
 public final class LeaveCommand extends DescribedCommand {
   private final Host host;
 
-  public LeaveCommand() {
-    this(Host.LOCAL);
-  }
-
-  LeaveCommand(Host host) {
+  public LeaveCommand(Host host) {
     super(
         "leave [NAME] [--force] [--dry-run]",
         "retire this host, or a dead one",

@@ -23,9 +23,7 @@ final class OwnAddress {
 
   /** The source address of the route to a master or else to the world, or this host's only one. */
   static String detect(List<String> masters) throws UsageException, IOException {
-    Setting target =
-        new Setting(
-            "A master", masters.isEmpty() ? ANYWHERE : masters.getFirst(), Setting.Source.FLAG);
+    Setting target = Setting.flag("A master", masters.isEmpty() ? ANYWHERE : masters.getFirst());
     try (DatagramChannel channel = DatagramChannel.open()) {
       channel.connect(Addresses.resolve(target, Host.MASTER_PORT));
       return text(((InetSocketAddress) channel.getLocalAddress()).getAddress());
@@ -57,7 +55,7 @@ final class OwnAddress {
 
   /** Whether a network interface of this host has the address of a master. */
   static boolean isLocal(String master) throws UsageException, IOException {
-    Setting setting = new Setting("The master's address", master, Setting.Source.FLAG);
+    Setting setting = Setting.flag("The master's address", master);
     return NetworkInterface.getByInetAddress(
             Addresses.resolve(setting, Host.MASTER_PORT).getAddress())
         != null;
@@ -66,7 +64,7 @@ final class OwnAddress {
   /** Fails unless other hosts could reach a server at this address, and its port is free. */
   static void requireFree(String host, int port) throws UsageException, IOException {
     InetSocketAddress address =
-        Addresses.resolve(new Setting("--address", host + ":" + port, Setting.Source.FLAG), port);
+        Addresses.resolve(Setting.flag("--address", host + ":" + port), port);
     if (address.getAddress().isLoopbackAddress() || address.getAddress().isAnyLocalAddress()) {
       throw new UsageException(
           "Other hosts cannot reach "

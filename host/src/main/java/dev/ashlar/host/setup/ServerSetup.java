@@ -41,14 +41,10 @@ final class ServerSetup {
   private static final Duration FIRST_CONTACT = Duration.ofSeconds(20);
 
   static final Option SSD =
-      Option.builder()
-          .longOpt("ssd")
-          .hasArg()
-          .type(List.class)
-          .argName("DISK")
-          .desc(
-              "an SSD, as a blank device or a directory: it stores journals and the policies that end in @ssd")
-          .get();
+      CommandOptions.repeated(
+          "ssd",
+          "DISK",
+          "an SSD, as a blank device or a directory: it stores journals and the policies that end in @ssd");
 
   private final Host host;
   private final Invocation in;
@@ -82,13 +78,10 @@ final class ServerSetup {
   static Options options() {
     return CommandOptions.add(
         new Options(),
-        Option.builder()
-            .longOpt("disk")
-            .hasArg()
-            .type(List.class)
-            .argName("DISK")
-            .desc("a blank device, which is formatted, or a directory; repeat for each disk")
-            .get(),
+        CommandOptions.repeated(
+            "disk",
+            "DISK",
+            "a blank device, which is formatted, or a directory; repeat for each disk"),
         SSD,
         CommandOptions.value(
             "master-disk",
@@ -118,8 +111,7 @@ final class ServerSetup {
       throws UsageException, IOException {
     List<DiskDir> disks =
         new PathSyntax(in.terminal()::variable)
-            .disks(
-                texts.stream().map(text -> new Setting(where, text, Setting.Source.FLAG)).toList());
+            .disks(texts.stream().map(text -> Setting.flag(where, text)).toList());
     Set<Object> seen = new HashSet<>();
     for (DiskDir disk : disks) {
       Path path = disk.path();

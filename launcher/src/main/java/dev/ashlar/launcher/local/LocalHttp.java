@@ -25,8 +25,7 @@ public record LocalHttp(ClusterSettings settings) {
     String value = text.strip().toLowerCase(Locale.ROOT);
     return value.equals(AUTO) || value.equals(HttpOption.OFF)
         ? value
-        : Addresses.hostPort(
-            new Setting("--http", value, Setting.Source.FLAG), HttpOption.MASTER_PORT);
+        : Addresses.hostPort(Setting.flag("--http", value), HttpOption.MASTER_PORT);
   }
 
   /** The value of --http for a cluster in one process. */

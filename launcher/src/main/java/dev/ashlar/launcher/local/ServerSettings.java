@@ -110,7 +110,7 @@ public record ServerSettings(SortedMap<String, String> values) {
       if (text != null && flag.equals(SSD)) {
         DiskDir ssd =
             new PathSyntax(in.terminal()::variable)
-                .disks(List.of(new Setting("--ssd", text, Setting.Source.FLAG)))
+                .disks(List.of(Setting.flag("--ssd", text)))
                 .getFirst();
         given.put(SSD, ssd.path() + "=" + ssd.capacityBytes());
       } else if (text != null) {
