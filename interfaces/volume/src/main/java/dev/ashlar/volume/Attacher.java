@@ -1,6 +1,5 @@
 package dev.ashlar.volume;
 
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -20,36 +19,21 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 
-/** Takes the leases of volumes and opens their logs. Thread-safe. */
-final class Attacher {
+/**
+ * Takes the leases of volumes and opens their logs. Thread-safe.
+ *
+ * @param process describes this process to others while it writes a volume
+ * @param ioTimeout how long I/O waits for unavailable servers before it fails
+ */
+record Attacher(Catalog catalog, String process, Duration ioTimeout, GatewayEndpoint endpoint) {
   /** Long enough for a gateway to detach after its last client has disconnected. */
   static final Duration DETACH_WAIT = Duration.ofSeconds(4);
 
   /** Long enough for the lease of a dead gateway to expire, also across a master failover. */
   static final Duration TAKEOVER_WAIT = Duration.ofSeconds(35);
 
-  private final Catalog catalog;
-  private final AshlarFileSystem fs;
-  private final World world;
-  private final String process;
-  private final Duration ioTimeout;
-  private final GatewayEndpoint endpoint;
-
-  /**
-   * @param process describes this process to others while it writes a volume
-   * @param ioTimeout how long I/O waits for unavailable servers before it fails
-   */
   Attacher(Catalog catalog, String process, Duration ioTimeout) {
     this(catalog, process, ioTimeout, GatewayEndpoint.NONE);
-  }
-
-  private Attacher(Catalog catalog, String process, Duration ioTimeout, GatewayEndpoint endpoint) {
-    this.endpoint = endpoint;
-    this.catalog = catalog;
-    this.process = process;
-    this.ioTimeout = ioTimeout;
-    fs = catalog.fs;
-    world = catalog.world;
   }
 
   /** Returns an attacher for a gateway, which breaks the leases of its dead predecessor at once. */
@@ -57,17 +41,8 @@ final class Attacher {
     return new Attacher(catalog, process, ioTimeout, listening);
   }
 
-  Catalog catalog() {
-    return catalog;
-  }
-
   Retry retry() {
-    return new Retry(world, ioTimeout);
-  }
-
-  ClientRegistration register(long inode, boolean writable, long attachment)
-      throws AshlarException {
-    return new ClientRegistration(catalog, inode, writable, attachment, endpoint, process);
+    return new Retry(catalog.world, ioTimeout);
   }
 
   /**
@@ -88,23 +63,16 @@ final class Attacher {
   }
 
   /**
-   * Takes the lease of a volume for writing, regardless of readers. Waits for a dead writer's lease
-   * to expire.
+   * Takes the lease of any log, regardless of readers. Waits for a dead writer's lease to expire.
    */
   LeasedLog takeOver(VolumeName name) throws AshlarException {
-    Volumes.requireKind(name, false);
-    return takeOverLog(name);
-  }
-
-  /** Like {@link #takeOver}, for any log, such as that of a snapshot that is being received. */
-  LeasedLog takeOverLog(VolumeName name) throws AshlarException {
     return await(name, TAKEOVER_WAIT, () -> tryLease(name));
   }
 
   private LeasedLog await(
       VolumeName name, Duration wait, Calls.Call<Optional<LeasedLog>, AshlarException> attempt)
       throws AshlarException {
-    Deadline deadline = new Deadline(world, wait);
+    Deadline deadline = new Deadline(catalog.world, wait);
     do {
       Optional<LeasedLog> log = attempt.run();
       if (log.isPresent()) {
@@ -123,7 +91,7 @@ final class Attacher {
 
   /** Tries to lease one log. Fails with NOT_FOUND if the log was removed or replaced. */
   Optional<LeasedLog> tryLease(VolumeName name, long inode) throws AshlarException {
-    if (fs.leaseHolder(inode).isPresent()) {
+    if (catalog.fs.leaseHolder(inode).isPresent()) {
       WriterToken holder = LeasedLog.storedToken(catalog, inode);
       boolean preemptible =
           endpoint.isDeadPredecessor(holder)
@@ -140,7 +108,7 @@ final class Attacher {
   private boolean tryBreak(long inode, WriterToken holder) throws AshlarException {
     byte[] token = holder.toString().getBytes(StandardCharsets.UTF_8);
     return Calls.attempt(
-        () -> fs.breakLease(inode, Catalog.WRITER, token),
+        () -> catalog.fs.breakLease(inode, Catalog.WRITER, token),
         ErrorCode.CONFLICT,
         ErrorCode.UNSUPPORTED_VERSION);
   }
@@ -152,13 +120,15 @@ final class Attacher {
 
   /** See {@link Volumes#detachByForce(VolumeName, long, String, long)}. */
   void detachByForce(VolumeName name, Command.Unlink link, long linkInode) throws AshlarException {
-    if (fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
-      fence(name, (log, xattrs) -> fs.detach(new Command.Detach(link, linkInode, log, xattrs)));
+    if (catalog.fs.featureLevel() >= FeatureLevel.CONDITIONAL_DETACH) {
+      fence(
+          name,
+          (log, xattrs) -> catalog.fs.detach(new Command.Detach(link, linkInode, log, xattrs)));
       return;
     }
     detachByForce(name);
-    if (fs.lookup(link.parent(), link.name()).inode() == linkInode) {
-      fs.unlink(link.parent(), link.name());
+    if (catalog.fs.lookup(link.parent(), link.name()).inode() == linkInode) {
+      catalog.fs.unlink(link.parent(), link.name());
     }
   }
 
@@ -169,7 +139,7 @@ final class Attacher {
 
   private void setAttributes(long inode, List<CommitFiles.Xattr> xattrs) throws AshlarException {
     for (CommitFiles.Xattr xattr : xattrs) {
-      fs.setxattr(inode, xattr.name(), xattr.value(), false, false);
+      catalog.fs.setxattr(inode, xattr.name(), xattr.value(), false, false);
     }
   }
 
@@ -191,9 +161,9 @@ final class Attacher {
     }
 
     // Until then, the old writer may serve reads that a successor's writes would make stale.
-    Deadline trusted = new Deadline(world, LeasedLog.TOKEN_TRUST);
-    Deadline deadline = new Deadline(world, TAKEOVER_WAIT);
-    while (fs.leaseHolder(inode).isPresent()
+    Deadline trusted = new Deadline(catalog.world, LeasedLog.TOKEN_TRUST);
+    Deadline deadline = new Deadline(catalog.world, TAKEOVER_WAIT);
+    while (catalog.fs.leaseHolder(inode).isPresent()
         && LeasedLog.storedToken(catalog, inode).equals(marker)) {
       if (trusted.expired() && tryBreak(inode, marker)) {
         return;
@@ -240,12 +210,13 @@ final class Attacher {
    *
    * @param format the log is empty and gets an empty volume of the largest size
    */
-  AttachedVolume serve(VolumeName name, LeasedLog log, LongSupplier memoryBytes, boolean format)
-      throws AshlarException {
-    return serve(name, log, memoryBytes, format, new FragmentedRanges());
+  AttachedVolume serve(VolumeName name, LeasedLog log, boolean format) throws AshlarException {
+    return serve(name, log, () -> Volumes.DEFAULT_MEMORY_BYTES, format, new FragmentedRanges());
   }
 
-  /** The same, taking over the ranges that earlier reads found fragmented. */
+  /**
+   * The same with another memory limit, taking over the ranges that earlier reads found fragmented.
+   */
   AttachedVolume serve(
       VolumeName name,
       LeasedLog log,
@@ -254,11 +225,11 @@ final class Attacher {
       FragmentedRanges fragmented)
       throws AshlarException {
     try {
-      World.Signal batchFull = world.signal();
-      Policy policy = Policy.parse(fs.getattr(log.inode()).policy());
+      World.Signal batchFull = catalog.world.signal();
+      Policy policy = Policy.parse(catalog.fs.getattr(log.inode()).policy());
       VolumeConfig config =
           VolumeConfig.standard(
-              world, catalog.gauge.reserveBytes(policy), memoryBytes, batchFull::raise);
+              catalog.world, catalog.gauge.reserveBytes(policy), memoryBytes, batchFull::raise);
       Volume volume =
           format ? Volume.create(log, Volume.MAX_BYTES, config) : Volume.open(log, config);
       volume.track(fragmented);
@@ -266,7 +237,11 @@ final class Attacher {
           new Maintenance(catalog, name, policy, log, volume, fragmented, batchFull);
       maintenance.start();
       return new AttachedVolume(
-          volume, world, ioTimeout, log::close, new AttachedVolume.Writing(log, maintenance));
+          volume,
+          catalog.world,
+          ioTimeout,
+          log::close,
+          new AttachedVolume.Writing(log, maintenance));
     } catch (AshlarException | RuntimeException e) {
       log.close();
       throw e;

@@ -41,19 +41,14 @@ final class ClientRegistration implements AutoCloseable {
   /**
    * @param attachment see {@link VolumeHost#connectMapping}
    */
-  ClientRegistration(
-      Catalog catalog,
-      long inode,
-      boolean writable,
-      long attachment,
-      GatewayEndpoint endpoint,
-      String process)
+  ClientRegistration(Attacher attacher, long inode, boolean writable, long attachment)
       throws AshlarException {
     this.attachment = attachment;
-    this.catalog = catalog;
+    catalog = attacher.catalog();
     this.inode = inode;
-    this.endpoint = endpoint;
-    token = new WriterToken(catalog.newToken(), endpoint.detail(), oneLine(process)).toString();
+    endpoint = attacher.endpoint();
+    String process = oneLine(attacher.process());
+    token = new WriterToken(catalog.newToken(), endpoint.detail(), process).toString();
     Credentials credentials = catalog.fs.credentials();
     long range =
         (credentials != null && credentials.identity().readOnly()) || SnapshotIds.isFrozen(inode)

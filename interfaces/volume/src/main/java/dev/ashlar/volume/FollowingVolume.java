@@ -6,6 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -65,7 +66,7 @@ final class FollowingVolume {
 
   @FunctionalInterface
   interface Query<T> {
-    T run(Volume volume) throws AshlarException;
+    T run(BlockDevice device) throws AshlarException;
   }
 
   /** The result or failure of a query, which counts only if its generation is still current. */

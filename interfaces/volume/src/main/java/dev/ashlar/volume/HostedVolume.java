@@ -102,7 +102,8 @@ final class HostedVolume {
     if (opened != null) {
       return opened;
     }
-    ClientRegistration registration = attacher.register(inode, mode.writes(), attachment);
+    ClientRegistration registration =
+        new ClientRegistration(attacher, inode, mode.writes(), attachment);
     LongSupplier memoryBytes = () -> host.memoryShare(busy);
     if (mode == Mode.FIXED) {
       AttachedVolume fixed = host.volumes.attachReadOnly(name, memoryBytes);

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.volume.FollowingVolume.Query;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
@@ -53,11 +54,6 @@ final class SharedVolume implements BlockDevice {
   // Guarded by this object's monitor, so that a writer is never dropped with unflushed changes.
   private long changes;
   private long flushedChanges;
-
-  @FunctionalInterface
-  private interface Query<T> {
-    T run(BlockDevice device) throws AshlarException;
-  }
 
   /**
    * @param revoked completed with a reason, by this object or its owner, to end all I/O
@@ -124,7 +120,7 @@ final class SharedVolume implements BlockDevice {
       requireNotRevoked();
       AttachedVolume current = writer;
       try {
-        return current == null ? follower.query(query::run) : query.run(current);
+        return current == null ? follower.query(query) : query.run(current);
       } catch (AshlarException e) {
         if (current == null || !wasReplaced(current)) {
           throw revokeIfRemoved(e);

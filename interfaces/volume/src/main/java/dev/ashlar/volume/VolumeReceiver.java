@@ -101,7 +101,7 @@ final class VolumeReceiver implements Replica.Receiver {
               + " exists and is another snapshot than the one that is sent; remove it first");
     }
     VolumeName base = header.base().isEmpty() ? null : findBase(snapshots);
-    LeasedLog left = catalog.find(marker).isEmpty() ? null : attacher.takeOverLog(marker);
+    LeasedLog left = catalog.find(marker).isEmpty() ? null : attacher.takeOver(marker);
     try {
       if (catalog.find(name).isPresent()) {
         old = attacher.lease(name, left == null ? Attacher.DETACH_WAIT : Attacher.TAKEOVER_WAIT);
@@ -112,7 +112,7 @@ final class VolumeReceiver implements Replica.Receiver {
       if (left != null && position != null) {
         delivered = position.offset();
         inode = left.inode();
-        work = attacher.serve(name, left, () -> Volumes.DEFAULT_MEMORY_BYTES, false);
+        work = attacher.serve(name, left, false);
       } else {
         createMarker(base, left != null);
       }
@@ -205,12 +205,7 @@ final class VolumeReceiver implements Replica.Receiver {
       if (!policy.equals(catalog.fs.getattr(inode).policy())) {
         var _ = catalog.fs.setPolicy(inode, policy);
       }
-      work =
-          attacher.serve(
-              name,
-              attacher.leaseNew(name, inode),
-              () -> Volumes.DEFAULT_MEMORY_BYTES,
-              base == null);
+      work = attacher.serve(name, attacher.leaseNew(name, inode), base == null);
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       if (old != null) {
         work.skipLogTo(old.size());

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -127,7 +128,7 @@ public final class Volumes {
     try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
       long inode = fs.mknod(file.directory, file.name, Catalog.FILE_MODE, policy).inode();
       LeasedLog log = attacher.leaseNew(name, inode);
-      try (AttachedVolume volume = attacher.serve(name, log, () -> DEFAULT_MEMORY_BYTES, true)) {
+      try (AttachedVolume volume = attacher.serve(name, log, true)) {
         volume.resize(content.writeTo(volume));
       }
       file.publish(name, false);
@@ -136,7 +137,9 @@ public final class Volumes {
 
   /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
   public AttachedVolume attach(VolumeName name, LongSupplier memoryBytes) throws AshlarException {
-    return attacher.serve(name, attacher.takeOver(name), memoryBytes, false);
+    requireKind(name, false);
+    return attacher.serve(
+        name, attacher.takeOver(name), memoryBytes, false, new FragmentedRanges());
   }
 
   /**
@@ -230,11 +233,7 @@ public final class Volumes {
       }
       catalog.removeAttribute(identity(name), Catalog.GROW_TO);
       try (AttachedVolume volume =
-          attacher.serve(
-              name,
-              attacher.lease(name, Attacher.DETACH_WAIT),
-              () -> DEFAULT_MEMORY_BYTES,
-              false)) {
+          attacher.serve(name, attacher.lease(name, Attacher.DETACH_WAIT), false)) {
         volume.resize(size);
       }
     }
@@ -269,9 +268,7 @@ public final class Volumes {
     Optional<LeasedLog> log = own.tryLease(name);
     if (log.isPresent()) {
       // If the client's gateway takes over, it applies the request.
-      Calls.attempt(
-          () -> own.serve(name, log.get(), () -> DEFAULT_MEMORY_BYTES, false).close(),
-          ErrorCode.LEASE_LOST);
+      Calls.attempt(() -> own.serve(name, log.get(), false).close(), ErrorCode.LEASE_LOST);
     }
   }
 

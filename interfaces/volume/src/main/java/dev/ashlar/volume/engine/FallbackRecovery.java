@@ -4,12 +4,11 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.engine.Recovery.Change;
 import dev.ashlar.volume.log.Footer;
-import dev.ashlar.volume.log.LogEntry;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.log.RangeSet.Range;
 import dev.ashlar.volume.log.SegmentTable;
-import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -37,9 +36,6 @@ final class FallbackRecovery {
 
   /** A readable footer, and the step back to the previous readable one. */
   private record Link(Footer footer, DamagedLog.Step back) {}
-
-  /** Blocks that were written to a position, or trimmed. */
-  private record Change(long block, int count, long position) {}
 
   private final DamagedLog log;
   private final VolumeConfig config;
@@ -88,7 +84,7 @@ final class FallbackRecovery {
         rebuildLostPages(manifest.getFirst().back);
       }
       for (Footer footer : replayed) {
-        apply(changes(footer));
+        Recovery.apply(Recovery.changes(footer), state);
       }
       state.tail.resumeAfter(withFinalSize(last), replayed.size());
     });
@@ -108,7 +104,9 @@ final class FallbackRecovery {
         state,
         new Damage(
             log.storedBlocks(last.position() + 1, Long.MAX_VALUE) * BLOCK_BYTES,
-            footers.stream().skip(replayCount).anyMatch(footer -> !changes(footer).isEmpty()),
+            footers.stream()
+                .skip(replayCount)
+                .anyMatch(footer -> !Recovery.changes(footer).isEmpty()),
             uncertain.within(0, Math.ceilDiv(size, BLOCK_BYTES)).stream()
                 .map(r -> new Range(r.start() * BLOCK_BYTES, Math.min(size, r.end() * BLOCK_BYTES)))
                 .toList()),
@@ -215,39 +213,18 @@ final class FallbackRecovery {
       if (step.footer() == null) {
         break;
       }
-      for (Change change : changes(step.footer()).reversed()) {
-        for (Range part : rebuilt.within(change.block, change.block + change.count)) {
+      for (Change change : Recovery.changes(step.footer()).reversed()) {
+        for (Range part : rebuilt.within(change.block(), change.block() + change.count())) {
           long position =
-              change.position == Extent.UNMAPPED
+              change.position() == Extent.UNMAPPED
                   ? Extent.UNMAPPED
-                  : change.position + part.start() - change.block;
+                  : change.position() + part.start() - change.block();
           history.addFirst(new Change(part.start(), (int) part.length(), position));
         }
       }
       step = log.before(Objects.requireNonNull(step.footer()));
     }
     state.map.recount();
-    apply(history);
-  }
-
-  private static List<Change> changes(Footer footer) {
-    List<Change> changes = new ArrayList<>();
-    long position = footer.start();
-    for (LogEntry entry : footer.entries()) {
-      switch (entry.kind()) {
-        case DATA -> changes.add(new Change(entry.block(), entry.count(), position));
-        case TRIM -> changes.add(new Change(entry.block(), entry.count(), Extent.UNMAPPED));
-        case MAP_PAGE, MANIFEST -> {}
-      }
-      position += entry.payloadBlocks();
-    }
-    return changes;
-  }
-
-  private void apply(Iterable<Change> changes) throws AshlarException {
-    BlockMap map = state.map;
-    for (Change change : changes) {
-      map.assign(change.block, change.count, change.position);
-    }
+    Recovery.apply(history, state);
   }
 }

@@ -20,6 +20,9 @@ import java.util.List;
 
 /** Rebuilds the state of a volume from its latest checkpoint and the footers after it. */
 final class Recovery {
+  /** Blocks that were written to a position, or trimmed. */
+  record Change(long block, int count, long position) {}
+
   private Recovery() {}
 
   static VolumeState recover(LogSource source, VolumeConfig config) throws AshlarException {
@@ -120,13 +123,26 @@ final class Recovery {
   /** Applies the writes and trims of a batch. Pages of an unfinished checkpoint are garbage. */
   private static void replay(Footer footer, VolumeState state) throws AshlarException {
     state.segments.extendThrough(footer.position());
+    apply(changes(footer), state);
+  }
+
+  static List<Change> changes(Footer footer) {
+    List<Change> changes = new ArrayList<>();
     long position = footer.start();
     for (LogEntry entry : footer.entries()) {
-      boolean isData = entry.kind() == LogEntry.Kind.DATA;
-      if (isData || entry.kind() == LogEntry.Kind.TRIM) {
-        state.map.assign(entry.block(), entry.count(), isData ? position : Extent.UNMAPPED);
+      switch (entry.kind()) {
+        case DATA -> changes.add(new Change(entry.block(), entry.count(), position));
+        case TRIM -> changes.add(new Change(entry.block(), entry.count(), Extent.UNMAPPED));
+        case MAP_PAGE, MANIFEST -> {}
       }
       position += entry.payloadBlocks();
+    }
+    return changes;
+  }
+
+  static void apply(Iterable<Change> changes, VolumeState state) throws AshlarException {
+    for (Change change : changes) {
+      state.map.assign(change.block, change.count, change.position);
     }
   }
 }

@@ -456,10 +456,6 @@ public final class Volume implements BlockDevice {
     });
   }
 
-  long mapMemoryBytes() throws AshlarException {
-    return state.locked(state.map::memoryBytes);
-  }
-
   VolumeState state() {
     return state;
   }

@@ -10,17 +10,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Reads byte ranges of a volume, fetching the extents of a fragmented range together. */
-final class VolumeReader {
+record VolumeReader(VolumeState state) {
 
   private static final byte[] ZEROS = new byte[64 << 10];
 
-  private final VolumeState state;
-
   private record Fragment(long volumeOffset, long logOffset, ByteBuffer target) {}
-
-  VolumeReader(VolumeState state) {
-    this.state = state;
-  }
 
   /** Fills {@code target} without moving its position. Returns the number of jumps in the log. */
   int read(long offset, ByteBuffer target) throws AshlarException {

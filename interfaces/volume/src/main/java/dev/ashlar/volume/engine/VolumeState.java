@@ -77,12 +77,7 @@ final class VolumeState {
   }
 
   void change(Calls.Action<AshlarException> action) throws AshlarException {
-    lock.lock();
-    try {
-      action.run();
-    } finally {
-      lock.unlock();
-    }
+    var _ = locked(Calls.asCall(action));
   }
 
   Extent lookup(long block, long wanted) throws AshlarException {

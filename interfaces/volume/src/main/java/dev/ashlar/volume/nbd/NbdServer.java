@@ -21,7 +21,6 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -55,7 +54,8 @@ public final class NbdServer implements AutoCloseable {
   private volatile Function<String, ? extends @Nullable OperationObserver> observers = _ -> null;
   private final Set<Wire> connections = ConcurrentHashMap.newKeySet();
   private final ExecutorService threads = WorkerThread.virtualExecutor("nbd-server");
-  private final CountDownLatch stopping = new CountDownLatch(1);
+  private final WorkerThread acceptor = new WorkerThread("nbd-accept");
+  private final WorkerThread stallWatcher = new WorkerThread("nbd-stalls");
 
   private NbdServer(
       ServerSocketChannel listener, Exports exports, @Nullable Credentials credentials)
@@ -91,8 +91,9 @@ public final class NbdServer implements AutoCloseable {
           new NbdServer(listener.bind(address, MAX_CONNECTIONS), exports, credentials);
       Exposure.warnIfOpen("The NBD gateway", server.address, credentials);
       exports.listening(server.address);
-      server.threads.execute(server::acceptConnections);
-      server.threads.execute(() -> server.watchForStalls(stallTimeout));
+      server.acceptor.start(server::acceptConnections);
+      server.stallWatcher.every(
+          stallTimeout.dividedBy(4), () -> server.disconnectStalled(stallTimeout));
       return server;
     } catch (IOException | RuntimeException e) {
       listener.close();
@@ -109,12 +110,12 @@ public final class NbdServer implements AutoCloseable {
     observers = byExport;
   }
 
-  private void acceptConnections() {
+  private void acceptConnections() throws InterruptedException {
     while (listener.isOpen()) {
       try {
         admit(listener.accept());
       } catch (IOException e) {
-        if (!awaitStop(ACCEPT_RETRY)) {
+        if (acceptor.pause(ACCEPT_RETRY.toNanos())) {
           LOG.warn("Cannot accept a connection: {}", e.getMessage());
         }
       }
@@ -188,12 +189,6 @@ public final class NbdServer implements AutoCloseable {
     channel.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, KEEPALIVE_SECONDS);
   }
 
-  private void watchForStalls(Duration timeout) {
-    while (!awaitStop(timeout.dividedBy(4))) {
-      disconnectStalled(timeout);
-    }
-  }
-
   private void disconnectStalled(Duration timeout) {
     for (Wire wire : connections) {
       if (wire.isStalled(timeout)) {
@@ -203,20 +198,13 @@ public final class NbdServer implements AutoCloseable {
     }
   }
 
-  private boolean awaitStop(Duration timeout) {
-    try {
-      return stopping.await(timeout.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return true;
-    }
-  }
-
   /** Answers the requests in flight, disconnects all clients and releases their exports. */
   @Override
   public void close() throws IOException {
-    stopping.countDown();
+    stallWatcher.stop();
+    acceptor.stop();
     listener.close();
+    var _ = acceptor.join(STOP_TIMEOUT); // until then, the address is in use
     synchronized (this) {
       threads.shutdown();
     }

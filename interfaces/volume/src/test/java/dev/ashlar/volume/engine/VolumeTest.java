@@ -187,13 +187,13 @@ final class VolumeTest {
     long[] offsets = random.longs(8000, 0, Volume.MAX_BYTES / 8).map(slot -> slot * 8).toArray();
     for (long offset : offsets) {
       volume.write(offset, ByteBuffer.allocate(8).putLong(0, offset));
-      assertTrue(volume.mapMemoryBytes() < 1.2 * small.mapBytes());
+      assertTrue(volume.state().map.memoryBytes() < 1.2 * small.mapBytes());
     }
     settle(volume);
     Volume reopened = Volume.openReadOnly(log.committed(), small);
     for (long offset : offsets) {
       assertEquals(offset, ByteBuffer.wrap(read(reopened, offset, 8)).getLong());
-      assertTrue(reopened.mapMemoryBytes() < 1.2 * small.mapBytes());
+      assertTrue(reopened.state().map.memoryBytes() < 1.2 * small.mapBytes());
     }
     volume.trim(0, Volume.MAX_BYTES);
     assertEquals(
