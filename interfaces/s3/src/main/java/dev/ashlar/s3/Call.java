@@ -2,12 +2,15 @@ package dev.ashlar.s3;
 
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.Uris;
 import dev.ashlar.s3.wire.XmlElement;
 import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** An authenticated request and its response. */
@@ -20,22 +23,27 @@ final class Call implements AutoCloseable {
 
   static final int LARGE_DOCUMENT_BYTES = 4 << 20;
   private static final Duration DOCUMENT_TIMEOUT = Duration.ofSeconds(30);
+  private static final Duration MAX_SLOT_WAIT = Duration.ofSeconds(20);
 
   /**
-   * The slots of a gateway.
+   * The slots that limit how many requests use a large share of a gateway's memory at a time.
    *
    * @param responses for large XML documents that are sent
    * @param requests for large XML documents that are received, which a client can delay
    * @param streams for transfers with large buffers. Without a slot, they use small ones
    */
-  record Memory(Slots responses, Slots requests, Slots streams) {}
+  record Memory(Semaphore responses, Semaphore requests, Semaphore streams) {
+    Memory(int slots) {
+      this(new Semaphore(slots, true), new Semaphore(slots, true), new Semaphore(slots, true));
+    }
+  }
 
   private final Request request;
   private final Access access;
   private final Payload payload;
   private final Response response;
   private final Memory memory;
-  private @Nullable Slots documentSlot;
+  private @Nullable Semaphore documentSlot;
   private boolean hasStreamSlot;
 
   Call(Request request, Access access, Payload payload, Response response, Memory memory) {
@@ -76,15 +84,24 @@ final class Call implements AutoCloseable {
     take(memory.responses);
   }
 
-  private void take(Slots slots) throws IOException {
-    if (documentSlot == null) {
-      slots.take();
-      documentSlot = slots;
+  private void take(Semaphore slots) throws IOException {
+    if (documentSlot != null) {
+      return;
     }
+    try {
+      if (!slots.tryAcquire(MAX_SLOT_WAIT.toMillis(), TimeUnit.MILLISECONDS)) {
+        throw S3Error.SLOW_DOWN.because(
+            "The gateway has too many requests of this kind: try again");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("Interrupted", e);
+    }
+    documentSlot = slots;
   }
 
   boolean tryTakeStreamSlot() {
-    hasStreamSlot = hasStreamSlot || memory.streams.tryTake();
+    hasStreamSlot = hasStreamSlot || memory.streams.tryAcquire();
     return hasStreamSlot;
   }
 

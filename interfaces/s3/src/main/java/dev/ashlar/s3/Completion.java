@@ -2,7 +2,7 @@ package dev.ashlar.s3;
 
 import dev.ashlar.client.FileRange;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
@@ -40,7 +40,9 @@ record Completion(Storage storage) {
         parse(XmlElement.parse(call.body(Call.LARGE_DOCUMENT_BYTES), "CompleteMultipartUpload"));
     Digest digest;
     try {
-      digest = assembleOrExplain(call, listed);
+      // If a part was deleted or replaced meanwhile, the second attempt reports the precise error.
+      digest =
+          Retry.times(2, e -> e.code() == ErrorCode.VERSION_GONE, () -> assemble(call, listed));
     } catch (S3Exception e) {
       // An earlier or concurrent attempt may have succeeded.
       StoredObject object =
@@ -83,13 +85,6 @@ record Completion(Storage storage) {
       listed.put((int) number, part);
     }
     return listed;
-  }
-
-  /** Retries once if a part was deleted or replaced meanwhile, to report the precise error. */
-  private Digest assembleOrExplain(Call call, NavigableMap<Integer, XmlElement> listed)
-      throws IOException {
-    return Calls.recover(
-        () -> assemble(call, listed), () -> assemble(call, listed), ErrorCode.VERSION_GONE);
   }
 
   private Digest assemble(Call call, NavigableMap<Integer, XmlElement> listed) throws IOException {

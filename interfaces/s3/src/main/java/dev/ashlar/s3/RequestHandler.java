@@ -25,7 +25,7 @@ final class RequestHandler implements HttpServer.Handler {
   private final OperationObserver observer;
   private final Routes routes;
   private final Cors cors;
-  private final Call.Memory memory = new Call.Memory(new Slots(8), new Slots(8), new Slots(8));
+  private final Call.Memory memory = new Call.Memory(8);
 
   RequestHandler(
       Storage storage, Authenticator authenticator, String domain, OperationObserver observer) {

@@ -13,6 +13,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the operation of a request, and refuses what the gateway does not implement. */
@@ -121,35 +122,21 @@ final class Routes {
     add("PUT /bucket/key?legal-hold", "PutObjectLegalHold", locks::putLegalHold);
 
     Listings listings = new Listings(storage);
-    add(
-        "GET /bucket",
-        "ListObjects",
-        listings::listV1,
-        "prefix",
-        "delimiter",
-        "max-keys",
-        "encoding-type",
-        "marker");
-    add(
+    addListing("GET /bucket", "ListObjects", listings::listV1, "max-keys", "marker");
+    addListing(
         "GET /bucket?list-type",
         "ListObjectsV2",
         listings::listV2,
-        "prefix",
-        "delimiter",
         "max-keys",
-        "encoding-type",
         "continuation-token",
         "start-after",
         "fetch-owner",
         "metadata");
-    add(
+    addListing(
         "GET /bucket?versions",
         "ListObjectVersions",
         listings::listVersions,
-        "prefix",
-        "delimiter",
         "max-keys",
-        "encoding-type",
         "key-marker",
         "version-id-marker");
 
@@ -191,14 +178,11 @@ final class Routes {
         "max-parts",
         "part-number-marker",
         "encoding-type");
-    add(
+    addListing(
         "GET /bucket?uploads",
         "ListMultipartUploads",
         multipart::listUploads,
-        "prefix",
-        "delimiter",
         "max-uploads",
-        "encoding-type",
         "key-marker",
         "upload-id-marker");
   }
@@ -208,6 +192,12 @@ final class Routes {
     if (pattern.contains("?")) {
       subresources.add(pattern.substring(pattern.indexOf('?') + 1));
     }
+  }
+
+  /** Adds a listing of keys, with the parameters that all of them have. */
+  private void addListing(String pattern, String name, Operation operation, String... own) {
+    Stream<String> common = Stream.of("prefix", "delimiter", "encoding-type");
+    add(pattern, name, operation, Stream.concat(common, Stream.of(own)).toArray(String[]::new));
   }
 
   Route find(Request request) throws S3Exception {

@@ -10,6 +10,7 @@ import dev.ashlar.s3.wire.S3Exception;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** An existing S3 object or upload part: its file's metadata and its {@link Digest}. */
@@ -24,15 +25,8 @@ record StoredObject(ObjectReply.Node node, Digest digest) {
           ObjectLock.XATTR,
           Xattrs.ACL);
   static final List<String> WITH_PARTS =
-      List.of(
-          Xattrs.DIGEST,
-          ObjectCommand.CONTENT_VERSION,
-          Xattrs.METADATA,
-          Xattrs.TAGS,
-          Xattrs.PART_SIZES,
-          Xattrs.PART_CHECKSUMS,
-          ObjectLock.XATTR,
-          Xattrs.ACL);
+      Stream.concat(WITHOUT_PARTS.stream(), Stream.of(Xattrs.PART_SIZES, Xattrs.PART_CHECKSUMS))
+          .toList();
 
   StoredObject(ObjectReply.Node node) {
     this(node, Digest.of(node));

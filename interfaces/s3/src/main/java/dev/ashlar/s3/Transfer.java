@@ -6,7 +6,7 @@ import java.nio.channels.WritableByteChannel;
 
 /**
  * Streams an object to a receiver in steps. A step holds read-ahead memory and one of the gateway's
- * limited {@link Slots}, so it is only as large as the receiver accepts in half a second.
+ * limited slots, so it is only as large as the receiver accepts in half a second.
  */
 final class Transfer {
   /** A step of this size needs no slot. */

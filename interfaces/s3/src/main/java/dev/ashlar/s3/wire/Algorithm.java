@@ -80,7 +80,10 @@ public enum Algorithm {
     return switch (this) {
       case CRC32 -> running(new java.util.zip.CRC32());
       case CRC32C -> running(new java.util.zip.CRC32C());
-      case CRC64NVME -> running(new Crc64Nvme());
+      case CRC64NVME -> {
+        Crc64Nvme crc = new Crc64Nvme();
+        yield new Running(crc::update, () -> toBytes(crc.value()));
+      }
       case XXHASH64, XXHASH3 -> {
         HashStream64 hash = (this == XXHASH64 ? Hashing.xxh64() : Hashing.xxh3_64()).hashStream();
         yield running(hash, () -> toBytes(hash.getAsLong()));

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /** CRC-64/NVME, eight bytes at a time. */
-final class Crc64Nvme implements java.util.zip.Checksum {
+final class Crc64Nvme {
   /** The polynomial, in reflected form. */
   static final long POLYNOMIAL = 0x9A6C9329AC4BC9B5L;
 
@@ -23,18 +23,7 @@ final class Crc64Nvme implements java.util.zip.Checksum {
 
   private long state = -1;
 
-  @Override
-  public void update(int b) {
-    state = TABLES[(int) (state ^ b) & 0xff] ^ (state >>> 8);
-  }
-
-  @Override
-  public void update(byte[] bytes, int offset, int length) {
-    update(ByteBuffer.wrap(bytes, offset, length));
-  }
-
-  @Override
-  public void update(ByteBuffer bytes) {
+  void update(ByteBuffer bytes) {
     ByteBuffer words = bytes.slice().order(ByteOrder.LITTLE_ENDIAN);
     long crc = state;
     while (words.remaining() >= 8) {
@@ -44,20 +33,14 @@ final class Crc64Nvme implements java.util.zip.Checksum {
         crc ^= TABLES[((7 - i) << 8) | ((int) (word >>> (8 * i)) & 0xff)];
       }
     }
-    state = crc;
     while (words.hasRemaining()) {
-      update(words.get());
+      crc = TABLES[(int) (crc ^ words.get()) & 0xff] ^ (crc >>> 8);
     }
+    state = crc;
     bytes.position(bytes.limit());
   }
 
-  @Override
-  public long getValue() {
+  long value() {
     return ~state;
-  }
-
-  @Override
-  public void reset() {
-    state = -1;
   }
 }
