@@ -26,11 +26,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import javax.net.ssl.SSLSession;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** One request and its response. Used only by the thread of its connection. */
-@NullMarked
 public final class Exchange implements Body, AutoCloseable {
   public static final int DEFAULT_READ_AHEAD = 64 << 10;
 

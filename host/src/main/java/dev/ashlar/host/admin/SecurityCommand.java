@@ -24,11 +24,9 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import org.apache.commons.cli.Option;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar security}: manages the cluster CA and credentials. */
-@NullMarked
 public final class SecurityCommand extends CompoundCommand {
   private static final int MAX_DAYS = 36_500;
 

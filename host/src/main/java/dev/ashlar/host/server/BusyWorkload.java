@@ -21,7 +21,6 @@ import java.io.OutputStream;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +29,6 @@ import org.slf4j.LoggerFactory;
  * #prepare} stores a volume, a quota, a snapshot and a backup pin. The {@linkplain #addClients
  * clients} are a maintenance job, so they need no process of their own and survive a failover.
  */
-@NullMarked
 public final class BusyWorkload {
   /** The name of the flag, the volume and the snapshot. */
   public static final String NAME = "busy";

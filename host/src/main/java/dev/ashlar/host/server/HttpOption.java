@@ -17,11 +17,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** {@code --http} and {@code --http-names}, and the endpoint that they ask for. */
-@NullMarked
 public final class HttpOption implements GatewayMonitor.Factory {
   public static final HttpOption INSTANCE = new HttpOption();
   public static final String NAME = "http";

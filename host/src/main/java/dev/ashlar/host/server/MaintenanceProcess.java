@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,7 +28,6 @@ import org.slf4j.LoggerFactory;
  * when it dies or stops answering, logs through the master, and ends when its standard input
  * closes.
  */
-@NullMarked
 public final class MaintenanceProcess implements AutoCloseable {
   /** The first argument of the child. It is no command for users. */
   public static final String COMMAND = "maintain";

@@ -5,14 +5,12 @@ import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import java.io.IOException;
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * A running master together with its maintenance jobs.
  *
  * @param stopMaintenance waits until the jobs have ended
  */
-@NullMarked
 public record RunningMaster(MasterConfig config, MasterServer server, Runnable stopMaintenance)
     implements AutoCloseable {
   /** Where the maintenance jobs run. */

@@ -21,11 +21,9 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.function.Supplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Serves the directories below a root as S3 buckets. It keeps no state of its own. */
-@NullMarked
 public final class S3Gateway implements AutoCloseable {
   public static final String DEFAULT_ROOT = "/buckets";
   public static final Duration DEFAULT_UPLOAD_EXPIRY = Duration.ofDays(7);

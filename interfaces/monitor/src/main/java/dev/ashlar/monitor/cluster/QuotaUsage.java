@@ -3,14 +3,12 @@ package dev.ashlar.monitor.cluster;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.Comparator;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The limits of a tree, 0 where it has none, and the usage that counts against them.
  *
  * @param inode of the directory; a string, because JavaScript rounds 64-bit numbers
  */
-@NullMarked
 public record QuotaUsage(
     String inode, String path, long usedBytes, long maxBytes, long usedFiles, long maxFiles) {
   public static List<QuotaUsage> fullestFirst(List<TreeReply.Quota> quotas) {

@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param next the name after which the next page starts, null on the last
  */
-@NullMarked
 record BucketsView(String root, List<Bucket> buckets, @Nullable String next) {
   /**
    * @param used with the old versions; null while the masters are counting

@@ -17,11 +17,9 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar console}: prints the address of the web console. */
-@NullMarked
 public final class ConsoleCommand extends DescribedCommand {
   private static final Duration TIMEOUT = Duration.ofSeconds(15);
   private static final Duration MASTER_TIMEOUT = Duration.ofSeconds(5);

@@ -1,7 +1,6 @@
 package dev.ashlar.monitor.console;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,7 +8,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param next the offset of the next page, null on the last
  */
-@NullMarked
 record Page<T>(int total, List<T> items, @Nullable Integer next) {
   static final int SIZE = 100;
 

@@ -10,7 +10,6 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * One item in the JSON of {@code /api/replication}: a job that has its source or its copy in this
@@ -20,7 +19,6 @@ import org.jspecify.annotations.NullMarked;
  * @param incoming whether this cluster has the copy
  * @param ageMs that of the newest snapshot which the copy has
  */
-@NullMarked
 record ReplicationView(
     String path,
     String volume,

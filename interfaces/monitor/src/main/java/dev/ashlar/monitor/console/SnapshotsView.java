@@ -9,14 +9,12 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The JSON of {@code /api/snapshots}: directory snapshots, newest first, the locked and held
  * snapshots of volumes, and schedules by path.
  */
-@NullMarked
 record SnapshotsView(
     Page<Snapshot> snapshots, Page<VolumeSnapshot> volumeSnapshots, Page<Schedule> schedules) {
   record Snapshot(

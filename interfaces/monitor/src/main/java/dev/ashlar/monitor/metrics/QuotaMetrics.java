@@ -3,10 +3,8 @@ package dev.ashlar.monitor.metrics;
 import dev.ashlar.monitor.cluster.QuotaUsage;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** The usage and limits of the fullest quotas. */
-@NullMarked
 final class QuotaMetrics {
   static final int MAX_QUOTAS = 256;
 
