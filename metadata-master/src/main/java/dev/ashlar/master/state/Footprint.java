@@ -4,6 +4,7 @@ import dev.ashlar.master.state.posix.ChangeLog.Event;
 import dev.ashlar.master.state.posix.CommandTargets;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.tree.TreeGuard;
+import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -12,13 +13,15 @@ import org.jspecify.annotations.NullMarked;
 /**
  * Declares what a client's command touches, for the rules that apply to all commands. {@link
  * Footprints} has one for every command. Log entries replay through these declarations, so changing
- * one needs a feature level, except for {@code journals} and {@code store}, which only the leader
- * reads.
+ * one needs a feature level, except for {@code journals} and {@code needsSpace}, which only the
+ * leader reads.
  *
  * @param changed the inodes that it changes, none of which may be in a snapshot or be locked
  * @param quotas checks what it adds against the quotas and the depth of the tree
  * @param delegations names the inodes whose delegations must be recalled first
  * @param lapsedLeases revokes lapsed leases that block it, and returns whether it did
+ * @param needsSpace whether it adds rows, and is refused while the metadata store is full. False if
+ *     it adds few rows or none, or is needed to free space
  */
 @NullMarked
 public record Footprint(
@@ -28,7 +31,12 @@ public record Footprint(
     Predicate<LeaseGrace> lapsedLeases,
     JournalWait journals,
     Event event,
-    Store store) {
+    boolean needsSpace) {
+  /** Changes no inode and needs nothing. The methods below each set one declaration. */
+  static final Footprint NONE =
+      new Footprint(
+          List.of(), _ -> {}, _ -> {}, _ -> false, new JournalWait.None(), Event.NONE, false);
+
   /** The fsync journals that must be folded around a command. */
   public sealed interface JournalWait {
     record None() implements JournalWait {}
@@ -46,11 +54,34 @@ public record Footprint(
     record Tree(long directory) implements JournalWait {}
   }
 
-  /** What happens to the command while the metadata store is full. */
-  public enum Store {
-    /** It adds rows, and is refused. */
-    NEEDS_SPACE,
-    /** It adds few rows or none, or is needed to free space. */
-    WORKS_WHEN_FULL
+  Footprint changing(Long... inodes) {
+    return new Footprint(
+        List.of(inodes), quotas, delegations, lapsedLeases, journals, event, needsSpace);
+  }
+
+  Footprint checking(Consumer<TreeGuard> checks) {
+    return new Footprint(changed, checks, delegations, lapsedLeases, journals, event, needsSpace);
+  }
+
+  Footprint recalling(Consumer<CommandTargets> targets) {
+    return new Footprint(changed, quotas, targets, lapsedLeases, journals, event, needsSpace);
+  }
+
+  Footprint revoking(Predicate<LeaseGrace> leases) {
+    return new Footprint(changed, quotas, delegations, leases, journals, event, needsSpace);
+  }
+
+  Footprint awaiting(JournalWait wait) {
+    return new Footprint(changed, quotas, delegations, lapsedLeases, wait, event, needsSpace);
+  }
+
+  /** Adds an event for the change log, or none for inode 0. */
+  Footprint logging(ChangeKind kind, long inode) {
+    Event logged = new Event(kind, inode);
+    return new Footprint(changed, quotas, delegations, lapsedLeases, journals, logged, needsSpace);
+  }
+
+  Footprint needingSpace(boolean needs) {
+    return new Footprint(changed, quotas, delegations, lapsedLeases, journals, event, needs);
   }
 }

@@ -1,14 +1,9 @@
 package dev.ashlar.master.state;
 
-import static dev.ashlar.master.state.Footprint.Store.NEEDS_SPACE;
-import static dev.ashlar.master.state.Footprint.Store.WORKS_WHEN_FULL;
+import static dev.ashlar.master.state.Footprint.NONE;
 
 import dev.ashlar.master.state.Footprint.JournalWait;
-import dev.ashlar.master.state.Footprint.Store;
-import dev.ashlar.master.state.posix.ChangeLog.Event;
 import dev.ashlar.master.state.posix.CommandTargets;
-import dev.ashlar.master.state.posix.LeaseGrace;
-import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -21,7 +16,6 @@ import dev.ashlar.protocol.message.TreeCommand;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -30,15 +24,7 @@ import org.jspecify.annotations.NullMarked;
  * for its permission, in {@link dev.ashlar.master.state.access.CommandGuard}.
  */
 @NullMarked
-@SuppressWarnings("UnnecessaryLambda") // the constants name the answers
 public final class Footprints {
-  private static final Consumer<TreeGuard> NO_GROWTH = _ -> {};
-
-  /** Commits, clones and objects check snapshots and quotas for each file, where it is applied. */
-  private static final Consumer<TreeGuard> CHECKED_PER_FILE = _ -> {};
-
-  private static final Consumer<CommandTargets> NO_RECALL = _ -> {};
-  private static final Predicate<LeaseGrace> NO_REVOCATION = _ -> false;
   private static final JournalWait NO_WAIT = new JournalWait.None();
   private static final JournalWait MAY_DELETE = new JournalWait.DeletedFiles();
 
@@ -60,169 +46,130 @@ public final class Footprints {
           PosixCommand.DropHolds _,
           PosixCommand.UrgeRecall _,
           PosixCommand.ReturnDelegation _ ->
-          outsideTheTree(WORKS_WHEN_FULL);
+          NONE;
       case Command.Allocate _, ObjectCommand.CreateLimitedKey _, ObjectCommand.CreateAccessKey _ ->
-          outsideTheTree(NEEDS_SPACE);
-      case ExtentCommand.AllocateChunks m -> outsideTheTree(store(m.allocation()));
+          NONE.needingSpace(true);
+      case ExtentCommand.AllocateChunks m -> NONE.needingSpace(needsSpace(m.allocation()));
 
-      // New inodes and names.
-      case Command.Mkdir m -> newEntry(m.parent(), tree -> tree.mkdir(m), NO_REVOCATION);
-      case Command.Mknod m ->
-          newEntry(m.parent(), tree -> tree.create(m.parent(), m.name()), NO_REVOCATION);
-      case Command.Symlink m ->
-          newEntry(m.parent(), tree -> tree.create(m.parent(), m.name()), NO_REVOCATION);
+      // New inodes and names. An unnamed file counts against file quotas only once it is named.
+      case Command.Mkdir m -> newEntry(m.parent()).checking(tree -> tree.mkdir(m));
+      case Command.Mknod m -> newFile(m.parent(), m.name());
+      case Command.Symlink m -> newFile(m.parent(), m.name());
       case Command.Create m ->
-          newEntry(
-              m.parent(),
-              tree -> tree.create(m.parent(), m.name()),
-              grace -> !m.exclusive() && grace.revokeWriter(m.parent(), m.name()));
+          newFile(m.parent(), m.name())
+              .revoking(grace -> !m.exclusive() && grace.revokeWriter(m.parent(), m.name()));
       case PosixCommand.Delegate m -> of(m.directory());
       case PosixCommand.CreateHeld m -> of(m.file());
       case PosixCommand.MakeSpecial m -> of(m.node());
-      case Command.Stage m -> unnamedFile(m.policyParent(), NO_RECALL);
-      case PosixCommand.CreateUnnamed m ->
-          unnamedFile(m.file().parent(), targets -> targets.inode(m.file().parent()));
+      case Command.Stage m -> NONE.changing(m.policyParent()).needingSpace(true);
+      case PosixCommand.CreateUnnamed m -> access(m.file().parent()).needingSpace(true);
       case Command.HardLink m ->
-          new Footprint(
-              List.of(m.inode(), m.parent()),
-              tree -> tree.link(m),
-              targets -> targets.directory(m.parent()).inode(m.inode()),
-              NO_REVOCATION,
-              new JournalWait.File(m.inode()),
-              Event.NONE,
-              NEEDS_SPACE);
+          NONE.changing(m.inode(), m.parent())
+              .checking(tree -> tree.link(m))
+              .recalling(targets -> targets.directory(m.parent()).inode(m.inode()))
+              .awaiting(new JournalWait.File(m.inode()))
+              .needingSpace(true);
 
       // Removals and renames.
       case Command.Unlink m ->
-          removal(
-              m.parent(),
-              tree -> tree.unlink(m.parent(), m.name()),
-              targets -> targets.directory(m.parent()),
-              MAY_DELETE);
+          NONE.changing(m.parent())
+              .checking(tree -> tree.unlink(m.parent(), m.name()))
+              .recalling(targets -> targets.directory(m.parent()))
+              .awaiting(MAY_DELETE);
       case Command.Detach m ->
-          new Footprint(
-              List.of(m.link().parent(), m.log()),
-              tree -> tree.unlink(m.link().parent(), m.link().name()),
-              targets -> targets.directory(m.link().parent()).inode(m.log()),
-              NO_REVOCATION,
-              NO_WAIT,
-              Event.NONE,
-              WORKS_WHEN_FULL);
+          NONE.changing(m.link().parent(), m.log())
+              .checking(tree -> tree.unlink(m.link().parent(), m.link().name()))
+              .recalling(targets -> targets.directory(m.link().parent()).inode(m.log()));
       case Command.Rmdir m ->
-          removal(m.parent(), NO_GROWTH, targets -> targets.entry(m.parent(), m.name()), NO_WAIT);
-      case Command.Rename m -> rename(m, tree -> tree.rename(m), WORKS_WHEN_FULL);
+          NONE.changing(m.parent()).recalling(targets -> targets.entry(m.parent(), m.name()));
+      case Command.Rename m ->
+          NONE.changing(m.parent(), m.newParent())
+              .checking(tree -> tree.rename(m))
+              .recalling(targets ->
+                  targets.movedEntry(m.parent(), m.name()).movedEntry(m.newParent(), m.newName()))
+              .awaiting(MAY_DELETE);
       case PosixCommand.RenameWithWhiteout m ->
-          rename(m.rename(), tree -> tree.renameWithWhiteout(m.rename()), NEEDS_SPACE);
+          of(m.rename()).checking(tree -> tree.renameWithWhiteout(m.rename())).needingSpace(true);
 
       // Attributes.
-      case ExtentCommand.Transition m ->
-          attributes(
-              m.change().inode(), "", new JournalWait.File(m.change().inode()), WORKS_WHEN_FULL);
-      case Command.SetAttr m ->
-          attributes(m.inode(), "", new JournalWait.File(m.inode()), WORKS_WHEN_FULL);
+      case ExtentCommand.Transition m -> of(m.change());
+      case Command.SetAttr m -> attributes(m.inode(), "").awaiting(new JournalWait.File(m.inode()));
       case ExtentCommand.SetFilePolicy m ->
-          attributes(m.inode(), "", new JournalWait.File(m.inode()), WORKS_WHEN_FULL);
+          attributes(m.inode(), "").awaiting(new JournalWait.File(m.inode()));
       case Command.SetXattr m ->
-          attributes(
-              m.inode(),
-              m.name(),
-              m.name().equals(Attrs.CAPABILITY) ? new JournalWait.File(m.inode()) : NO_WAIT,
-              NEEDS_SPACE);
-      case Command.RemoveXattr m -> attributes(m.inode(), m.name(), NO_WAIT, WORKS_WHEN_FULL);
+          attributes(m.inode(), m.name())
+              .awaiting(
+                  m.name().equals(Attrs.CAPABILITY) ? new JournalWait.File(m.inode()) : NO_WAIT)
+              .needingSpace(true);
+      case Command.RemoveXattr m -> attributes(m.inode(), m.name());
 
       // Access to an existing file.
       case Command.AcquireLease m ->
-          access(m.inode(), grace -> grace.revokeWriter(m.inode()), NO_WAIT, Event.NONE);
+          access(m.inode()).revoking(grace -> grace.revokeWriter(m.inode()));
       case Command.Truncate m ->
-          access(
-              m.inode(),
-              grace -> m.epoch() == 0 && grace.revokeWriter(m.inode()),
-              NO_WAIT,
-              modified(m.inode()));
+          access(m.inode())
+              .revoking(grace -> m.epoch() == 0 && grace.revokeWriter(m.inode()))
+              .logging(ChangeKind.MODIFIED, m.inode());
       case PosixCommand.HoldFile m ->
-          access(
-              m.inode(), grace -> grace.revokeFor(m), new JournalWait.File(m.inode()), Event.NONE);
+          access(m.inode())
+              .revoking(grace -> grace.revokeFor(m))
+              .awaiting(new JournalWait.File(m.inode()));
       case PosixCommand.SetLocks m ->
-          new Footprint(
-              List.of(),
-              NO_GROWTH,
-              targets -> targets.inode(m.key().inode()),
-              grace -> grace.revokeFor(m),
-              new JournalWait.OtherWriter(m.key().inode()),
-              Event.NONE,
-              WORKS_WHEN_FULL);
-      case JournalCommand.OpenJournal m ->
-          new Footprint(
-              List.of(),
-              tree -> tree.openJournal(m.inode()),
-              NO_RECALL,
-              NO_REVOCATION,
-              NO_WAIT,
-              Event.NONE,
-              WORKS_WHEN_FULL);
+          NONE.recalling(targets -> targets.inode(m.key().inode()))
+              .revoking(grace -> grace.revokeFor(m))
+              .awaiting(new JournalWait.OtherWriter(m.key().inode()));
+      case JournalCommand.OpenJournal m -> NONE.checking(tree -> tree.openJournal(m.inode()));
 
-      // Content. A pack logs each of its files itself.
+      // Content. Commits, clones and objects check snapshots and quotas for each file, where it is
+      // applied. A pack logs each of its files itself.
       case CommitFiles m -> commit(m);
       case Command.Commit m -> commit(m.inode(), m.link());
       case ExtentCommand.CommitExtents m -> commit(m.inode(), m.link());
-      case PosixCommand.CommitSmallFiles _ ->
-          perFile(NO_RECALL, NO_WAIT, Event.NONE, WORKS_WHEN_FULL);
+      case PosixCommand.CommitSmallFiles _ -> NONE;
       case Command.CommitPack m ->
-          perFile(
-              targets ->
+          NONE.recalling(targets ->
                   m.files().stream()
                       .limit(CommitFiles.MAX_FILES)
-                      .forEach(file -> targets.directory(file.link().parent())),
-              MAY_DELETE,
-              Event.NONE,
-              m.files().isEmpty() ? WORKS_WHEN_FULL : NEEDS_SPACE);
+                      .forEach(file -> targets.directory(file.link().parent())))
+              .awaiting(MAY_DELETE)
+              .needingSpace(!m.files().isEmpty());
       case ExtentCommand.CloneRange m ->
-          perFile(
-              targets -> targets.inode(m.source()),
-              m.sourceVersion() == ExtentCommand.LATEST
-                  ? new JournalWait.File(m.source())
-                  : NO_WAIT,
-              modified(m.inode()),
-              NEEDS_SPACE);
+          NONE.recalling(targets -> targets.inode(m.source()))
+              .awaiting(
+                  m.sourceVersion() == ExtentCommand.LATEST
+                      ? new JournalWait.File(m.source())
+                      : NO_WAIT)
+              .logging(ChangeKind.MODIFIED, m.inode())
+              .needingSpace(true);
       case ObjectCommand.PutDirectory m ->
-          perFile(targets -> targets.directoryName(m.name()), NO_WAIT, Event.NONE, NEEDS_SPACE);
+          NONE.recalling(targets -> targets.directoryName(m.name())).needingSpace(true);
       case ObjectCommand.Remove m ->
-          perFile(
-              targets -> targets.key(m.bucket(), m.key()), MAY_DELETE, Event.NONE, WORKS_WHEN_FULL);
-
+          NONE.recalling(targets -> targets.key(m.bucket(), m.key())).awaiting(MAY_DELETE);
       case ObjectCommand.Delete m ->
-          perFile(
-              targets -> targets.key(m.bucket(), m.key()), MAY_DELETE, Event.NONE, WORKS_WHEN_FULL);
-      case ObjectCommand.SetVersioning m -> attributes(m.bucket(), "", NO_WAIT, WORKS_WHEN_FULL);
+          NONE.recalling(targets -> targets.key(m.bucket(), m.key())).awaiting(MAY_DELETE);
+      case ObjectCommand.SetVersioning m -> attributes(m.bucket(), "");
       case ObjectCommand.SetLifecycle m ->
-          attributes(
-              m.bucket(), "", NO_WAIT, m.rules().length == 0 ? WORKS_WHEN_FULL : NEEDS_SPACE);
-      case ObjectCommand.SetBucketLock m ->
-          new Footprint(
-              List.of(m.bucket()),
-              NO_GROWTH,
-              targets -> targets.tree(m.bucket()),
-              NO_REVOCATION,
-              NO_WAIT,
-              Event.NONE,
-              WORKS_WHEN_FULL);
-      case ObjectCommand.SetRetention m -> objectLock(m.inode());
-      case ObjectCommand.SetLegalHold m -> objectLock(m.inode());
+          attributes(m.bucket(), "").needingSpace(m.rules().length > 0);
+      case ObjectCommand.SetBucketLock m -> tree(m.bucket(), true);
+      case ObjectCommand.SetRetention m -> NONE.recalling(targets -> targets.inode(m.inode()));
+      case ObjectCommand.SetLegalHold m -> NONE.recalling(targets -> targets.inode(m.inode()));
 
       // Whole trees.
       case TreeCommand.CreateSnapshot m ->
-          tree(m, m.recall(), new JournalWait.Tree(m.directory()), NEEDS_SPACE);
+          tree(m.directory(), m.recall())
+              .awaiting(new JournalWait.Tree(m.directory()))
+              .needingSpace(true);
       case TreeCommand.CreateLockedSnapshot m -> of(m.snapshot());
-      case TreeCommand.DeleteSnapshot m -> tree(m, false, NO_WAIT, WORKS_WHEN_FULL);
+      case TreeCommand.DeleteSnapshot m -> tree(m.directory(), false);
       case TreeCommand.LockSnapshot m -> protection(m, m.name());
       case TreeCommand.HoldSnapshot m -> protection(m, m.name());
       case TreeCommand.HoldSnapshotForSend m -> protection(m, m.name());
       case TreeCommand.ReleaseSnapshot m -> protection(m, m.name());
-      case TreeCommand.SetSchedule m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
-      case TreeCommand.ConfigureSchedule m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
-      case TreeCommand.SetQuota m -> tree(m, true, NO_WAIT, WORKS_WHEN_FULL);
-      case TreeCommand.Overdraw m -> tree(m, false, NO_WAIT, WORKS_WHEN_FULL);
-      case TreeCommand.RestoreSchedule m -> tree(m, true, NO_WAIT, NEEDS_SPACE);
+      case TreeCommand.SetSchedule m -> tree(m.directory(), true);
+      case TreeCommand.ConfigureSchedule m -> tree(m.directory(), true);
+      case TreeCommand.SetQuota m -> tree(m.directory(), true);
+      case TreeCommand.Overdraw m -> tree(m.directory(), false);
+      case TreeCommand.RestoreSchedule m -> tree(m.directory(), true).needingSpace(true);
     };
   }
 
@@ -231,102 +178,35 @@ public final class Footprints {
     return targets -> of(command).delegations().accept(targets);
   }
 
-  public static Store store(ExtentCommand.Allocation allocation) {
-    return allocation.count() == 0 || allocation.useReserve() ? WORKS_WHEN_FULL : NEEDS_SPACE;
+  public static boolean needsSpace(ExtentCommand.Allocation allocation) {
+    return allocation.count() != 0 && !allocation.useReserve();
   }
 
-  private static Event modified(long inode) {
-    return new Event(ChangeKind.MODIFIED, inode);
+  private static Footprint newEntry(long parent) {
+    return NONE.changing(parent).recalling(targets -> targets.directory(parent)).needingSpace(true);
   }
 
-  /** For a command that changes no name, attribute or byte that readers of the tree see. */
-  private static Footprint outsideTheTree(Store store) {
-    return new Footprint(
-        List.of(), NO_GROWTH, NO_RECALL, NO_REVOCATION, NO_WAIT, Event.NONE, store);
-  }
-
-  private static Footprint newEntry(
-      long parent, Consumer<TreeGuard> quotas, Predicate<LeaseGrace> lapsedLeases) {
-    return new Footprint(
-        List.of(parent),
-        quotas,
-        targets -> targets.directory(parent),
-        lapsedLeases,
-        NO_WAIT,
-        Event.NONE,
-        NEEDS_SPACE);
-  }
-
-  /** For a new unnamed file, which counts against file quotas only once it is named. */
-  private static Footprint unnamedFile(long directory, Consumer<CommandTargets> delegations) {
-    return new Footprint(
-        List.of(directory),
-        NO_GROWTH,
-        delegations,
-        NO_REVOCATION,
-        NO_WAIT,
-        Event.NONE,
-        NEEDS_SPACE);
-  }
-
-  private static Footprint removal(
-      long parent,
-      Consumer<TreeGuard> quotas,
-      Consumer<CommandTargets> delegations,
-      JournalWait journals) {
-    return new Footprint(
-        List.of(parent), quotas, delegations, NO_REVOCATION, journals, Event.NONE, WORKS_WHEN_FULL);
-  }
-
-  private static Footprint rename(Command.Rename m, Consumer<TreeGuard> quotas, Store store) {
-    return new Footprint(
-        List.of(m.parent(), m.newParent()),
-        quotas,
-        targets -> targets.movedEntry(m.parent(), m.name()).movedEntry(m.newParent(), m.newName()),
-        NO_REVOCATION,
-        MAY_DELETE,
-        Event.NONE,
-        store);
+  private static Footprint newFile(long parent, String name) {
+    return newEntry(parent).checking(tree -> tree.create(parent, name));
   }
 
   /**
    * @param xattr empty unless an extended attribute changes
    */
-  private static Footprint attributes(long inode, String xattr, JournalWait journals, Store store) {
-    return new Footprint(
-        List.of(inode),
-        NO_GROWTH,
-        targets -> targets.attribute(inode, xattr),
-        NO_REVOCATION,
-        journals,
-        new Event(ChangeKind.ATTRIBUTES, inode),
-        store);
+  private static Footprint attributes(long inode, String xattr) {
+    return NONE.changing(inode)
+        .recalling(targets -> targets.attribute(inode, xattr))
+        .logging(ChangeKind.ATTRIBUTES, inode);
   }
 
-  private static Footprint access(
-      long inode, Predicate<LeaseGrace> lapsedLeases, JournalWait journals, Event event) {
-    return new Footprint(
-        List.of(inode),
-        NO_GROWTH,
-        targets -> targets.inode(inode),
-        lapsedLeases,
-        journals,
-        event,
-        WORKS_WHEN_FULL);
-  }
-
-  private static Footprint perFile(
-      Consumer<CommandTargets> delegations, JournalWait journals, Event event, Store store) {
-    return new Footprint(
-        List.of(), CHECKED_PER_FILE, delegations, NO_REVOCATION, journals, event, store);
+  private static Footprint access(long inode) {
+    return NONE.changing(inode).recalling(targets -> targets.inode(inode));
   }
 
   private static Footprint commit(long inode, Command.Link link) {
-    return perFile(
-        targets -> targets.directory(link.parent()),
-        link.replace() ? MAY_DELETE : NO_WAIT,
-        modified(inode),
-        WORKS_WHEN_FULL);
+    return NONE.recalling(targets -> targets.directory(link.parent()))
+        .awaiting(link.replace() ? MAY_DELETE : NO_WAIT)
+        .logging(ChangeKind.MODIFIED, inode);
   }
 
   private static Footprint commit(CommitFiles m) {
@@ -336,11 +216,10 @@ public final class Footprints {
             .map(CommitFiles.File::name)
             .filter(Objects::nonNull)
             .toList();
-    return perFile(
-        targets -> names.forEach(targets::name),
-        names.isEmpty() ? NO_WAIT : MAY_DELETE,
-        m.isPack() ? Event.NONE : modified(m.inode()),
-        m.files().stream().anyMatch(Footprints::addsRows) ? NEEDS_SPACE : WORKS_WHEN_FULL);
+    return NONE.recalling(targets -> names.forEach(targets::name))
+        .awaiting(names.isEmpty() ? NO_WAIT : MAY_DELETE)
+        .logging(ChangeKind.MODIFIED, m.isPack() ? 0 : m.inode())
+        .needingSpace(m.files().stream().anyMatch(Footprints::addsRows));
   }
 
   private static boolean addsRows(CommitFiles.File file) {
@@ -352,29 +231,15 @@ public final class Footprints {
         || (name != null && name.weight() > 0);
   }
 
-  private static Footprint objectLock(long inode) {
-    return perFile(targets -> targets.inode(inode), NO_WAIT, Event.NONE, WORKS_WHEN_FULL);
-  }
-
   private static Footprint protection(TreeCommand m, String snapshot) {
-    return new Footprint(
-        List.of(m.directory()),
-        NO_GROWTH,
-        snapshot.contains("@") ? targets -> targets.directory(m.directory()) : NO_RECALL,
-        NO_REVOCATION,
-        NO_WAIT,
-        Event.NONE,
-        WORKS_WHEN_FULL);
+    Footprint plain = NONE.changing(m.directory());
+    return snapshot.contains("@")
+        ? plain.recalling(targets -> targets.directory(m.directory()))
+        : plain;
   }
 
-  private static Footprint tree(TreeCommand m, boolean recall, JournalWait journals, Store store) {
-    return new Footprint(
-        List.of(m.directory()),
-        NO_GROWTH,
-        recall ? targets -> targets.tree(m.directory()) : NO_RECALL,
-        NO_REVOCATION,
-        journals,
-        Event.NONE,
-        store);
+  private static Footprint tree(long directory, boolean recall) {
+    Footprint plain = NONE.changing(directory);
+    return recall ? plain.recalling(targets -> targets.tree(directory)) : plain;
   }
 }

@@ -6,7 +6,6 @@ import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.Continuations;
 import dev.ashlar.master.state.FeatureGate;
-import dev.ashlar.master.state.Footprint;
 import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.LogCommand;
@@ -116,13 +115,12 @@ public final class Metadata {
 
   /** Returns why a command that adds metadata must be rejected as the store is full, or else "". */
   public String noSpace(Command command) {
-    return !store.full().isEmpty() && addsMarker(command)
-        ? store.full()
-        : noSpace(Footprints.of(command).store());
+    String full = store.full();
+    return full.isEmpty() || addsMarker(command) || Footprints.of(command).needsSpace() ? full : "";
   }
 
   public String noSpace(Allocation allocation) {
-    return noSpace(Footprints.store(allocation));
+    return Footprints.needsSpace(allocation) ? store.full() : "";
   }
 
   /** Whether a command would add a delete marker, which frees nothing. */
@@ -134,10 +132,6 @@ public final class Metadata {
           default -> 0;
         };
     return bucket != 0 && read(t -> BucketTable.of(t, bucket).isVersioned());
-  }
-
-  private String noSpace(Footprint.Store need) {
-    return need == Footprint.Store.NEEDS_SPACE ? store.full() : "";
   }
 
   /** The feature level that this master has applied. */
