@@ -16,7 +16,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -172,8 +171,8 @@ public final class Placement {
   private boolean outOfSpace(Choice c) {
     return !c.whole()
         && c.spread.perDomain() > 1
-        && IntStream.range(0, c.group.members().length)
-            .mapToObj(i -> view.disk(c.group.target(i)))
+        && Arrays.stream(c.group.targets())
+            .mapToObj(view::disk)
             .anyMatch(d -> d.health().readable() && !d.writable());
   }
 
@@ -410,9 +409,7 @@ public final class Placement {
 
   /** Whether a disk outside the group is in service, with or without free space. */
   public boolean hasReplacementDisk(GroupRow group) {
-    return topology.disks().keySet().stream()
-        .anyMatch(d ->
-            !group.has(d) && view.disk(d).health().readable() && !topology.lifecycle().draining(d));
+    return inService().stream().anyMatch(d -> !group.has(d));
   }
 
   /**

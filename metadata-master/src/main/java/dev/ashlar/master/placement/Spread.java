@@ -5,7 +5,6 @@ import dev.ashlar.protocol.Policy;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.stream.IntStream;
 
 /**
  * How concentrated the blocks of a placement group are.
@@ -16,8 +15,7 @@ import java.util.stream.IntStream;
 public record Spread(int perDomain, int perHost) implements Comparable<Spread> {
   /** The spread that a group has once its replacements have finished. */
   public static Spread of(Topology topology, GroupRow group) {
-    return of(
-        topology, IntStream.range(0, group.members().length).mapToLong(group::target).toArray());
+    return of(topology, group.targets());
   }
 
   public static Spread of(Topology topology, long[] disks) {

@@ -173,12 +173,8 @@ public record Topology(
 
   /** Counts the target disks of a group that share a failure domain with an earlier one. */
   public int crowded(GroupRow group) {
-    Set<String> seen = new HashSet<>();
-    int crowded = 0;
-    for (int i = 0; i < group.members().length; i++) {
-      crowded += seen.add(domain(group.target(i))) ? 0 : 1;
-    }
-    return crowded;
+    long domains = Arrays.stream(group.targets()).mapToObj(this::domain).distinct().count();
+    return group.members().length - (int) domains;
   }
 
   /** Counts the missing blocks of slots that have no replacement. */

@@ -5,7 +5,6 @@ import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.Chunks;
-import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
@@ -50,6 +49,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 
 /** Answers {@link ExtentRequest}s over one read transaction. Errors are {@link Refusal}s. */
 public final class ExtentQueries {
@@ -227,7 +227,8 @@ public final class ExtentQueries {
     int blocksLeft = QueryLimits.SCAN_BLOCKS;
     int extentsLeft = ExtentRequest.MAX_LIMIT;
     Map<Long, String> directories = new HashMap<>();
-    for (InodeRow row : filesFrom(m.inode(), m.limit() + 1)) {
+    for (InodeRow row :
+        t.inodesFrom(Math.max(0, m.inode()), m.limit() + 1, Set.of(FileType.FILE))) {
       Attr file = row.attr();
       if (files.size() == m.limit() || blocksLeft <= 0 || extentsLeft <= 0) {
         return new ContentPage(files, new ScanContent(file.inode(), 0, m.limit()));
@@ -251,20 +252,5 @@ public final class ExtentQueries {
         ? Inodes.path(t, file.attr().inode())
         : directories.computeIfAbsent(file.parent(), parent -> Inodes.path(t, parent, ""))
             + file.name();
-  }
-
-  private List<InodeRow> filesFrom(long inode, int limit) {
-    List<InodeRow> files = new ArrayList<>();
-    t.scan(
-        Table.INODES.key(),
-        Table.INODES.key(Math.max(0, inode)),
-        (_, value) -> {
-          InodeRow row = Encoding.decode(InodeRow.class, value);
-          if (row.attr().type() == FileType.FILE) {
-            files.add(row);
-          }
-          return files.size() < limit;
-        });
-    return files;
   }
 }

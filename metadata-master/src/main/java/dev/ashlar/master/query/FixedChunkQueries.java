@@ -5,7 +5,6 @@ import dev.ashlar.master.state.NamespaceQueries;
 import dev.ashlar.master.state.QueryLimits;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.level1.Level1;
-import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -23,6 +22,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -86,7 +86,11 @@ public record FixedChunkQueries(Tables t) {
     if (asked.firstChunk() < 0 || asked.chunks() < 0) {
       throw new Refusal(ErrorCode.INVALID, "The chunk index and count must not be negative");
     }
-    List<InodeRow> files = filesAfter(Math.max(0, asked.after()), asked.limit() + 1);
+    List<InodeRow> files =
+        t.inodesFrom(
+            Math.max(0, asked.after()) + 1,
+            asked.limit() + 1,
+            Set.of(FileType.FILE, FileType.PACK));
     List<MasterReply.FileChunks> page = new ArrayList<>();
     int blocks = 0;
     for (InodeRow row : files) {
@@ -114,21 +118,6 @@ public record FixedChunkQueries(Tables t) {
       blocks += places.size() * width;
     }
     return new MasterReply.Files(page, false, 0);
-  }
-
-  private List<InodeRow> filesAfter(long after, int limit) {
-    List<InodeRow> files = new ArrayList<>();
-    t.scan(
-        Table.INODES.key(),
-        Table.INODES.key(after + 1),
-        (_, value) -> {
-          InodeRow row = Encoding.decode(InodeRow.class, value);
-          if (row.attr().type() == FileType.FILE || row.attr().type() == FileType.PACK) {
-            files.add(row);
-          }
-          return files.size() < limit;
-        });
-    return files;
   }
 
   private Level1.Locator locator(ClusterView view, Tokens tokens) {

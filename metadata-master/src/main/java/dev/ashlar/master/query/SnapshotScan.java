@@ -80,15 +80,8 @@ final class SnapshotScan {
    */
   private long add(Table table, long inode, long fromEnd) {
     List<ExtentRow> rows =
-        t
-            .page(
-                ExtentRow.class,
-                table.key(inode),
-                table.key(inode, fromEnd),
-                ExtentRequest.MAX_LIMIT)
-            .stream()
-            .map(Tables.Found::row)
-            .toList();
+        t.rows(
+            ExtentRow.class, table.key(inode), table.key(inode, fromEnd), ExtentRequest.MAX_LIMIT);
     List<Retention.Holder> holders = rows.isEmpty() ? List.of() : retention.holders(inode);
     Map<Long, Map<Long, Chunk>> byFile = new LinkedHashMap<>();
     long stop = rows.size() < ExtentRequest.MAX_LIMIT ? 0 : rows.getLast().end();

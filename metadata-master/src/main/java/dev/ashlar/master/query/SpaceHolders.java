@@ -33,17 +33,10 @@ public final class SpaceHolders {
       return "";
     }
     long named = allocated(t, Attr.ROOT);
+    byte[] entries = Table.ENTRIES.key(Attr.ROOT);
+    List<EntryRow> top = t.rows(EntryRow.class, entries, entries, EXAMINED_ENTRIES);
     long uploads =
-        Stream.concat(
-                Stream.of(Attr.ROOT),
-                t
-                    .page(
-                        EntryRow.class,
-                        Table.ENTRIES.key(Attr.ROOT),
-                        Table.ENTRIES.key(Attr.ROOT),
-                        EXAMINED_ENTRIES)
-                    .stream()
-                    .map(entry -> entry.row().inode()))
+        Stream.concat(Stream.of(Attr.ROOT), top.stream().map(EntryRow::inode))
             .mapToLong(root -> allocated(t, Upload.area(t, root)))
             .sum();
 
@@ -67,13 +60,8 @@ public final class SpaceHolders {
   }
 
   private static long lockedBytes(Tables t) {
-    return t
-        .page(
-            ProtectionRow.class,
-            Table.SNAPSHOT_PROTECTIONS.key(),
-            Table.SNAPSHOT_PROTECTIONS.key(),
-            EXAMINED_LOCKS)
-        .stream()
+    byte[] all = Table.SNAPSHOT_PROTECTIONS.key();
+    return t.page(ProtectionRow.class, all, all, EXAMINED_LOCKS).stream()
         .filter(found -> found.row().lock() != null)
         .map(found -> ProtectionRow.Target.of(found.key()))
         .map(target -> SnapshotRow.byName(t, target.directory(), target.name()))

@@ -58,7 +58,7 @@ record GroupCommands(Changes c) {
                 + m.group()
                 + " is being replaced already");
       }
-      if (holds(g.members(), m.disk()) || holds(g.replacements(), m.disk())) {
+      if (g.has(m.disk())) {
         throw new Refusal(
             ErrorCode.CONFLICT,
             "Disk "
@@ -179,10 +179,6 @@ record GroupCommands(Changes c) {
           ErrorCode.INVALID,
           "Disk " + Long.toHexString(disk) + " is not in the class of " + policy);
     }
-  }
-
-  private static boolean holds(long[] disks, long disk) {
-    return Arrays.stream(disks).anyMatch(d -> d == disk);
   }
 
   private static long[] with(long[] values, int index, long value) {

@@ -37,8 +37,8 @@ public record HistoryTable(Tables tables) {
   record CheckpointRow(long count) {}
 
   public RecoveryRow recovery() {
-    RecoveryRow row = tables.get(RecoveryRow.class, Table.RECOVERY.key());
-    return row == null ? new RecoveryRow(false, 0, 0, false) : row;
+    return tables.getOrDefault(
+        RecoveryRow.class, Table.RECOVERY.key(), new RecoveryRow(false, 0, 0, false));
   }
 
   /** The present point; empty until this leader's first checkpoint is applied. */
@@ -69,8 +69,8 @@ public record HistoryTable(Tables tables) {
   }
 
   private long groupChanges() {
-    return tables.all(GroupRow.class, Table.GROUPS.key()).stream()
-        .mapToLong(g -> g.row().epoch())
+    return tables.rows(GroupRow.class, Table.GROUPS.key()).stream()
+        .mapToLong(GroupRow::epoch)
         .sum();
   }
 

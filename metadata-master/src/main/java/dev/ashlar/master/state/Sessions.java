@@ -26,8 +26,6 @@ import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TreeCommand;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -180,13 +178,8 @@ final class Sessions {
   /** Deletes acknowledged replies. Any beyond the limit go with later commands or the session. */
   private static void forget(Changes c, long client, long below) {
     int limit = c.has(FeatureLevel.ENTRY_BUDGET) ? MAX_FORGOTTEN : Integer.MAX_VALUE;
-    List<byte[]> gone = new ArrayList<>();
-    byte[] prefix = Table.REPLIES.key(client);
-    c.scan(
-        prefix,
-        prefix,
-        (key, _) -> Keys.number(key, 1) < below && gone.add(key) && gone.size() < limit);
-    gone.forEach(c::delete);
+    c.keysBetween(Table.REPLIES.key(client), Table.REPLIES.key(client, below), limit)
+        .forEach(c::delete);
   }
 
   static void closeLeases(Changes c, long[] epochs) {

@@ -21,7 +21,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -125,7 +124,7 @@ public final class WritableGroups {
           Arrays.stream(failedGroups)
               .mapToObj(id -> topology.groups().get(id))
               .filter(Objects::nonNull)
-              .flatMap(g -> IntStream.range(0, g.members().length).mapToObj(g::target))
+              .flatMap(g -> Arrays.stream(g.targets()).boxed())
               .map(topology::host));
     }
   }

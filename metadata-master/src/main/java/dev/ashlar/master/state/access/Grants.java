@@ -34,8 +34,7 @@ public final class Grants {
   }
 
   static int rights(Tables t, byte[] key) {
-    Grant grant = t.get(Grant.class, key);
-    return grant == null ? 0 : grant.rights;
+    return t.getOrDefault(Grant.class, key, new Grant(0, 0)).rights;
   }
 
   /** Whether the caller has the file open with at least these rights. */

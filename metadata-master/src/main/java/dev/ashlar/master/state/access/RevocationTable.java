@@ -8,7 +8,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.SecurityReply;
 import java.util.List;
-import java.util.Objects;
 
 /** The revoked identities. Entries are never removed, and their times only grow. */
 public final class RevocationTable {
@@ -21,8 +20,7 @@ public final class RevocationTable {
   private RevocationTable() {}
 
   private static Head head(Tables t) {
-    return Objects.requireNonNullElse(
-        t.get(Head.class, Table.REVOCATION_HEAD.key()), new Head(0, 0));
+    return t.getOrDefault(Head.class, Table.REVOCATION_HEAD.key(), new Head(0, 0));
   }
 
   public static SecurityReply.Revocations revoke(Changes c, String name, long issuedUntilMs) {

@@ -150,15 +150,7 @@ public record Commits(Changes c) {
 
   private Accepted accept(
       Policy policy, CommittedChunk chunk, StagedRow staged, @Nullable ChunkRow old) {
-    GroupRow group = c.group(staged.group());
-    if (group == null) {
-      throw new IllegalStateException(
-          "Chunk "
-              + staged.chunk()
-              + " is staged on group "
-              + staged.group()
-              + ", which does not exist");
-    }
+    GroupRow group = c.existingGroup(staged.group());
     long stored = BlockLayout.storedMask(policy, chunk.length());
     long durable = (chunk.onMember() | chunk.onReplacement()) & stored;
     long onMember = 0;

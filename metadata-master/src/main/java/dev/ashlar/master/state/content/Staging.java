@@ -96,24 +96,12 @@ public final class Staging {
   }
 
   private ChunkPlace newChunk(long inode, long epoch, int index, long groupId) {
-    GroupRow group = c.group(groupId);
-    if (group == null) {
-      throw new IllegalStateException("Group " + groupId + " was checked and is gone");
-    }
+    GroupRow group = c.existingGroup(groupId);
     StagedRow row =
         new StagedRow(
-            c.counters().nextChunk(), 1, 0, epoch, groupId, group.epoch(), targets(group), 0);
+            c.counters().nextChunk(), 1, 0, epoch, groupId, group.epoch(), group.targets(), 0);
     putStaged(c, inode, index, row);
     return place(index, row, group, 0, 0);
-  }
-
-  /** The disks that new blocks of a group are written to. */
-  public static long[] targets(GroupRow group) {
-    long[] targets = new long[group.members().length];
-    for (int i = 0; i < targets.length; i++) {
-      targets[i] = group.target(i);
-    }
-    return targets;
   }
 
   /** Describes a staged chunk to its writer. The leader adds addresses and signs the token. */

@@ -7,7 +7,6 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.message.ExtentReply.Range;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -36,9 +35,9 @@ public record ExtentTable(Changes c, long inode) {
 
   /** The first current extent that ends after an offset. */
   @Nullable ExtentRow after(long offset) {
-    List<Found<ExtentRow>> next =
-        c.page(ExtentRow.class, Table.EXTENTS.key(inode), key(inode, offset + 1, 0), 1);
-    return next.isEmpty() ? null : next.getFirst().row();
+    List<ExtentRow> next =
+        c.rows(ExtentRow.class, Table.EXTENTS.key(inode), key(inode, offset + 1, 0), 1);
+    return next.isEmpty() ? null : next.getFirst();
   }
 
   public void add(ExtentRow extent) {

@@ -107,7 +107,7 @@ final class FixedChunkStaging {
             epoch,
             group.id(),
             group.epoch(),
-            Staging.targets(group),
+            group.targets(),
             unshared(committed, group, Inodes.policy(group.policy())));
     Staging.putStaged(c, inode, index, row);
     return staging.place(index, row, group, committed.storedLength(), committed.validLength());

@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.security.SignatureV4;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -84,9 +83,7 @@ public final class AccessKeyTable {
   }
 
   public static List<AccessKey> list(Tables t) {
-    return t.all(Row.class, Table.ACCESS_KEYS.key()).stream()
-        .map(found -> found.row().key)
-        .toList();
+    return t.rows(Row.class, Table.ACCESS_KEYS.key()).stream().map(Row::key).toList();
   }
 
   public static Set<String> ids(Tables t) {
@@ -113,8 +110,7 @@ public final class AccessKeyTable {
     }
     return new ObjectReply.Authenticated(
         new ObjectReply.Verified(row.key, signingKey),
-        Objects.requireNonNullElse(
-            t.get(KeyLimits.class, Table.KEY_LIMITS.key(m.id())), KeyLimits.NONE));
+        t.getOrDefault(KeyLimits.class, Table.KEY_LIMITS.key(m.id()), KeyLimits.NONE));
   }
 
   private static Row existing(Tables t, String id) {

@@ -50,15 +50,10 @@ public final class LifecycleTable {
   }
 
   public static ObjectReply.Lifecycles list(Tables t, long after) {
+    byte[] from = Keys.next(Table.LIFECYCLES.key(after));
     return new ObjectReply.Lifecycles(
-        t
-            .page(
-                LifecycleRow.class,
-                Table.LIFECYCLES.key(),
-                Keys.next(Table.LIFECYCLES.key(after)),
-                PAGE)
-            .stream()
-            .map(found -> get(t, Keys.number(found.key(), 0)))
+        t.keysFrom(Table.LIFECYCLES.key(), from, PAGE).stream()
+            .map(key -> get(t, Keys.number(key, 0)))
             .map(full ->
                 new ObjectReply.Lifecycle(full.bucket(), full.path(), full.revision(), new byte[0]))
             .toList());

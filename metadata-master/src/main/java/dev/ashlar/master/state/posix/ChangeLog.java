@@ -17,7 +17,6 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -78,8 +77,7 @@ public final class ChangeLog {
   private ChangeLog() {}
 
   static Head head(Tables t) {
-    return Objects.requireNonNullElse(
-        t.get(Head.class, Table.CHANGE_LOG_HEAD.key()), new Head(0, 0, 0));
+    return t.getOrDefault(Head.class, Table.CHANGE_LOG_HEAD.key(), new Head(0, 0, 0));
   }
 
   static void countReaders(Changes c, int added) {
@@ -141,9 +139,8 @@ public final class ChangeLog {
       c.put(Table.CHANGE_LOG_HEAD.key(), new Head(head.readers, head.first, next));
     }
     if (next > CAPACITY_BYTES && next / PAGE_BYTES != head.next / PAGE_BYTES) {
-      List<byte[]> old = new ArrayList<>();
-      c.visitKeys(Table.CHANGE_LOG.key(), Table.CHANGE_LOG.key(next - CAPACITY_BYTES), old::add);
-      old.forEach(c::delete);
+      byte[] firstKept = Table.CHANGE_LOG.key(next - CAPACITY_BYTES);
+      c.keysBetween(Table.CHANGE_LOG.key(), firstKept, Integer.MAX_VALUE).forEach(c::delete);
     }
   }
 

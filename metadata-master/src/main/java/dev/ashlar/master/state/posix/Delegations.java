@@ -103,8 +103,7 @@ public final class Delegations {
   }
 
   private static Optional<Row> firstEndingAfter(Tables t, long inode) {
-    return t.page(Row.class, Table.DELEGATIONS.key(), Table.DELEGATIONS.key(inode), 1).stream()
-        .map(Tables.Found::row)
+    return t.rows(Row.class, Table.DELEGATIONS.key(), Table.DELEGATIONS.key(inode), 1).stream()
         .findFirst();
   }
 

@@ -5,7 +5,6 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
-import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
@@ -64,8 +63,7 @@ public final class PosixQueries {
     Set<Long> known = Arrays.stream(m.known()).boxed().collect(Collectors.toSet());
     byte[] prefix = Table.RECALLS.key(m.clientLease());
     List<PosixReply.Recall> recalls =
-        t.page(PosixReply.Recall.class, prefix, prefix, MAX_RECALLS).stream()
-            .map(Found::row)
+        t.rows(PosixReply.Recall.class, prefix, prefix, MAX_RECALLS).stream()
             .filter(recall -> !known.contains(recall.epoch()))
             .toList();
     return new Evaluation(new PosixReply.Recalls(recalls), !recalls.isEmpty(), m);

@@ -68,14 +68,9 @@ public final class QueryTargets {
   public void entries(MasterRequest.ReadDir m) {
     inode(m.inode());
     if (FileNames.toBytes(m.after()).length <= Keys.MAX_NAME_BYTES) {
-      t
-          .page(
-              EntryRow.class,
-              Table.ENTRIES.key(m.inode()),
-              Keys.next(Table.ENTRIES.key(m.inode(), m.after())),
-              Math.min(m.limit(), QueryLimits.MAX_ENTRIES))
-          .stream()
-          .map(Tables.Found::row)
+      byte[] from = Keys.next(Table.ENTRIES.key(m.inode(), m.after()));
+      int limit = Math.min(m.limit(), QueryLimits.MAX_ENTRIES);
+      t.rows(EntryRow.class, Table.ENTRIES.key(m.inode()), from, limit).stream()
           .filter(entry -> entry.type() == FileType.DIRECTORY)
           .forEach(entry -> inode(entry.inode()));
     }

@@ -2,7 +2,6 @@ package dev.ashlar.master.state.table;
 
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.message.ClockReading;
-import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -16,8 +15,8 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 public record LockClock(ClockReading reading, long runningMs, long logTimeMs) {
   public static LockClock of(Tables t) {
-    return Objects.requireNonNullElse(
-        t.get(LockClock.class, Table.LOCK_CLOCK.key()), new LockClock(ClockReading.NONE, 0, 0));
+    return t.getOrDefault(
+        LockClock.class, Table.LOCK_CLOCK.key(), new LockClock(ClockReading.NONE, 0, 0));
   }
 
   /** Stores a reading, and returns the clock after it. */

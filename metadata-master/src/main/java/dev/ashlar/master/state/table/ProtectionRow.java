@@ -4,7 +4,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +42,7 @@ public record ProtectionRow(@Nullable LockTerm lock, List<Hold> holds) {
   }
 
   public static ProtectionRow of(Tables t, Target target) {
-    return Objects.requireNonNullElse(t.get(ProtectionRow.class, target.key()), NONE);
+    return t.getOrDefault(ProtectionRow.class, target.key(), NONE);
   }
 
   /** Whether an inode is a locked snapshot of a volume. Such a file has only one name. */

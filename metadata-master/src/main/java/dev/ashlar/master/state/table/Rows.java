@@ -3,6 +3,7 @@ package dev.ashlar.master.state.table;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import java.util.Arrays;
 
 /**
  * The values of the tables, as records. Their encoding is the disk format: fields are only ever
@@ -105,6 +106,13 @@ public final class Rows {
       return replacements[index] != 0 && (returning & 1L << index) == 0
           ? replacements[index]
           : members[index];
+    }
+
+    /** Returns the disks that receive the new blocks, by slot. */
+    public long[] targets() {
+      long[] targets = new long[members.length];
+      Arrays.setAll(targets, this::target);
+      return targets;
     }
 
     /** Whether the disk is a member or a replacement. */

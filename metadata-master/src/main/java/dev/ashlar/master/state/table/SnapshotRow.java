@@ -5,7 +5,6 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
@@ -47,8 +46,7 @@ public record SnapshotRow(
   }
 
   public static Head head(Tables t) {
-    return Objects.requireNonNullElse(
-        t.get(Head.class, Table.SNAPSHOT_HEAD.key()), new Head(0, 0, 0));
+    return t.getOrDefault(Head.class, Table.SNAPSHOT_HEAD.key(), new Head(0, 0, 0));
   }
 
   public static @Nullable SnapshotRow byId(Tables t, long id) {
@@ -72,11 +70,8 @@ public record SnapshotRow(
 
   /** Up to {@code limit} snapshots with a lower id, newest first. */
   public static List<SnapshotRow> before(Tables t, long id, int limit) {
-    return t
-        .page(SnapshotRow.class, Table.SNAPSHOTS.key(), Keys.next(Table.SNAPSHOTS.key(~id)), limit)
-        .stream()
-        .map(Tables.Found::row)
-        .toList();
+    return t.rows(
+        SnapshotRow.class, Table.SNAPSHOTS.key(), Keys.next(Table.SNAPSHOTS.key(~id)), limit);
   }
 
   public static @Nullable SnapshotRow newestBefore(Tables t, long id) {
@@ -89,8 +84,8 @@ public record SnapshotRow(
 
   /** The ids of the snapshots of a directory, newest first. */
   public static List<Long> idsOf(Tables t, long directory) {
-    return t.all(Ref.class, Table.SNAPSHOT_NAMES.key(directory)).stream()
-        .map(found -> found.row().id)
+    return t.rows(Ref.class, Table.SNAPSHOT_NAMES.key(directory)).stream()
+        .map(Ref::id)
         .sorted(Comparator.reverseOrder())
         .toList();
   }

@@ -22,10 +22,11 @@ import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.FileType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Consumer;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -86,6 +87,10 @@ public class Tables {
     return value == null ? null : Encoding.decode(type, value);
   }
 
+  public final <T extends Record> T getOrDefault(Class<T> type, byte[] key, T absent) {
+    return Objects.requireNonNullElse(get(type, key), absent);
+  }
+
   /** A row with its key. */
   public record Found<T extends Record>(byte[] key, T row) {}
 
@@ -114,7 +119,26 @@ public class Tables {
 
   /** Like {@link #all}, without the keys. */
   public final <T extends Record> List<T> rows(Class<T> type, byte[] prefix) {
-    return all(type, prefix).stream().map(Found::row).toList();
+    return rows(type, prefix, prefix, Integer.MAX_VALUE);
+  }
+
+  /** Like {@link #page}, without the keys. */
+  public final <T extends Record> List<T> rows(
+      Class<T> type, byte[] prefix, byte[] from, int limit) {
+    return page(type, prefix, from, limit).stream().map(Found::row).toList();
+  }
+
+  /** Up to {@code limit} inodes of some types, from an inode number on. */
+  public final List<InodeRow> inodesFrom(long inode, int limit, Set<FileType> types) {
+    List<InodeRow> found = new ArrayList<>();
+    scan(
+        Table.INODES.key(),
+        Table.INODES.key(inode),
+        (_, value) -> {
+          InodeRow row = Encoding.decode(InodeRow.class, value);
+          return !types.contains(row.attr().type()) || (found.add(row) && found.size() < limit);
+        });
+    return found;
   }
 
   /** Keys that start with {@code prefix}, at most {@code limit}. */
@@ -122,14 +146,11 @@ public class Tables {
     return keysFrom(prefix, prefix, limit);
   }
 
-  public final void visitKeys(byte[] from, byte[] toExclusive, Consumer<byte[]> visitor) {
-    txn.scan(
-        from,
-        toExclusive,
-        (key, value) -> {
-          visitor.accept(key);
-          return true;
-        });
+  /** Up to {@code limit} keys in a range. */
+  public final List<byte[]> keysBetween(byte[] from, byte[] toExclusive, int limit) {
+    List<byte[]> keys = new ArrayList<>();
+    txn.scan(from, toExclusive, (key, _) -> keys.add(key) && keys.size() < limit);
+    return keys;
   }
 
   public final byte @Nullable [] bytes(byte[] key) {
@@ -166,13 +187,9 @@ public class Tables {
 
   /** Up to {@code limit} committed chunks of a group in id order, from {@code fromChunk} on. */
   public final List<ChunkRow> chunksOfGroup(long group, long fromChunk, int limit) {
-    return page(
-            ChunkEntry.class,
-            Table.CHUNK_INDEX.key(group),
-            Table.CHUNK_INDEX.key(group, fromChunk),
-            limit)
-        .stream()
-        .map(f -> rowOf(f.row()))
+    byte[] from = Table.CHUNK_INDEX.key(group, fromChunk);
+    return rows(ChunkEntry.class, Table.CHUNK_INDEX.key(group), from, limit).stream()
+        .map(this::rowOf)
         .toList();
   }
 
@@ -209,7 +226,7 @@ public class Tables {
 
   /** The policy of a placement group that exists. */
   public final String policyOf(long group) {
-    return Objects.requireNonNull(group(group), "placement group").policy();
+    return existingGroup(group).policy();
   }
 
   public @Nullable FileMap fileMap(long inode) {
@@ -223,9 +240,7 @@ public class Tables {
 
   /** Up to {@code limit} keys that have a prefix, from a key on. */
   public final List<byte[]> keysFrom(byte[] prefix, byte[] from, int limit) {
-    List<byte[]> keys = new ArrayList<>();
-    scan(prefix, from, (key, _) -> keys.add(key) && keys.size() < limit);
-    return keys;
+    return keysBetween(from, Keys.after(prefix), limit);
   }
 
   /** Up to {@code limit} existing files whose current version refers to a chunk. */
@@ -291,13 +306,13 @@ public class Tables {
     return row == null ? null : Chunks.current(row, groupOf(row));
   }
 
+  /** A placement group that a stored row names. Groups are never deleted. */
+  public final GroupRow existingGroup(long group) {
+    return Objects.requireNonNull(group(group), () -> "placement group " + group);
+  }
+
   public final GroupRow groupOf(ChunkRow row) {
-    GroupRow group = group(row.group());
-    if (group == null) {
-      throw new IllegalStateException(
-          "Chunk " + row.chunk() + " lies on group " + row.group() + ", which does not exist");
-    }
-    return group;
+    return existingGroup(row.group());
   }
 
   /** Level-1 chunk rows of a file from {@code first}, at most {@code limit}. */

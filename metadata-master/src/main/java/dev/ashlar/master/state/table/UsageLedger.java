@@ -10,7 +10,6 @@ import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
@@ -63,8 +62,7 @@ public final class UsageLedger {
 
   /** Returns 0 until the counting has begun. */
   public static long cursor(Tables t) {
-    Cursor cursor = t.get(Cursor.class, Table.USAGE_CURSOR.key());
-    return cursor == null ? 0 : cursor.inode;
+    return t.getOrDefault(Cursor.class, Table.USAGE_CURSOR.key(), new Cursor(0)).inode;
   }
 
   public static Row of(Tables t, long directory) {
@@ -77,7 +75,7 @@ public final class UsageLedger {
   }
 
   private static Row of(Tables t, Table table, long directory) {
-    return Objects.requireNonNullElse(t.get(Row.class, table.key(directory)), Row.EMPTY);
+    return t.getOrDefault(Row.class, table.key(directory), Row.EMPTY);
   }
 
   /** The usage that one inode adds to the totals of its ancestors. */

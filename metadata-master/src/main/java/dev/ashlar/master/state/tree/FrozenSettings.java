@@ -19,7 +19,6 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
@@ -51,8 +50,7 @@ public final class FrozenSettings {
       String path = tree.path(directory);
       if (path != null) {
         Quotas.Row quota =
-            Objects.requireNonNullElse(
-                t.get(Quotas.Row.class, Table.QUOTAS.key(directory)), new Quotas.Row(0, 0));
+            t.getOrDefault(Quotas.Row.class, Table.QUOTAS.key(directory), new Quotas.Row(0, 0));
         found.add(
             new TreeReply.FrozenSettings(
                 tree.id(directory),

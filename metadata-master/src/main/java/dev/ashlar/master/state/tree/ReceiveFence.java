@@ -95,9 +95,9 @@ final class ReceiveFence {
       return true;
     }
     return t
-        .all(SnapshotRow.Ref.class, Table.SNAPSHOT_NAMES.key(directory, ScheduledNames.PREFIX))
+        .rows(SnapshotRow.Ref.class, Table.SNAPSHOT_NAMES.key(directory, ScheduledNames.PREFIX))
         .stream()
-        .map(found -> found.row().id())
+        .map(SnapshotRow.Ref::id)
         .max(Long::compare)
         .map(id -> SnapshotRow.byId(t, id))
         .filter(last ->
