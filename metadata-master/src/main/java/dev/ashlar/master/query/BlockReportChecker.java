@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.ObjIntConsumer;
 
 /** Compares the blocks that a disk reports with the metadata, in one read transaction. */
 public record BlockReportChecker(Tables t) {
@@ -156,16 +157,13 @@ public record BlockReportChecker(Tables t) {
         && row.targets()[key.index()] == disk;
   }
 
-  private interface Expected {
-    void block(BlockKey block, int root);
-  }
-
   /**
    * Visits the blocks of a group that should be on a disk.
    *
    * @param to the exclusive upper bound of the chunk ids; 0 for no bound
    */
-  private void expected(long disk, long groupId, long fromChunk, long to, Expected each) {
+  private void expected(
+      long disk, long groupId, long fromChunk, long to, ObjIntConsumer<BlockKey> each) {
     GroupRow group = t.group(groupId);
     int index = group == null ? -1 : group.slotOf(disk);
     if (group == null || index < 0) {
@@ -177,7 +175,7 @@ public record BlockReportChecker(Tables t) {
         return;
       }
       if (ChunkLocator.expected(row, group, policy, index, disk)) {
-        each.block(new BlockKey(row.chunk(), row.version(), index), row.roots()[index]);
+        each.accept(new BlockKey(row.chunk(), row.version(), index), row.roots()[index]);
       }
     }
   }

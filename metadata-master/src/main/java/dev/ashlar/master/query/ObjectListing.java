@@ -353,10 +353,7 @@ final class ObjectListing {
   }
 
   private ObjectReply.Node node(Attr attr, @Nullable ObjectVersion version) {
-    ObjectReply.Node node =
-        version == null
-            ? ObjectQueries.node(t, attr, XATTRS)
-            : ObjectQueries.node(t, attr, XATTRS, version);
+    ObjectReply.Node node = ObjectQueries.node(t, attr, XATTRS, version);
     return new ObjectReply.Node(
         attr,
         node.xattrs().stream().filter(xattr -> xattr.value().length <= MAX_DIGEST_BYTES).toList());

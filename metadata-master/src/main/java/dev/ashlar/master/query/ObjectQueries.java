@@ -71,7 +71,7 @@ public record ObjectQueries(Tables t) {
     } else {
       Attr object =
           version == null || VersionChain.namesUnversioned(version) ? path.object(t) : null;
-      node = object == null ? null : node(t, object, m.xattrs());
+      node = object == null ? null : node(t, object, m.xattrs(), null);
     }
     String policy =
         m.reader() == 0 ? Inodes.policyFor(t, path.deepestDirectory(), "").toString() : "";
@@ -79,14 +79,12 @@ public record ObjectQueries(Tables t) {
         new ObjectReply.Found(bucket, node, path.isBlocked(), policy, null), settings, maxLockMs);
   }
 
-  static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted, ObjectVersion version) {
-    List<CommitFiles.Xattr> xattrs = new ArrayList<>(node(t, attr, wanted).xattrs());
-    xattrs.addFirst(new CommitFiles.Xattr(ObjectVersion.XATTR, version.toBytes()));
-    return new ObjectReply.Node(attr, xattrs);
-  }
-
-  static ObjectReply.Node node(Tables t, Attr attr, List<String> wanted) {
+  static ObjectReply.Node node(
+      Tables t, Attr attr, List<String> wanted, @Nullable ObjectVersion version) {
     List<CommitFiles.Xattr> xattrs = new ArrayList<>();
+    if (version != null) {
+      xattrs.add(new CommitFiles.Xattr(ObjectVersion.XATTR, version.toBytes()));
+    }
     for (String name : wanted.subList(0, Math.min(wanted.size(), MAX_XATTRS))) {
       byte[] value =
           FileNames.toBytes(name).length > Keys.MAX_NAME_BYTES

@@ -10,12 +10,11 @@ import dev.ashlar.protocol.message.Tag;
  * because a master that cannot decode an entry stops.
  */
 public final class FeatureGate {
-  /** Commands with this tag or a higher one were introduced with level 2. */
-  private static final int FIRST_LEVEL_2_TAG = 1000;
+  /** The commands of level 1 have tags below 1000, those of level 2 below 2000, and so on. */
+  private static final int TAGS_PER_LEVEL = 1000;
 
-  private static final int FIRST_LEVEL_3_TAG = 2000;
-  private static final int FIRST_LEVEL_4_TAG = 3000;
-  private static final int FIRST_LEVEL_5_TAG = 4000;
+  /** The last level that has introduced commands. */
+  private static final int LAST_LEVEL_WITH_TAGS = 5;
 
   private FeatureGate() {}
 
@@ -28,16 +27,9 @@ public final class FeatureGate {
         command instanceof ContentLogCommand.InitAtLevel
             || command instanceof ContentLogCommand.RaiseLevel;
     int tag = type(command).getAnnotation(Tag.class).value();
-    if (setsLevel || tag < FIRST_LEVEL_2_TAG) {
-      return FeatureLevel.INITIAL;
-    }
-    if (tag < FIRST_LEVEL_3_TAG) {
-      return FeatureLevel.EXTENTS;
-    }
-    if (tag < FIRST_LEVEL_4_TAG) {
-      return FeatureLevel.JOURNAL;
-    }
-    return tag < FIRST_LEVEL_5_TAG ? 4 : 5;
+    return setsLevel
+        ? FeatureLevel.INITIAL
+        : Math.min(FeatureLevel.INITIAL + tag / TAGS_PER_LEVEL, LAST_LEVEL_WITH_TAGS);
   }
 
   /** The answer to a command that needs more than {@code level}. */

@@ -107,26 +107,23 @@ public final class MetadataState {
     return new Changes(txn, timeNs, budget, Level1::new);
   }
 
-  /** The logic of one command, which writes its changes and returns its reply. */
-  @FunctionalInterface
-  interface Decision {
-    Message on(Changes changes);
-  }
-
   /** Runs a command. A {@link Refusal} rolls back everything except the advance of time. */
-  static Message decide(Supplier<Changes> begin, Decision decision) {
+  static Message decide(Supplier<Changes> begin, Function<Changes, Message> decision) {
     return decide(begin, decision, (changes, reply) -> {});
   }
 
   /**
+   * @param decision writes the changes of the command and returns its reply
    * @param after writes the changes that apply whether or not the command was refused
    */
   static Message decide(
-      Supplier<Changes> begin, Decision decision, BiConsumer<Changes, Message> after) {
+      Supplier<Changes> begin,
+      Function<Changes, Message> decision,
+      BiConsumer<Changes, Message> after) {
     Changes changes = begin.get();
     Message reply;
     try {
-      reply = decision.on(changes);
+      reply = decision.apply(changes);
     } catch (Refusal refusal) {
       changes.rollBack();
       changes = begin.get();

@@ -84,12 +84,11 @@ public record NamespaceQueries(Tables t) {
     }
     FileMap map = shown.size() == 0 || shown.isDirectory() ? null : t.fileMap(shown.inode());
     long allocated = map == null ? 0 : map.totals().bytes();
-    if (allocated < shown.size()
-        && shown.type() == FileType.FILE
-        && !t.hasUnmigratedContent(shown.inode())) {
-      return Optional.of(details(shown, allocated));
-    }
-    return Optional.of(details(shown, shown.size()));
+    boolean sparse =
+        allocated < shown.size()
+            && shown.type() == FileType.FILE
+            && !t.hasUnmigratedContent(shown.inode());
+    return Optional.of(details(shown, sparse ? allocated : shown.size()));
   }
 
   private NodeReply.Details details(Attr attr, long allocatedBytes) {

@@ -43,7 +43,7 @@ public final class Roster {
           ErrorCode.INVALID,
           "A master needs a name of at most " + MAX_NAME + " characters and an incarnation");
     }
-    MasterRow old = c.get(MasterRow.class, Table.MASTERS.key(m.name()));
+    MasterRow old = find(c, m.name());
     if (old != null && (old.incarnation() != m.incarnation() || old.retired())) {
       throw new Refusal(
           ErrorCode.EXISTS,
@@ -55,8 +55,7 @@ public final class Roster {
   }
 
   static void retire(Changes c, LogCommand.RetireMaster m) {
-    MasterRow old =
-        isValidName(m.name()) ? c.get(MasterRow.class, Table.MASTERS.key(m.name())) : null;
+    MasterRow old = find(c, m.name());
     if (old == null) {
       throw new Refusal(ErrorCode.NOT_FOUND, "No master is called " + m.name());
     }

@@ -119,7 +119,7 @@ final class Invariants {
     Map<Long, GroupRow> groups = new TreeMap<>();
     for (Found<GroupRow> f : t.all(GroupRow.class, Table.GROUPS.key())) {
       groups.put(f.row().id(), f.row());
-      counts.put(f.row().id(), new Counts(Counts.none(f.row().members().length)));
+      counts.put(f.row().id(), new Counts(Counts.none(f.row().members().length), null));
     }
     Set<Long> ids = new HashSet<>();
     long bytes = 0;

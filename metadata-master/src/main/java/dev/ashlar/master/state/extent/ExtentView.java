@@ -18,6 +18,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.access.RangeGrant;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply.Range;
@@ -207,14 +208,7 @@ public record ExtentView(Tables t) {
           return true;
         });
     List<Range> ranges = new ArrayList<>();
-    ends.forEach((start, end) -> {
-      if (ranges.isEmpty() || ranges.getLast().offset() + ranges.getLast().length() < start) {
-        ranges.add(new Range(start, end - start));
-      } else {
-        Range last = ranges.removeLast();
-        ranges.add(new Range(last.offset(), Math.max(last.length(), end - last.offset())));
-      }
-    });
-    return ranges;
+    ends.forEach((start, end) -> ranges.add(new Range(start, end - start)));
+    return RangeGrant.merge(ranges);
   }
 }

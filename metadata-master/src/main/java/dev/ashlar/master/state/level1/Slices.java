@@ -4,6 +4,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.PackRow;
 import dev.ashlar.master.state.table.Rows.SliceRow;
+import java.util.Objects;
 
 /**
  * The level-1 tables that map small files to their slices of packs. A pack exists as long as it has
@@ -20,20 +21,14 @@ record Slices(Changes c) {
 
   /** Drops the extra reference of a new pack. Returns the pack if it has no files. */
   long end(long pack) {
-    PackRow all = pack(pack);
-    PackRow left = new PackRow(all.files() - 1, all.liveBytes());
-    c.put(Table.PACKS.key(pack), left);
-    return left.files() == 0 ? pack : NONE;
+    return count(pack, -1, 0);
   }
 
   /** Assigns a slice to a file that has none. */
   void put(long inode, SliceRow slice) {
-    PackRow pack = pack(slice.pack());
     c.put(Table.SLICES.key(inode), slice);
     c.put(Table.PACK_FILES.key(slice.pack(), inode), new byte[0]);
-    c.put(
-        Table.PACKS.key(slice.pack()),
-        new PackRow(pack.files() + 1, pack.liveBytes() + slice.length()));
+    var _ = count(slice.pack(), 1, slice.length());
   }
 
   /** Removes a file's slice, if it has one. Returns the pack if it is now empty. */
@@ -42,12 +37,9 @@ record Slices(Changes c) {
     if (slice == null) {
       return NONE;
     }
-    PackRow pack = pack(slice.pack());
     c.delete(Table.SLICES.key(inode));
     c.delete(Table.PACK_FILES.key(slice.pack(), inode));
-    PackRow left = new PackRow(pack.files() - 1, pack.liveBytes() - slice.length());
-    c.put(Table.PACKS.key(slice.pack()), left);
-    return left.files() == 0 ? slice.pack() : NONE;
+    return count(slice.pack(), -1, -slice.length());
   }
 
   /** Truncates a file's slice to {@code size}. Returns the pack if it is now empty. */
@@ -59,12 +51,8 @@ record Slices(Changes c) {
     if (size == 0) {
       return drop(inode);
     }
-    PackRow pack = pack(slice.pack());
     c.put(Table.SLICES.key(inode), new SliceRow(slice.pack(), slice.offset(), size));
-    c.put(
-        Table.PACKS.key(slice.pack()),
-        new PackRow(pack.files(), pack.liveBytes() - slice.length() + size));
-    return NONE;
+    return count(slice.pack(), 0, size - slice.length());
   }
 
   /** Removes the row of a deleted pack. */
@@ -72,11 +60,11 @@ record Slices(Changes c) {
     c.delete(Table.PACKS.key(pack));
   }
 
-  private PackRow pack(long inode) {
-    PackRow pack = c.pack(inode);
-    if (pack == null) {
-      throw new IllegalStateException("Pack " + inode + " is named by a slice, but does not exist");
-    }
-    return pack;
+  /** Adds to the counters of a pack. Returns the pack if it is now empty. */
+  private long count(long pack, int files, long bytes) {
+    PackRow old = Objects.requireNonNull(c.pack(pack), "pack of a slice");
+    PackRow left = new PackRow(old.files() + files, old.liveBytes() + bytes);
+    c.put(Table.PACKS.key(pack), left);
+    return left.files() == 0 ? pack : NONE;
   }
 }

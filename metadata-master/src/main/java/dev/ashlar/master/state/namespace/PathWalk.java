@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.function.BiConsumer;
 
 /** Resolves one absolute path as POSIX does, following ".", ".." and symbolic links. */
@@ -71,13 +72,10 @@ public final class PathWalk {
     if (text.endsWith("/")) {
       rest.push(".");
     }
-    int end = text.length();
-    while (end > 0) {
-      int slash = text.lastIndexOf('/', end - 1);
-      if (slash + 1 < end) {
-        rest.push(text.substring(slash + 1, end));
+    for (String part : List.of(text.split("/")).reversed()) {
+      if (!part.isEmpty()) {
+        rest.push(part);
       }
-      end = slash;
     }
   }
 

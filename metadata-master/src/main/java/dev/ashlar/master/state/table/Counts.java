@@ -14,11 +14,7 @@ public final class Counts {
   private final long[] replaced;
   private final @Nullable DigestRow digests;
 
-  public Counts(GroupCounts from) {
-    this(from, null);
-  }
-
-  Counts(GroupCounts from, @Nullable DigestRow digests) {
+  public Counts(GroupCounts from, @Nullable DigestRow digests) {
     this.digests = digests;
     chunks = from.chunks();
     bytes = from.bytes();
