@@ -1,6 +1,5 @@
 package dev.ashlar.master.healing;
 
-import dev.ashlar.master.health.DiskNames;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
@@ -69,7 +68,7 @@ public final class HealingLog {
         if (absent && announcedDisks.add(disk)) {
           LOG.info(
               "Disk {} {}: rebuilding {} blocks",
-              DiskNames.of(topology, disk),
+              topology.diskName(disk),
               health == Health.LOST ? "failed" : "is unavailable",
               topology.blocksByDisk().get(disk));
         }

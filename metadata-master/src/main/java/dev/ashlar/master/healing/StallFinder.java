@@ -1,6 +1,5 @@
 package dev.ashlar.master.healing;
 
-import dev.ashlar.master.health.DiskNames;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
@@ -33,7 +32,7 @@ final class StallFinder {
     tally.withoutTarget.forEach((index, blocks) -> {
       long disk = g.group.target(index);
       if (!g.targetWritable(index) && !g.absentForMaintenance(disk)) {
-        add(reason(g, tally, index), blocks, "affects disk " + DiskNames.of(topology, disk));
+        add(reason(g, tally, index), blocks, "affects disk " + topology.diskName(disk));
       }
     });
   }

@@ -55,7 +55,7 @@ public final class ClusterEventLog {
     for (long disk : previous.disks().keySet()) {
       if (!topology.disks().containsKey(disk)) {
         diskStates.remove(disk);
-        log.accept(Level.INFO, "Disk " + DiskNames.of(previous, disk) + " was removed");
+        log.accept(Level.INFO, "Disk " + previous.diskName(disk) + " was removed");
       }
     }
     for (String server : previous.servers().keySet()) {

@@ -77,8 +77,7 @@ public final class DuplicateDisks {
                 HealthReason.warn(
                     "DISK_CLONED",
                     "Disk %s is a copy of disk %s and is not used"
-                        .formatted(
-                            DiskName.of(disk, server, claim.path), DiskNames.of(topology, disk)),
+                        .formatted(DiskName.of(disk, server, claim.path), topology.diskName(disk)),
                     ("Stop %s and restart it with an empty directory in place of %s. "
                             + "Keep the copy until 'ashlar fsck' reports no problem")
                         .formatted(server, claim.path)));

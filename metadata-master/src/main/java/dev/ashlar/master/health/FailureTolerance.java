@@ -2,6 +2,7 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
@@ -60,9 +61,9 @@ public final class FailureTolerance {
     if (topology.counts().values().stream().allMatch(counts -> counts.chunks() == 0)) {
       addFutureData();
     } else {
-      addStoredData(new ChunkCatalog(t), scanBudget);
+      addStoredData(t, scanBudget);
     }
-    for (JournalRow journal : new ChunkCatalog(t).journals()) {
+    for (JournalRow journal : Journals.withData(t)) {
       Policy mirror = Policies.of("mirror-" + journal.disks().length);
       add(
           BlockCopies.complete(mirror),
@@ -79,7 +80,7 @@ public final class FailureTolerance {
     }
   }
 
-  private void addStoredData(ChunkCatalog catalog, int scanBudget) {
+  private void addStoredData(Tables t, int scanBudget) {
     long budget = scanBudget;
     for (GroupRow group : topology.groups().values()) {
       GroupCounts counts = topology.countsOf(group);
@@ -88,7 +89,8 @@ public final class FailureTolerance {
       if (chunksDiffer && counts.chunks() <= budget) {
         budget -= counts.chunks();
         Set<BlockCopies> distinct = new HashSet<>();
-        catalog.chunks(group.id(), 0).forEach(chunk -> distinct.add(BlockCopies.of(chunk, policy)));
+        t.chunksOfGroup(group.id(), 0)
+            .forEach(chunk -> distinct.add(BlockCopies.of(chunk, policy)));
         distinct.forEach(copies -> add(group, copies));
       } else if (counts.chunks() > 0) {
         add(group, BlockCopies.worstCase(counts, policy));

@@ -3,11 +3,14 @@ package dev.ashlar.master.health;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.content.Journals.JournalRow;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.RiskPage;
@@ -28,7 +31,8 @@ public final class LossAnalysis {
   private static final int EXAMPLE_FILES = 10;
   private static final long JOURNALS = Long.MAX_VALUE;
 
-  private final ChunkCatalog catalog;
+  private final Tables t;
+  private final Retention retention;
   private final Topology topology;
   private final LongPredicate readable;
   private final LongPredicate recoverable;
@@ -56,7 +60,8 @@ public final class LossAnalysis {
    * @param topology should come from the same transaction
    */
   public LossAnalysis(Tables t, Topology topology, ClusterView view) {
-    catalog = new ChunkCatalog(t);
+    this.t = t;
+    retention = new Retention(t);
     this.topology = topology;
     readable = disk -> view.disk(disk).health().readable();
     recoverable = disk -> view.disk(disk).health() != Health.LOST;
@@ -72,26 +77,25 @@ public final class LossAnalysis {
     SortedSet<String> files = new TreeSet<>();
     for (GroupRow group : groupsAtRisk(kept, 0)) {
       Policy policy = Policies.of(group.policy());
-      for (ChunkRow chunk : catalog.chunks(group.id(), 0)) {
+      for (ChunkRow chunk : t.chunksOfGroup(group.id(), 0)) {
         BlockCopies copies = BlockCopies.of(chunk, policy);
         LongPredicate usable = copies.decodable(group, readable) ? readable : recoverable;
         if (copies.decodable(group, usable) && !copies.decodable(group, usable.and(kept))) {
           chunks++;
           if (files.size() < EXAMPLE_FILES) {
-            catalog
-                .files(chunk, 0, EXAMPLE_FILES - files.size())
-                .forEach(inode -> files.add(catalog.path(inode)));
+            files(chunk, 0, EXAMPLE_FILES - files.size())
+                .forEach(inode -> files.add(Inodes.path(t, inode)));
           }
         }
       }
     }
-    for (JournalRow journal : catalog.journals()) {
+    for (JournalRow journal : Journals.withData(t)) {
       boolean losesLastReadable =
           survives(journal, readable) && !survives(journal, readable.and(kept));
       if (losesLastReadable || (survives(journal, recoverable) && awaitsAny(journal, disks))) {
         chunks++;
         if (files.size() < EXAMPLE_FILES) {
-          files.add(catalog.path(journal.inode()));
+          files.add(Inodes.path(t, journal.inode()));
         }
       }
     }
@@ -127,7 +131,7 @@ public final class LossAnalysis {
     for (GroupRow group : groupsAtRisk(kept, from.group())) {
       Policy policy = Policies.of(group.policy());
       for (ChunkRow chunk :
-          catalog.chunks(group.id(), group.id() == from.group() ? from.chunk() : 0)) {
+          t.chunksOfGroup(group.id(), group.id() == from.group() ? from.chunk() : 0)) {
         if (chunksLeft-- == 0) {
           return new RiskPage(
               List.copyOf(files), affected, new Cursor(group.id(), chunk.chunk(), 0));
@@ -138,28 +142,37 @@ public final class LossAnalysis {
         }
         boolean alreadyUnreadable = !copies.decodable(group, readable);
         long firstInode = chunk.chunk() == from.chunk() ? from.inode() : 0;
-        for (long inode : catalog.files(chunk, firstInode, filesLeft + 1)) {
+        for (long inode : files(chunk, firstInode, filesLeft + 1)) {
           if (filesLeft-- == 0) {
             return new RiskPage(
                 List.copyOf(files), affected, new Cursor(group.id(), chunk.chunk(), inode));
           }
-          files.add(new RiskPage.File(catalog.path(inode), alreadyUnreadable));
+          files.add(new RiskPage.File(Inodes.path(t, inode), alreadyUnreadable));
         }
         affected++;
       }
     }
     // Journals come last, as if they were chunks of one more group.
-    for (JournalRow journal : catalog.journals()) {
+    for (JournalRow journal : Journals.withData(t)) {
       if ((from.group() != JOURNALS || journal.id() >= from.chunk())
           && !survives(journal, readable.and(kept))) {
         if (filesLeft-- == 0) {
           return new RiskPage(List.copyOf(files), affected, new Cursor(JOURNALS, journal.id(), 0));
         }
-        files.add(new RiskPage.File(catalog.path(journal.inode()), !survives(journal, readable)));
+        files.add(new RiskPage.File(Inodes.path(t, journal.inode()), !survives(journal, readable)));
         affected++;
       }
     }
     return new RiskPage(List.copyOf(files), affected, null);
+  }
+
+  /** Returns the inodes of files with bytes in the chunk, in ascending order. */
+  private List<Long> files(ChunkRow chunk, long firstInode, int limit) {
+    return retention.users(chunk.group(), chunk.chunk(), Integer.MAX_VALUE).stream()
+        .filter(inode -> inode >= firstInode)
+        .sorted()
+        .limit(limit)
+        .toList();
   }
 
   private List<GroupRow> groupsAtRisk(LongPredicate kept, long firstGroup) {

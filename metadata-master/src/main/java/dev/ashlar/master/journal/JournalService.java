@@ -1,6 +1,5 @@
 package dev.ashlar.master.journal;
 
-import dev.ashlar.master.health.DiskNames;
 import dev.ashlar.master.leader.content.GroupChooser;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
@@ -252,7 +251,7 @@ public final class JournalService {
             + path(journal)
             + " cannot be recovered from its journal on disks "
             + Arrays.stream(journal.disks())
-                .mapToObj(disk -> DiskNames.of(topology, disk))
+                .mapToObj(disk -> topology.diskName(disk))
                 .collect(Collectors.joining(", "))
             + ": "
             + cause.getMessage();
@@ -306,7 +305,7 @@ public final class JournalService {
         .map(disk ->
             HealthReason.warn(
                 "SSD_UNRESPONSIVE",
-                "SSD " + DiskNames.of(topology, disk) + " does not respond, and gets no journals",
+                "SSD " + topology.diskName(disk) + " does not respond, and gets no journals",
                 "Check the device and the kernel's log on its host"))
         .toList();
   }

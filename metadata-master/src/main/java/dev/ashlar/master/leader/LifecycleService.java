@@ -1,7 +1,6 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.disks.DiskAdmission;
-import dev.ashlar.master.health.DiskNames;
 import dev.ashlar.master.leader.blocks.HealingService;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -163,7 +162,7 @@ public final class LifecycleService {
         if (progress.inUse(disk)) {
           draining.add(disk);
         } else if (draining.remove(disk)) {
-          LOG.info("Disk {} is drained and can be removed", DiskNames.of(topology, disk));
+          LOG.info("Disk {} is drained and can be removed", topology.diskName(disk));
         }
       }
     }
@@ -192,7 +191,7 @@ public final class LifecycleService {
             reasons.add(
                 HealthReason.warn(
                     "DRAIN_BLOCKED",
-                    "Disk " + DiskNames.of(topology, disk) + " cannot be drained: " + reason,
+                    "Disk " + topology.diskName(disk) + " cannot be drained: " + reason,
                     "Add disks, or end the drain with 'ashlar server resume' or 'ashlar disk resume'")));
     return reasons;
   }

@@ -13,6 +13,7 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterReply;
@@ -122,6 +123,12 @@ public record Topology(
   public String host(long disk) {
     DiskRow d = disks.get(disk);
     return d == null ? domain(disk) : d.server();
+  }
+
+  /** A disk's id, server and path for the operator, or just its id if it is not registered. */
+  public String diskName(long disk) {
+    DiskRow d = disks.get(disk);
+    return d == null ? DiskName.id(disk) : DiskName.of(disk, d.server(), d.path());
   }
 
   /** The ids of a server's disks. */

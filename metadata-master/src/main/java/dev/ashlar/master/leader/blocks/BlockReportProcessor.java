@@ -1,6 +1,5 @@
 package dev.ashlar.master.leader.blocks;
 
-import dev.ashlar.master.health.DiskNames;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
@@ -147,14 +146,14 @@ public final class BlockReportProcessor {
     if (!j.wrong().isEmpty()) {
       LOG.warn(
           "Disk {} has {} blocks with wrong checksums; rebuilding them",
-          DiskNames.of(metadata.topology(), r.disk()),
+          metadata.topology().diskName(r.disk()),
           j.wrong().size());
       var _ = metadata.propose(new LogCommand.BlocksMissing(diskBlocks(r, j.wrong())));
     }
     if (!j.delete().isEmpty()) {
       LOG.info(
           "Disk {} has {} unreferenced blocks",
-          DiskNames.of(metadata.topology(), r.disk()),
+          metadata.topology().diskName(r.disk()),
           j.delete().size());
     }
     verify(r.disk(), j.absent());

@@ -6,7 +6,6 @@ import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.healing.Movement;
 import dev.ashlar.master.healing.Purpose;
 import dev.ashlar.master.healing.Stall;
-import dev.ashlar.master.health.DiskNames;
 import dev.ashlar.master.leader.content.TokenIssuer;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -181,7 +180,7 @@ public final class HealingService {
         new Stall(
             Stall.Reason.TASKS_FAILING,
             repeated.size(),
-            "on disk " + DiskNames.of(topology, example.disk) + ": " + example.reason));
+            "on disk " + topology.diskName(example.disk) + ": " + example.reason));
   }
 
   /** Forgets failures whose block was not retried long after its backoff ended. */
@@ -328,7 +327,7 @@ public final class HealingService {
     LOG.debug(
         "Rebuilding {} on disk {} failed, will retry: {}",
         t.block(),
-        DiskNames.of(metadata.topology(), t.disk()),
+        metadata.topology().diskName(t.disk()),
         reason);
     synchronized (this) {
       busy.remove(t.block());

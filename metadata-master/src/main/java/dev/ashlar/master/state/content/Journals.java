@@ -78,6 +78,11 @@ public final class Journals {
     return owner == null ? 0 : owner.client();
   }
 
+  /** The open journals of existing files. Each holds acknowledged writes. */
+  public static List<JournalRow> withData(Tables t) {
+    return open(t).stream().filter(journal -> t.inode(journal.inode) != null).toList();
+  }
+
   /** The open journals of deleted files. They only have to be fenced. */
   public static List<JournalRow> orphans(Tables t) {
     return t.rows(JournalRow.class, Table.ORPHAN_JOURNALS.key());
