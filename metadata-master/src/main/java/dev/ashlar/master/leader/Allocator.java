@@ -29,25 +29,12 @@ import org.jspecify.annotations.NullMarked;
  * Thread-safe.
  */
 @NullMarked
-public final class Allocator {
-  private final Metadata metadata;
-  private final LivenessTracker liveness;
-  private final WritableGroups groups;
-  private final BackupService backups;
-  private final JournalService journals;
-
-  Allocator(
-      Metadata metadata,
-      LivenessTracker liveness,
-      WritableGroups groups,
-      BackupService backups,
-      JournalService journals) {
-    this.metadata = metadata;
-    this.liveness = liveness;
-    this.groups = groups;
-    this.backups = backups;
-    this.journals = journals;
-  }
+public record Allocator(
+    Metadata metadata,
+    LivenessTracker liveness,
+    WritableGroups groups,
+    BackupService backups,
+    JournalService journals) {
 
   /** Whether a command must pass {@link #fill} before it is proposed. */
   public static boolean needsPlacement(Command command) {

@@ -79,19 +79,24 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
     };
   }
 
-  /**
-   * The highest feature level that a master supports; an empty address is looked up in the peers.
-   */
-  int supportedLevel(String name, String address) throws AshlarException {
+  /** A master's client address from the roster, or else from the peers; empty if it is unknown. */
+  String addressOf(String name) {
+    Roster.MasterRow row = metadata.read(t -> Roster.find(t, name));
+    return row != null
+        ? row.clientAddress()
+        : config.peers().stream()
+            .filter(p -> !name.isEmpty() && p.name().equals(name))
+            .map(MasterConfig.Peer::clientAddress)
+            .findFirst()
+            .orElse("");
+  }
+
+  /** The highest feature level that a master supports. */
+  int supportedLevel(String name) throws AshlarException {
     if (name.equals(config.name())) {
       return FeatureLevel.LATEST;
     }
-    String known =
-        config.peers().stream()
-            .filter(p -> address.isEmpty() && p.name().equals(name))
-            .map(MasterConfig.Peer::clientAddress)
-            .findFirst()
-            .orElse(address);
+    String known = addressOf(name);
     Introduced answer = others.introduce(known, 0);
     if (!answer.name().equals(name)) {
       throw new AshlarException(
@@ -213,13 +218,12 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
     if (gone.isPresent() && gone.get().raftAddress().equals(raftAddress)) {
       register(name, raftAddress, clientAddress);
       metadata.replicator().replace(old, new Member(name, raftAddress));
-      retire(old);
     } else {
       add(name, raftAddress, clientAddress);
       handOverIfSelf(old);
       metadata.replicator().remove(old);
-      retire(old);
     }
+    retire(old);
   }
 
   /**

@@ -8,7 +8,6 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.query.ChunkLocator;
 import dev.ashlar.master.state.AccessCommand;
 import dev.ashlar.master.state.LogCommand;
-import dev.ashlar.master.state.Roster;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
@@ -447,22 +446,7 @@ final class MasterRequestHandler implements RpcHandler {
     if (leader.equals(config.name())) {
       r.fail(ErrorCode.RETRY, "Master " + config.name() + " is about to lead");
     } else {
-      run(r, () -> r.fail(ErrorCode.NOT_LEADER, addressOf(leader, node)));
+      run(r, () -> r.fail(ErrorCode.NOT_LEADER, node.administration().addressOf(leader)));
     }
-  }
-
-  private String addressOf(String master, MasterNode node) {
-    if (master.isEmpty()) {
-      return "";
-    }
-    Roster.MasterRow row = node.metadata().read(t -> Roster.find(t, master));
-    if (row != null) {
-      return row.clientAddress();
-    }
-    return config.peers().stream()
-        .filter(p -> p.name().equals(master))
-        .map(MasterConfig.Peer::clientAddress)
-        .findFirst()
-        .orElse("");
   }
 }

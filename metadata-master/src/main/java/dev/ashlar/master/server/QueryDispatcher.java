@@ -10,7 +10,6 @@ import dev.ashlar.master.query.SpaceQueries;
 import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.NamespaceQueries;
-import dev.ashlar.master.state.SessionQueries;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.access.QueryGuard;
 import dev.ashlar.master.state.table.Refusal;
@@ -32,7 +31,6 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.StaleRequest;
 import dev.ashlar.protocol.message.TreeRequest;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,7 +51,9 @@ record QueryDispatcher(IdentityService identities) {
       case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));
       case MasterRequest.BlockDigests d -> leader.reports().compare(d);
       case MasterRequest.BlockReport b -> leader.reports().process(b);
-      case MasterRequest.KeepAlive k -> keepAlive(k, node, leader);
+      case MasterRequest.KeepAlive k ->
+          new MasterReply.Alive(
+              leader.leases().renewHeld(k.client(), k.epochs(), k.pins(), k.agesMs()));
       case MasterRequest.Join j ->
           identities.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
       case RecoveryRequest.GetState _ -> leader.rollback().state();
@@ -145,15 +145,6 @@ record QueryDispatcher(IdentityService identities) {
     if (client != 0) {
       leader.leases().pinForRead(client, inode);
     }
-  }
-
-  private static MasterReply keepAlive(MasterRequest.KeepAlive k, MasterNode node, Leader leader) {
-    long[] lost =
-        node.metadata().read(t -> new SessionQueries(t).lostEpochs(k.client(), k.epochs()));
-    Arrays.sort(lost);
-    long[] kept = Arrays.stream(k.epochs()).filter(e -> Arrays.binarySearch(lost, e) < 0).toArray();
-    leader.leases().renew(k.client(), kept, k.pins(), k.agesMs());
-    return new MasterReply.Alive(lost);
   }
 
   private static MasterReply query(MasterRequest request, Tables t, ClusterView view, Tokens tokens)

@@ -28,28 +28,20 @@ public record SessionQueries(Tables t) {
     return Arrays.stream(epochs).filter(epoch -> LeaseGrace.isLapsed(t, epoch)).toArray();
   }
 
-  /** An open lease. */
-  public record Lease(long epoch, long inode, long client) {}
-
-  /** Returns all open leases. */
-  public List<Lease> leases() {
-    return t.all(LeaseOwner.class, Table.LEASE_EPOCHS.key()).stream()
-        .map(f -> new Lease(Keys.number(f.key(), 0), f.row().inode(), f.row().client()))
+  /** Returns the epochs of all open leases. */
+  public List<Long> leases() {
+    return t.keys(Table.LEASE_EPOCHS.key(), Integer.MAX_VALUE).stream()
+        .map(key -> Keys.number(key, 0))
         .toList();
   }
-
-  /** A client that has a session. */
-  public record Session(long client, SessionRow row) {}
 
   /**
    * Sessions after that of {@code afterClient} (0: from the start), at most {@code limit}. Client
    * ids count as unsigned.
    */
-  public List<Session> sessions(long afterClient, int limit) {
+  public List<Tables.Found<SessionRow>> sessions(long afterClient, int limit) {
     byte[] prefix = Table.SESSIONS.key();
     byte[] from = afterClient == 0 ? prefix : Keys.next(Table.SESSIONS.key(afterClient));
-    return t.page(SessionRow.class, prefix, from, limit).stream()
-        .map(f -> new Session(Keys.number(f.key(), 0), f.row()))
-        .toList();
+    return t.page(SessionRow.class, prefix, from, limit);
   }
 }

@@ -95,7 +95,7 @@ final class JournalFixture {
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
-      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE);
+      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
   private final ClusterView view =
       disk -> new ClusterView.DiskView(health(disk), "" + disk, 1L << 40, 1L << 39);
   private final List<byte[]> written = new ArrayList<>();

@@ -52,7 +52,7 @@ final class BucketFixture {
   boolean serverReported = true;
 
   private final MemoryStore store = new MemoryStore();
-  private final Metadata metadata = new Metadata(new Log(), store, RealWorld.INSTANCE);
+  private final Metadata metadata = new Metadata(new Log(), store, RealWorld.INSTANCE, null);
   private LockService locks;
   private long leaders;
   private long sequence;

@@ -34,7 +34,7 @@ class LockServiceTest {
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
-      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE);
+      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
   private long trueMs = 50 * YEAR;
   private long leaderErrorMs;
   private long serverErrorMs;

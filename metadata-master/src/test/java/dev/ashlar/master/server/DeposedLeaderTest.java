@@ -37,7 +37,7 @@ final class DeposedLeaderTest {
   /** Its successor may have created the directory and acknowledged that. */
   @Test
   void deposedLeaderDoesNotRefuseOnStaleState() throws Exception {
-    Metadata metadata = new Metadata(log, store, RealWorld.INSTANCE);
+    Metadata metadata = new Metadata(log, store, RealWorld.INSTANCE, null);
     metadata.proposeAndWait(new LogCommand.InitCluster(1, "mirror-1", 1, new byte[32]));
     Peer me = new Peer("m1", "r:1", "c:1");
     Leader leader =

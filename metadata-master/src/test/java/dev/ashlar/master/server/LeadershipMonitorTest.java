@@ -41,7 +41,7 @@ final class LeadershipMonitorTest {
         new LeadershipMonitor(
             MasterConfig.of("m1", Path.of("unused"), "c:1", "r:1", List.of(me)),
             new MasterIdentity("m1", 1, "", List.of(), false, false),
-            new Metadata(log, store, RealWorld.INSTANCE),
+            new Metadata(log, store, RealWorld.INSTANCE, null),
             new NoChunkServers(),
             new NoChunkServers())) {
       TestCluster.await("duties after the error", () -> rounds.get() > 2);

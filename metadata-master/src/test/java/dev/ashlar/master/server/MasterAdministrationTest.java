@@ -41,7 +41,8 @@ final class MasterAdministrationTest {
             }
           },
           store,
-          RealWorld.INSTANCE);
+          RealWorld.INSTANCE,
+          null);
   private final MasterAdministration administration =
       new MasterAdministration(
           MasterConfig.of("m1", Path.of("dir"), "c:1", "r:1", List.of()),

@@ -20,6 +20,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import java.util.stream.Gatherers;
 
 /**
  * Deletes the blocks of chunks in the deletion queue. It pages through the queue, sends delete
@@ -143,9 +144,8 @@ public final class BlockDeleter {
   }
 
   private void send(long disk, List<Part> parts) {
-    for (int from = 0; from < parts.size(); from += BLOCKS_PER_TASK) {
-      List<Part> batch =
-          List.copyOf(parts.subList(from, Math.min(parts.size(), from + BLOCKS_PER_TASK)));
+    for (List<Part> batch :
+        parts.stream().gather(Gatherers.windowFixed(BLOCKS_PER_TASK)).toList()) {
       List<BlockKey> blocks = batch.stream().map(Part::block).toList();
       String server = liveness.liveServer(disk);
       if (server == null

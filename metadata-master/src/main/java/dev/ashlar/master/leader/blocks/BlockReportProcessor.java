@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Gatherers;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -94,11 +95,7 @@ public final class BlockReportProcessor {
     long generation = liveness.digestGeneration(d.disk());
     List<Long> differ =
         metadata.read(t -> comparison.groupsToList(t, d, generation, metadata.world().nanoTime()));
-    if (differ.isEmpty()) {
-      liveness.digestsMatched(d.disk());
-    } else {
-      liveness.digestsDiffered(d.disk());
-    }
+    liveness.digestsCompared(d.disk(), differ.isEmpty());
     return new MasterReply.ReportWanted(
         differ.stream().mapToLong(g -> g).toArray(), requestReport(d.disk(), differ));
   }
@@ -173,10 +170,8 @@ public final class BlockReportProcessor {
     if (server == null) {
       return; // its digests are requested when it returns
     }
-    List<BlockKey> fresh = claim(disk, blocks);
-    for (int from = 0; from < fresh.size(); from += BLOCKS_PER_TASK) {
-      List<BlockKey> batch =
-          List.copyOf(fresh.subList(from, Math.min(fresh.size(), from + BLOCKS_PER_TASK)));
+    for (List<BlockKey> batch :
+        claim(disk, blocks).stream().gather(Gatherers.windowFixed(BLOCKS_PER_TASK)).toList()) {
       if (!dispatcher.offer(
           server,
           0,

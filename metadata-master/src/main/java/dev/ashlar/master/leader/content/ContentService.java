@@ -32,7 +32,6 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
-import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
@@ -217,19 +216,11 @@ public final class ContentService {
   }
 
   private MasterReply renew(Renew m) {
-    long[] lost =
-        metadata.read(t -> {
-          m.pins().forEach(pin -> pin(t, pin.inode(), pin.version(), Long.MIN_VALUE));
-          return new SessionQueries(t).lostEpochs(m.client(), m.epochs());
-        });
-    Arrays.sort(lost);
-    leases.renew(
-        m.client(),
-        Arrays.stream(m.epochs()).filter(e -> Arrays.binarySearch(lost, e) < 0).toArray(),
-        NONE,
-        NONE);
+    metadata.inspect(
+        t -> m.pins().forEach(pin -> pin(t, pin.inode(), pin.version(), Long.MIN_VALUE)));
     return new MasterReply.Alive(
-        lost, metadata.read(t -> new SessionQueries(t).lapsedEpochs(m.epochs())));
+        leases.renewHeld(m.client(), m.epochs(), NONE, NONE),
+        metadata.read(t -> new SessionQueries(t).lapsedEpochs(m.epochs())));
   }
 
   private static MasterReply features(Tables t) {

@@ -3,7 +3,6 @@ package dev.ashlar.master.leader.content;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.state.ContentLogCommand;
-import dev.ashlar.master.state.Roster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -34,7 +33,7 @@ public final class FeatureUpgrade {
 
   /** Asks other masters which level they support. */
   public interface Masters {
-    int supportedLevel(String name, String address) throws AshlarException;
+    int supportedLevel(String name) throws AshlarException;
   }
 
   public FeatureUpgrade(Metadata metadata, LongSupplier clock) {
@@ -98,14 +97,10 @@ public final class FeatureUpgrade {
     return obstacles;
   }
 
-  private Optional<String> masterObstacle(String name, Masters masters) {
-    String address =
-        metadata.read(t -> {
-          Roster.MasterRow row = Roster.find(t, name);
-          return row == null ? "" : row.clientAddress();
-        });
+  private static Optional<String> masterObstacle(String name, Masters masters) {
+
     try {
-      return masters.supportedLevel(name, address) >= FeatureLevel.LATEST
+      return masters.supportedLevel(name) >= FeatureLevel.LATEST
           ? Optional.empty()
           : Optional.of("master " + name + " runs an older version (update and restart it)");
     } catch (AshlarException e) {

@@ -5,14 +5,15 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.PosixLogCommand;
 import dev.ashlar.master.state.SessionQueries;
-import dev.ashlar.master.state.SessionQueries.Lease;
-import dev.ashlar.master.state.SessionQueries.Session;
 import dev.ashlar.master.state.content.Holds;
 import dev.ashlar.master.state.posix.ClientLeases;
 import dev.ashlar.master.state.posix.LeaseGrace;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
+import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -100,6 +101,15 @@ public final class LeaseMonitor {
     }
   }
 
+  /** Like {@link #renew}, after the read barrier. Returns the epochs that the client has lost. */
+  public long[] renewHeld(long client, long[] epochs, long[] inodes, long[] agesMs) {
+    long[] lost = metadata.read(t -> new SessionQueries(t).lostEpochs(client, epochs));
+    Arrays.sort(lost);
+    long[] held = Arrays.stream(epochs).filter(e -> Arrays.binarySearch(lost, e) < 0).toArray();
+    renew(client, held, inodes, agesMs);
+    return lost;
+  }
+
   /** Pins a file whose layout a client is about to read. */
   public synchronized void pinForRead(long client, long inode) {
     clients.put(client, clock.getAsLong());
@@ -165,11 +175,11 @@ public final class LeaseMonitor {
   }
 
   /** Grants a full term to leases that are new to this leader, and forgets closed ones. */
-  private synchronized void trackOpenLeases(List<Lease> open, long now) {
+  private synchronized void trackOpenLeases(List<Long> open, long now) {
     Map<Long, Long> before = new HashMap<>(leases);
     leases.clear();
-    for (Lease l : open) {
-      leases.put(l.epoch(), before.getOrDefault(l.epoch(), now + termNs));
+    for (long epoch : open) {
+      leases.put(epoch, before.getOrDefault(epoch, now + termNs));
     }
     lapsedNs.keySet().retainAll(leases.keySet());
     pins.expire();
@@ -247,12 +257,13 @@ public final class LeaseMonitor {
     }
     List<Long> idle = new ArrayList<>();
     long before = trustedNs - sessionNs;
-    List<Session> page =
+    List<Tables.Found<SessionRow>> page =
         metadata.read(t -> new SessionQueries(t).sessions(sessionCursor, SESSIONS_PER_CHECK));
-    sessionCursor = page.size() < SESSIONS_PER_CHECK ? 0 : page.getLast().client();
-    for (Session s : page) {
-      if (s.row().seenNs() < before && !activeSince(s.client(), now - sessionNs)) {
-        idle.add(s.client());
+    sessionCursor = page.size() < SESSIONS_PER_CHECK ? 0 : Keys.number(page.getLast().key(), 0);
+    for (Tables.Found<SessionRow> s : page) {
+      long client = Keys.number(s.key(), 0);
+      if (s.row().seenNs() < before && !activeSince(client, now - sessionNs)) {
+        idle.add(client);
       }
     }
     synchronized (this) {

@@ -266,22 +266,16 @@ public final class LivenessTracker implements ClusterView {
     return disks.requestDigests(server, topology, clock.getAsLong());
   }
 
-  /** Records that a disk's digests matched the metadata. */
-  public synchronized void digestsMatched(long disk) {
-    Disk d = disks.get(disk);
-    if (d != null) {
-      d.digests.matched(clock.getAsLong());
-    }
-  }
-
   /**
-   * Records that a disk's digests differed, perhaps only because files are being written. They are
-   * compared again with exponential backoff until they match, so that a block that was skipped
-   * during a pending deletion does not stay forever.
+   * Records whether a disk's digests matched the metadata. They may differ only because files are
+   * being written, and are then compared again with exponential backoff until they match, so that a
+   * block that was skipped during a pending deletion does not stay forever.
    */
-  public synchronized void digestsDiffered(long disk) {
+  public synchronized void digestsCompared(long disk, boolean matched) {
     Disk d = disks.get(disk);
-    if (d != null) {
+    if (d != null && matched) {
+      d.digests.matched(clock.getAsLong());
+    } else if (d != null) {
       d.digests.differed(clock.getAsLong());
     }
   }

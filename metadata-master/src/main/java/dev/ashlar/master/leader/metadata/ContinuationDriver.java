@@ -49,24 +49,15 @@ public final class ContinuationDriver {
   }
 
   private CompletableFuture<Message> follow(Continuation.Owner owner, long waitNs) {
-    CompletableFuture<Message> result = new CompletableFuture<>();
-    loop(owner, metadata.world().nanoTime() + waitNs, result);
-    return result;
+    return stepUntil(owner, metadata.world().nanoTime() + waitNs);
   }
 
-  private void loop(Continuation.Owner owner, long deadlineNs, CompletableFuture<Message> result) {
-    var _ =
-        step(owner)
-            .whenComplete((reply, failure) -> {
-              if (failure != null) {
-                result.completeExceptionally(failure);
-              } else if (reply.equals(Continuations.UNFINISHED)
-                  && deadlineNs - metadata.world().nanoTime() > 0) {
-                loop(owner, deadlineNs, result);
-              } else {
-                result.complete(reply);
-              }
-            });
+  private CompletableFuture<Message> stepUntil(Continuation.Owner owner, long deadlineNs) {
+    return step(owner)
+        .thenCompose(reply ->
+            reply.equals(Continuations.UNFINISHED) && deadlineNs - metadata.world().nanoTime() > 0
+                ? stepUntil(owner, deadlineNs)
+                : CompletableFuture.completedFuture(reply));
   }
 
   /** Joins the step that is under way, or proposes the next. */

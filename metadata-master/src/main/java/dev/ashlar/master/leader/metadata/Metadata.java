@@ -54,10 +54,6 @@ public final class Metadata {
 
   private record CachedTopology(Topology topology, long atNs) {}
 
-  public Metadata(Replicator replicator, KeyValueStore store, World world) {
-    this(replicator, store, world, null);
-  }
-
   public Metadata(
       Replicator replicator, KeyValueStore store, World world, @Nullable AppliedChanges applied) {
     this.applied = applied;

@@ -46,7 +46,7 @@ final class DigestComparisonTest {
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
-      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE);
+      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
   private final DigestComparison comparison = new DigestComparison();
   private long sum;
   private long nowNs;

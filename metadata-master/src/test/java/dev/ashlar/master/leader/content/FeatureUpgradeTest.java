@@ -19,11 +19,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 final class FeatureUpgradeTest {
-  private static final FeatureUpgrade.Masters UPDATED = (_, _) -> FeatureLevel.LATEST;
+  private static final FeatureUpgrade.Masters UPDATED = _ -> FeatureLevel.LATEST;
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
-      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE);
+      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
   private long now;
   private final FeatureUpgrade upgrade = new FeatureUpgrade(metadata, () -> now);
 
@@ -47,10 +47,10 @@ final class FeatureUpgradeTest {
     upgrade.reported("s1", 0);
     refused("s1 runs an older version", UPDATED, "s1");
     upgrade.reported("s1", FeatureLevel.LATEST);
-    refused("m1 runs an older version", (_, _) -> 0);
+    refused("m1 runs an older version", _ -> 0);
     refused(
         "m1 is unreachable",
-        (_, _) -> {
+        _ -> {
           throw new AshlarException(ErrorCode.UNAVAILABLE, "down");
         });
     upgrade.raise(List.of(), UPDATED);

@@ -34,7 +34,7 @@ final class VersionLeasesTest {
   @Test
   void writerWaitsForTheLeasesOfThisLeaderAndOfTheLastOne() throws AshlarException {
     MemoryStore store = new MemoryStore();
-    Metadata metadata = new Metadata(new LocalReplicator(store, 1), store, world());
+    Metadata metadata = new Metadata(new LocalReplicator(store, 1), store, world(), null);
     metadata.proposeAndWait(new LogCommand.InitCluster(1, "mirror-1", 1, new byte[32]));
     Attr file = metadata.read(t -> new NamespaceQueries(t).attr(Attr.ROOT));
     Message opened = new MasterReply.Opened(file, 1, List.of());

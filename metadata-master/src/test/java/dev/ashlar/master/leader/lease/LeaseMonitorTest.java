@@ -32,7 +32,7 @@ final class LeaseMonitorTest {
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
-      new Metadata(new LocalReplicator(store, SECOND), store, RealWorld.INSTANCE);
+      new Metadata(new LocalReplicator(store, SECOND), store, RealWorld.INSTANCE, null);
   private long now = 1000 * SECOND;
   private long wall = SECOND;
   private LeaseMonitor leases = fresh();

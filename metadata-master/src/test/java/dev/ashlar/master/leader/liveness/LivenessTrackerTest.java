@@ -422,18 +422,18 @@ final class LivenessTrackerTest {
     register(s1);
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
     assertArrayEquals(new long[0], liveness.requestDigests("s1"));
-    liveness.digestsMatched(101);
+    liveness.digestsCompared(101, true);
     assertArrayEquals(new long[0], liveness.requestDigests("s1"));
     s1.boot++;
     beat(s1);
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
-    liveness.digestsMatched(101);
+    liveness.digestsCompared(101, true);
     seconds(11);
     beat(s1);
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
     seconds(31);
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"), "Not answered: asked again");
-    liveness.digestsMatched(101);
+    liveness.digestsCompared(101, true);
     beat(s1);
     seconds(TIMING.reportPeriod().toSeconds());
     beat(s1);
@@ -445,7 +445,7 @@ final class LivenessTrackerTest {
     register(s1);
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
     for (int wait = 2; wait <= 64; wait *= 2) {
-      liveness.digestsDiffered(101);
+      liveness.digestsCompared(101, false);
       for (int second = 1; second < wait; second++) {
         seconds(1);
         beat(s1);
@@ -454,7 +454,7 @@ final class LivenessTrackerTest {
       seconds(1);
       assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
     }
-    liveness.digestsMatched(101);
+    liveness.digestsCompared(101, true);
     seconds(9);
     assertArrayEquals(new long[0], liveness.requestDigests("s1"));
   }
@@ -466,9 +466,9 @@ final class LivenessTrackerTest {
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
     liveness.compareSoon(101);
     liveness.requestDigests("s1");
-    liveness.digestsMatched(101);
+    liveness.digestsCompared(101, true);
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
-    liveness.digestsMatched(101);
+    liveness.digestsCompared(101, true);
     assertArrayEquals(new long[0], liveness.requestDigests("s1"));
   }
 
@@ -478,8 +478,8 @@ final class LivenessTrackerTest {
     register(s2);
     assertArrayEquals(new long[] {101}, liveness.requestDigests("s1"));
     assertArrayEquals(new long[] {102}, liveness.requestDigests("s2"));
-    liveness.digestsMatched(101);
-    liveness.digestsMatched(102);
+    liveness.digestsCompared(101, true);
+    liveness.digestsCompared(102, true);
     Topology before = topology();
     liveness.topology(with(before, group(1, 101, 102)));
     assertArrayEquals(new long[0], liveness.requestDigests("s1"));

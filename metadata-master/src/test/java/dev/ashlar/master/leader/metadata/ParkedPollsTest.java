@@ -29,7 +29,7 @@ class ParkedPollsTest {
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
-      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE);
+      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
   private final ParkedPolls polls = new ParkedPolls(new ChangeReader(), 0);
   private final List<ParkedPolls.Poll> arrivals = new ArrayList<>();
   private long sequence;
