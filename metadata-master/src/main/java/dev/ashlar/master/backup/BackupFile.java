@@ -53,7 +53,10 @@ public final class BackupFile {
     Path partial = Files.createTempFile(directory, ".ashlar-backup-", ".partial");
     partial.toFile().deleteOnExit();
     try {
-      BackupInfo info = writePages(partial, pages);
+      BackupInfo info;
+      try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(partial))) {
+        info = write(out, pages);
+      }
       AtomicFile.install(partial, target);
       return info;
     } finally {
@@ -74,12 +77,6 @@ public final class BackupFile {
     }
     throw new AshlarException(
         ErrorCode.EXISTS, file + " exists and is not a metadata backup: choose another file name");
-  }
-
-  private static BackupInfo writePages(Path file, Pages pages) throws IOException {
-    try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
-      return write(out, pages);
-    }
   }
 
   /** Writes a backup to a stream, which stays open. */

@@ -18,10 +18,4 @@ public interface LogApplier {
   default boolean allowsIncrements(ReadTxn txn) {
     return false;
   }
-
-  /** Called after the transaction with these commands has committed and is visible to readers. */
-  default void committed() {}
-
-  /** The whole store was replaced by a snapshot from another master. */
-  default void replaced() {}
 }

@@ -178,6 +178,18 @@ public record MasterIdentity(
     return HexFormat.of().toHexDigits((int) crc.getValue());
   }
 
+  /** Like {@link #save}, with an error for the operator. */
+  void update(Path dir) throws AshlarException {
+    try {
+      save(dir);
+    } catch (IOException e) {
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE,
+          "Master " + name + " cannot write to its directory " + dir + ": " + e,
+          e);
+    }
+  }
+
   /** Replaces the file atomically and durably. */
   void save(Path dir) throws IOException {
     Properties p = new Properties();

@@ -21,7 +21,6 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.rpc.RpcSender;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -36,7 +35,6 @@ import org.jspecify.annotations.Nullable;
  * @param replicator owned and closed by this node
  */
 record MasterNode(
-    MasterIdentity identity,
     Replicator replicator,
     Metadata metadata,
     LeadershipMonitor leadership,
@@ -78,7 +76,7 @@ record MasterNode(
     boolean done = false;
     try {
       MasterIdentity started = identity.withStarted();
-      started.save(config.dir());
+      started.update(config.dir());
       MasterNode node =
           of(
               config,
@@ -92,11 +90,6 @@ record MasterNode(
               state.applied());
       done = true;
       return node;
-    } catch (IOException e) {
-      throw new AshlarException(
-          ErrorCode.UNAVAILABLE,
-          "Master " + config.name() + " cannot write to " + config.dir() + ": " + e,
-          e);
     } finally {
       if (!done) {
         replicator.close();
@@ -121,7 +114,6 @@ record MasterNode(
       @Nullable AppliedChanges applied) {
     Metadata metadata = new Metadata(replicator, store, world, applied);
     return new MasterNode(
-        identity,
         replicator,
         metadata,
         new LeadershipMonitor(config, identity, metadata, toMasters, toServers),
@@ -140,7 +132,8 @@ record MasterNode(
     Path acknowledgementFile = RatisReplicator.acknowledgements(config.dir());
     boolean kept =
         !identity.hasAcknowledgementFile()
-            || Files.isRegularFile(acknowledgementFile) && size(acknowledgementFile) > 0;
+            || Files.isRegularFile(acknowledgementFile)
+                && acknowledgementFile.toFile().length() > 0;
     if (identity.started() && (!kept || Files.notExists(log) || Files.isRegularFile(log))) {
       throw new AshlarException(
           ErrorCode.CORRUPT,
@@ -152,14 +145,6 @@ record MasterNode(
               + ", so it cannot safely vote. Give it an empty directory and a new name, run 'bin/ashlar masters replace "
               + config.name()
               + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join");
-    }
-  }
-
-  private static long size(Path file) throws AshlarException {
-    try {
-      return Files.size(file);
-    } catch (IOException e) {
-      throw new AshlarException(ErrorCode.CORRUPT, "Cannot read " + file + ": " + e, e);
     }
   }
 

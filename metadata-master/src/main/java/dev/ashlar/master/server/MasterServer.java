@@ -15,7 +15,6 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcServer;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -143,7 +142,7 @@ public final class MasterServer implements AutoCloseable {
     while (true) {
       MasterIdentity formed = formation.attempt(identity);
       if (formed.formed()) {
-        save(formed);
+        formed.update(config.dir());
         return formed;
       }
       if (System.nanoTime() - sayNs >= 0) {
@@ -152,17 +151,6 @@ public final class MasterServer implements AutoCloseable {
         sayNs = System.nanoTime() + LOG_INTERVAL_NS;
       }
       TimeUnit.MILLISECONDS.sleep(PEER_RETRY_MS);
-    }
-  }
-
-  private void save(MasterIdentity formed) throws AshlarException {
-    try {
-      formed.save(config.dir());
-    } catch (IOException e) {
-      throw new AshlarException(
-          ErrorCode.UNAVAILABLE,
-          "Master " + config.name() + " cannot write to its directory " + config.dir() + ": " + e,
-          e);
     }
   }
 

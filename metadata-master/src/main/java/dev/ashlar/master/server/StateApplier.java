@@ -11,16 +11,7 @@ import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
 
 /** Decodes log commands for the {@link MetadataState} and encodes its replies. */
-final class StateApplier implements LogApplier {
-  private final MetadataState state;
-
-  StateApplier() {
-    this(new MetadataState());
-  }
-
-  StateApplier(MetadataState state) {
-    this.state = state;
-  }
+record StateApplier(MetadataState state) implements LogApplier {
 
   @Override
   public byte[] apply(WriteTxn txn, long timeNs, byte[] command) {

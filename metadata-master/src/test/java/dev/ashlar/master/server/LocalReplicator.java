@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.WriteTxn;
 import java.util.List;
@@ -10,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 /** A single-member log that applies each command at once, on the caller's thread. */
 public class LocalReplicator implements Replicator {
   private final KeyValueStore store;
-  private final StateApplier applier = new StateApplier();
+  private final StateApplier applier = new StateApplier(new MetadataState());
   private final long timeNs;
 
   /**

@@ -51,7 +51,7 @@ final class SimRaft implements Replicator {
   private final Random random;
   private final Runnable io;
 
-  private final ReadLease lease = new ReadLease(ELECTION_NS * 7 / 10, true);
+  private final ReadLease lease = new ReadLease(() -> ELECTION_NS * 7 / 10, true);
   private final List<Proposal> waiting = new ArrayList<>();
   private final TreeMap<Long, List<Proposal>> inFlight = new TreeMap<>();
   private final Map<Long, Long> submitted = new HashMap<>();

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.WorkerThread;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -189,12 +190,9 @@ final class ApplyLoop implements AutoCloseable {
         txn.setApplied(applied);
         txn.commit();
       }
-      applier.committed();
     } else {
-      while (to < jobs.size()) {
-        to++;
-        replies.add(Entry.encodeReplies(List.of()));
-      }
+      to = jobs.size();
+      replies.addAll(Collections.nCopies(to - from, Entry.encodeReplies(List.of())));
     }
     for (int i = from; i < to; i++) {
       queueBytes.release(jobs.get(i).bytes);

@@ -414,7 +414,6 @@ public final class LogStateMachine extends BaseStateMachine {
     }
     if (p.store.applied().index() < snapshot.getIndex()) {
       SnapshotRestore.run(storage.chain(), p.store, applier);
-      applier.replaced();
       LOG.info("{} replaced its store by a snapshot at index {}", name, snapshot.getIndex());
     }
     setLastAppliedTermIndex(TermIndex.valueOf(p.store.applied().term(), p.store.applied().index()));

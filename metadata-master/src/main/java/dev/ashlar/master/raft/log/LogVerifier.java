@@ -1,9 +1,9 @@
 package dev.ashlar.master.raft.log;
 
 import dev.ashlar.master.raft.RaftSettings;
+import dev.ashlar.protocol.Checksums;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -24,7 +24,6 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.jspecify.annotations.Nullable;
@@ -250,21 +249,14 @@ public final class LogVerifier {
     while (same < header.length && header[same] == HEADER[same]) {
       same++;
     }
-    for (int i = same; i < header.length; i++) {
-      if (header[i] != 0) {
-        return false;
-      }
-    }
-    return zeros(in);
+    return zeros(header, same, header.length) && zeros(in);
   }
 
   private static boolean zeros(InputStream in) throws IOException {
     byte[] buffer = new byte[64 << 10];
     for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
-      for (int i = 0; i < n; i++) {
-        if (buffer[i] != 0) {
-          return false;
-        }
+      if (!zeros(buffer, 0, n)) {
+        return false;
       }
     }
     return true;
@@ -273,15 +265,11 @@ public final class LogVerifier {
   private void entries(Segment s, InputStream in, long size) throws IOException {
     long at = HEADER.length;
     while (s.open() || next <= s.to) {
-      in.mark(1);
       int b = in.read();
-      if (b < 0) {
+      if (b < 0 || (b == 0 && zeros(in))) {
         return;
       }
-      if (b == 0 && zeros(in)) {
-        return;
-      }
-      byte[] entry = b == 0 ? null : entry(b, in, size - at);
+      ByteBuffer entry = b == 0 ? null : entry(b, in, size - at);
       if (entry == null) {
         if (!s.open()) {
           throw new Damaged("entry " + next + " at " + at + " of " + s.path + " is damaged");
@@ -292,9 +280,9 @@ public final class LogVerifier {
       }
       accept(s, at, entry);
       if (copy != null) {
-        write(copy, entry);
+        copy.write(entry.array(), entry.arrayOffset(), entry.capacity());
       }
-      at += entry.length + varintBytes(entry.length) + CRC_BYTES;
+      at += entry.capacity();
     }
   }
 
@@ -344,66 +332,45 @@ public final class LogVerifier {
     return true;
   }
 
-  private byte @Nullable [] entry(int firstByte, InputStream in, long available)
+  /**
+   * Reads an entry; null if it is incomplete or damaged. The remaining bytes of the result are the
+   * protobuf, and its array also has the length and the checksum.
+   */
+  private @Nullable ByteBuffer entry(int firstByte, InputStream in, long available)
       throws IOException {
-    try {
-      long length = 0;
-      byte[] varint = new byte[MAX_VARINT];
-      int n = 0;
-      for (int b = firstByte; ; b = in.read()) {
-        if (b < 0 || n == varint.length) {
-          return null;
-        }
-        varint[n] = (byte) b;
-        length |= (b & 0x7FL) << 7 * n++;
-        if (b < 0x80) {
-          break;
-        }
-      }
-      if (length < 1 || length > maxEntry || n + length + CRC_BYTES > available) {
+    long length = 0;
+    byte[] varint = new byte[MAX_VARINT];
+    int n = 0;
+    for (int b = firstByte; ; b = in.read()) {
+      if (b < 0 || n == varint.length) {
         return null;
       }
-      byte[] entry = in.readNBytes((int) length);
-      byte[] stored = in.readNBytes(CRC_BYTES);
-      CRC32C crc = new CRC32C();
-      crc.update(varint, 0, n);
-      crc.update(entry);
-      return n == varintBytes((int) length)
-              && stored.length == CRC_BYTES
-              && ByteBuffer.wrap(stored).getInt() == (int) crc.getValue()
-          ? entry
-          : null;
-    } catch (EOFException e) {
+      varint[n] = (byte) b;
+      length |= (b & 0x7FL) << 7 * n++;
+      if (b < 0x80) {
+        break;
+      }
+    }
+    if (length < 1 || length > maxEntry || n + length + CRC_BYTES > available) {
       return null;
     }
-  }
-
-  /**
-   * Reproduces an entry byte for byte: its length encoding is unique and its checksum was verified.
-   */
-  private static void write(OutputStream out, byte[] entry) throws IOException {
-    byte[] length = new byte[varintBytes(entry.length)];
-    int left = entry.length;
-    for (int i = 0; i < length.length; i++) {
-      length[i] = (byte) (left & 0x7F | (i + 1 < length.length ? 0x80 : 0));
-      left >>>= 7;
-    }
-    CRC32C crc = new CRC32C();
-    crc.update(length);
-    crc.update(entry);
-    out.write(length);
-    out.write(entry);
-    out.write(ByteBuffer.allocate(CRC_BYTES).putInt((int) crc.getValue()).array());
+    int end = n + (int) length;
+    byte[] stored = Arrays.copyOf(varint, end + CRC_BYTES);
+    boolean intact =
+        n + in.readNBytes(stored, n, stored.length - n) == stored.length
+            && n == varintBytes((int) length)
+            && ByteBuffer.wrap(stored).getInt(end) == AcknowledgementFile.crc(stored, end);
+    return intact ? ByteBuffer.wrap(stored, n, (int) length) : null;
   }
 
   private static int varintBytes(int length) {
     return Math.max(1, (38 - Integer.numberOfLeadingZeros(length)) / 7);
   }
 
-  private void accept(Segment s, long at, byte[] bytes) throws Damaged {
+  private void accept(Segment s, long at, ByteBuffer bytes) throws Damaged {
     LogEntryProto entry;
     try {
-      entry = LogEntryProto.parseFrom(bytes);
+      entry = LogEntryProto.parseFrom(bytes.duplicate());
     } catch (InvalidProtocolBufferException e) {
       throw new Damaged("entry " + next + " at " + at + " of " + s.path + " cannot be read");
     }
@@ -423,7 +390,7 @@ public final class LogVerifier {
               + " or later belongs");
     }
     if (entry.hasConfigurationEntry()) {
-      confs.put(next, AcknowledgementFile.crc(bytes, bytes.length));
+      confs.put(next, Checksums.crc(bytes.duplicate()));
     }
     reader.accept(entry);
     term = entry.getTerm();

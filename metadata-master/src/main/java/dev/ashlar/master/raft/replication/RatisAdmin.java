@@ -11,7 +11,6 @@ import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -116,24 +115,20 @@ public final class RatisAdmin {
   /** Makes Ratis ask how much of its log it may drop. */
   void offerSnapshot() {
     try {
-      requestSnapshot();
+      check(
+          "write a snapshot",
+          () ->
+              server.snapshotManagement(
+                  SnapshotManagementRequest.newCreate(
+                      client,
+                      division.getId(),
+                      division.getMemberId().getGroupId(),
+                      calls.incrementAndGet(),
+                      OFFER_TIMEOUT.toMillis(),
+                      1)));
     } catch (AshlarException | RuntimeException e) {
       LOG.debug("{} will shorten its log later: {}", division.getId(), e.toString());
     }
-  }
-
-  private void requestSnapshot() throws AshlarException {
-    check(
-        "write a snapshot",
-        () ->
-            server.snapshotManagement(
-                SnapshotManagementRequest.newCreate(
-                    client,
-                    division.getId(),
-                    division.getMemberId().getGroupId(),
-                    calls.incrementAndGet(),
-                    OFFER_TIMEOUT.toMillis(),
-                    1)));
   }
 
   synchronized void transfer(String member) throws AshlarException {
@@ -370,8 +365,7 @@ public final class RatisAdmin {
   }
 
   private List<RaftPeer> peers() {
-    Collection<RaftPeer> peers = division.getRaftConf().getCurrentPeers();
-    return List.copyOf(peers);
+    return List.copyOf(division.getRaftConf().getCurrentPeers());
   }
 
   private String names() {

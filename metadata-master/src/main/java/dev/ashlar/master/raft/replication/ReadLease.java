@@ -18,11 +18,7 @@ public final class ReadLease {
 
   private record State(long term, long fromNs) {}
 
-  public ReadLease(long lengthNs, boolean enabled) {
-    this(() -> lengthNs, enabled);
-  }
-
-  ReadLease(LongSupplier lengthNs, boolean enabled) {
+  public ReadLease(LongSupplier lengthNs, boolean enabled) {
     this.lengthNs = lengthNs;
     this.enabled = enabled;
   }

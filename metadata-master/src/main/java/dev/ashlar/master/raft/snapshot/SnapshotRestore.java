@@ -57,6 +57,5 @@ public final class SnapshotRestore {
       txn.setApplied(new Applied(logged.getTerm(), logged.getIndex()));
       txn.commit();
     }
-    applier.committed();
   }
 }

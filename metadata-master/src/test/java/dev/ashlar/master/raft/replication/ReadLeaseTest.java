@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 /** How long the leader may serve reads without a log entry. */
 final class ReadLeaseTest {
-  private final ReadLease lease = new ReadLease(100, true);
+  private final ReadLease lease = new ReadLease(() -> 100, true);
 
   @Test
   void leaseIsInitiallyInvalid() {
@@ -60,7 +60,7 @@ final class ReadLeaseTest {
 
   @Test
   void leaseCanBeDisabled() {
-    ReadLease off = new ReadLease(100, false);
+    ReadLease off = new ReadLease(() -> 100, false);
     off.renew(1, 1000);
     assertFalse(off.valid(1, 1001));
   }
