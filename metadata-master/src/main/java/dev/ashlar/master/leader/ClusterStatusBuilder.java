@@ -3,6 +3,7 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.healing.HealingPlanner.Totals;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.server.MasterConfig;
@@ -125,12 +126,8 @@ public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
     List<ClusterStatus.Disk> rows = new ArrayList<>();
     for (DiskRow d : t.disks().values()) {
       DiskReport r = liveness.report(d.id());
-      String state =
-          switch (liveness.disk(d.id()).health()) {
-            case LOST -> "failed";
-            case UP, FULL, SUSPECT, DOWN ->
-                liveness.disk(d.id()).health().name().toLowerCase(Locale.ROOT);
-          };
+      Health health = liveness.disk(d.id()).health();
+      String state = health == Health.LOST ? "failed" : health.name().toLowerCase(Locale.ROOT);
       rows.add(
           r == null
               ? new ClusterStatus.Disk(

@@ -151,7 +151,7 @@ public final class RollbackGuard {
     if (held()) {
       return;
     }
-    updateStamp();
+    stamp = metadata.read(t -> new HistoryTable(t).stamp(leaderId));
     long changes = metadata.changes();
     long now = metadata.world().nanoTime();
     boolean due = changes != checkpointedChanges || checkpoint.isCompletedExceptionally();
@@ -163,10 +163,6 @@ public final class RollbackGuard {
       checkpointNs = now;
       checkpoint = metadata.propose(new HistoryCommand.Checkpoint(leaderId));
     }
-  }
-
-  private void updateStamp() {
-    stamp = metadata.read(t -> new HistoryTable(t).stamp(leaderId));
   }
 
   /** The stamp for the disks of a heartbeat that was inspected. */

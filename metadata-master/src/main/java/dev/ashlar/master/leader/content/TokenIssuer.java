@@ -66,15 +66,11 @@ public final class TokenIssuer {
     }
     boolean settled = keys.size() == 1 || nowNs - newestSinceNs > SETTLE_NS;
     TokenKeyRow key = settled ? keys.getLast() : keys.get(keys.size() - 2);
-    TokenSigner used = signer;
-    if (used == null || used.keyId() != key.id()) {
-      used =
-          new TokenSigner(
-              key.id(),
-              key.secret()); // cached, because creating a signer costs more than most requests
-      signer = used;
+    // Cached, because creating a signer costs more than most requests.
+    if (signer == null || signer.keyId() != key.id()) {
+      signer = new TokenSigner(key.id(), key.secret());
     }
-    TokenSigner shared = used;
+    TokenSigner shared = signer;
     long now = wallMs.getAsLong();
     // Rounding gives the readers of a chunk identical tokens, which chunk servers can cache.
     long step = Math.max(1, readMs / EXPIRY_STEPS);

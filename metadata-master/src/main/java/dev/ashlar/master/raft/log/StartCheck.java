@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.util.AtomicFileOutputStream;
 import org.slf4j.Logger;
@@ -147,13 +148,8 @@ public final class StartCheck {
       return false;
     }
     String unfinished = Vote.FILE + AtomicFileOutputStream.TMP_EXTENSION;
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(dir)) {
-      for (Path file : files) {
-        if (!String.valueOf(file.getFileName()).equals(unfinished)) {
-          return false;
-        }
-      }
-      return true;
+    try (Stream<Path> files = Files.list(dir)) {
+      return files.allMatch(file -> file.endsWith(unfinished));
     }
   }
 
