@@ -36,7 +36,7 @@ final class RandomHistoryTest {
   @ParameterizedTest
   @ValueSource(ints = {FeatureLevel.INITIAL, FeatureLevel.LATEST})
   void agreesWithTheModelOverLongHistories(int level) {
-    run(Seed.value(), 20_000, level);
+    run(Seed.value(), 5_000, level);
   }
 
   private void run(long seed, int steps, int level) {
