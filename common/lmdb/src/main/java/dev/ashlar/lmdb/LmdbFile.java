@@ -63,6 +63,9 @@ public final class LmdbFile implements Closeable {
   private static final int TREE_BYTES = 48;
   private static final int INTEGER_KEY = 8;
 
+  /** A flag of the environment, which LMDB stores with those of the free list. */
+  private static final int NO_SUBDIRECTORY = 0x4000;
+
   // Each of the two meta pages. The tree of free pages starts with the page size.
   private static final int META_MAGIC = 0xBEEFC0DE;
   private static final int FORMAT_VERSION = HEADER + 4;
@@ -101,7 +104,11 @@ public final class LmdbFile implements Closeable {
 
   /** The description of a B-tree. */
   public record Tree(String name, int flags, int depth, long entries, long root) {
-    static Tree at(String name, ByteBuffer b, int p) {
+    /** Fails if it has other flags than those allowed, which would change how LMDB uses it. */
+    static Tree at(String name, ByteBuffer b, int p, int allowedFlags) throws Damaged {
+      if ((b.getChar(p + TREE_FLAGS) & ~allowedFlags) != 0) {
+        throw new Damaged("the flags of an LMDB table are damaged");
+      }
       return new Tree(
           name,
           b.getChar(p + TREE_FLAGS),
@@ -188,16 +195,16 @@ public final class LmdbFile implements Closeable {
     if (lastPage > 2 * pages + UNWRITTEN) {
       throw new Damaged(path + " counts " + lastPage + " pages, but has " + pages);
     }
-    Tree free = Tree.at("free pages", meta, FREE_TREE);
     walk(
-        new Tree(free.name, INTEGER_KEY, free.depth, free.entries, free.root),
+        Tree.at("free pages", meta, FREE_TREE, INTEGER_KEY | NO_SUBDIRECTORY),
         (_, _, list) -> takeFree(list));
     List<Tree> tables = new ArrayList<>();
-    main = Tree.at("tables", meta, MAIN_TREE);
+    main = Tree.at("tables", meta, MAIN_TREE, 0);
     walk(
         main,
         (_, name, tree) ->
-            tables.add(Tree.at(new String(name, StandardCharsets.UTF_8), littleEndian(tree), 0)));
+            tables.add(
+                Tree.at(new String(name, StandardCharsets.UTF_8), littleEndian(tree), 0, 0)));
     return tables;
   }
 
@@ -364,7 +371,6 @@ public final class LmdbFile implements Closeable {
 
   /**
    * Checks a single page. It visits the entries of a leaf, and returns the children of a branch.
-   * With no total count to compare, a lost entry is detected only as a gap in the page.
    */
   public List<Page> probe(Page page, Visitor visitor) throws IOException {
     return read(page, false, visitor, null);
@@ -432,7 +438,7 @@ public final class LmdbFile implements Closeable {
     if (!leaf) {
       children.add(new Page(page.tree, child, page.height - 1, previous, page.to));
     }
-    if (!walking && filled != pageBytes - upper) {
+    if (filled != pageBytes - upper) {
       throw damaged(page.number);
     }
     return children;
@@ -473,8 +479,8 @@ public final class LmdbFile implements Closeable {
       throws IOException {
     requireRun(number, count, walking);
     ByteBuffer bytes = read(number * pageBytes, pageBytes);
-    int kinds = walking ? BRANCH | LEAF | OVERFLOW | META : 0xFFFF;
-    if (bytes.getLong(PAGE_NUMBER) != number || (bytes.getChar(PAGE_KIND) & kinds) != kind) {
+
+    if (bytes.getLong(PAGE_NUMBER) != number || bytes.getChar(PAGE_KIND) != kind) {
       throw damaged(number);
     }
     return bytes;

@@ -61,8 +61,7 @@ public final class PageProbe implements Closeable {
     file = new LmdbFile(path);
     try {
       List<Tree> tables = file.tables();
-      if (!tables.stream().map(Tree::name).toList().equals(names)
-          || tables.stream().anyMatch(table -> table.flags() != 0)) {
+      if (!tables.stream().map(Tree::name).toList().equals(names)) {
         throw new Damaged("the list of tables of " + path + " is damaged");
       }
       for (Tree table : tables.subList(1, tables.size())) {

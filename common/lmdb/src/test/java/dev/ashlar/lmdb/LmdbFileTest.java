@@ -11,8 +11,11 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +30,8 @@ import org.lmdbjava.EnvFlags;
 class LmdbFileTest {
   /** The offset of the main table's root in each meta page, after that of the free table. */
   private static final int ROOT_AT = 16 + 24 + 48 + 40;
+
+  private static final int TRANSACTION_AT = ROOT_AT + 16;
 
   /** The key of a value that is stored in overflow pages. */
   private static final int LONG_KEY = 0x41424344;
@@ -92,6 +97,38 @@ class LmdbFileTest {
     all.putLong(key + Integer.BYTES, page);
     Files.write(file, all.array());
     damaged(page);
+  }
+
+  /** LMDB would write to a page that it takes for its own copy, or compare keys in another way. */
+  @Test
+  void everyFlippedBitOfAPageHeaderOrOfATablesFlagsIsDamage() throws IOException {
+    List<Integer> offsets = new ArrayList<>();
+    byte[] intact = Files.readAllBytes(file);
+    ByteBuffer bytes = ByteBuffer.wrap(intact).order(ByteOrder.LITTLE_ENDIAN);
+    int pageBytes = bytes.getInt(16 + 24);
+    int meta =
+        bytes.getLong(TRANSACTION_AT) > bytes.getLong(pageBytes + TRANSACTION_AT) ? 0 : pageBytes;
+    int tables = (int) bytes.getLong(meta + ROOT_AT) * pageBytes;
+    int table = tables + bytes.getChar(tables + 16) + 8 + "table".length();
+    int leaf = (int) bytes.getLong(table + 40) * pageBytes;
+    IntStream.range(10, 16).forEach(at -> offsets.addAll(List.of(tables + at, leaf + at)));
+    offsets.addAll(List.of(meta + ROOT_AT - 36, table + 4));
+    for (int at : offsets) {
+      for (int bit = 0; bit < Byte.SIZE; bit++) {
+        assertFlipIsDamage(intact, at, bit);
+      }
+    }
+    assertFlipIsDamage(intact, meta + 16 + 24 + 4, 2); // the free list has no duplicate keys
+  }
+
+  private void assertFlipIsDamage(byte[] intact, int at, int bit) throws IOException {
+    byte[] flipped = intact.clone();
+    flipped[at] ^= (byte) (1 << bit);
+    Files.write(file, flipped);
+    assertThrows(
+        LmdbFile.Damaged.class,
+        () -> LmdbFile.check(file, (_, _, _) -> {}),
+        "bit " + bit + " at " + at);
   }
 
   private void damaged(long page) {
