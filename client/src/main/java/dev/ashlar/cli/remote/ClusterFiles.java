@@ -137,7 +137,7 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
 
   @Override
   public TreeReply.TreeUsage usage(long directory) throws AshlarException {
-    // The totals must not recall mounts' delegations. An unreadable directory may be writable.
+    // A forecast must not recall mounts' delegations. An unreadable directory may be writable.
     return Calls.orElse(
         () -> fs.quotas().usage(directory, false),
         RemoteFiles.super.usage(directory),

@@ -12,8 +12,11 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** Clones files and trees within the cluster. Not thread-safe; {@link Tasks} clone the files. */
 public final class Copy {
@@ -23,7 +26,7 @@ public final class Copy {
   private final List<String> sources;
   private final boolean recursive;
   private final boolean replace;
-
+  private final Targets targets;
   private final RemoteTree tree;
 
   /**
@@ -43,18 +46,60 @@ public final class Copy {
     this.sources = sources;
     this.recursive = recursive;
     this.replace = replace;
-    tree = new RemoteTree(files, tasks, new Targets(sources.stream().map(Copy::name).toList()));
+    targets = new Targets(sources.stream().map(Copy::name).toList());
+    tree = new RemoteTree(files, tasks, targets);
   }
 
   /** Copies all sources and waits for the result. */
   public void to(Destination destination) throws IOException {
-
+    if (recursive || sources.size() > 1) {
+      CopyForecast.require(
+          files,
+          sources,
+          targets,
+          destination,
+          replace,
+          (source, forecast) -> forecast(source, destination, forecast));
+    }
     for (String source : sources) {
       if (!tasks.stopped()) {
         tasks.guard(source, () -> operand(source, destination));
       }
     }
     tree.flush();
+  }
+
+  private void forecast(String source, Destination to, CopyForecast forecast) throws IOException {
+    Attr attr =
+        files.resolve(Paths.normalize(source), !recursive || Paths.meansDirectory(source)).attr();
+    if (attr.isDirectory() ? recursive : !Paths.meansDirectory(source)) {
+      forecast.add(new Original(files, attr), name(source), to);
+    }
+  }
+
+  private record Original(RemoteFiles files, Attr attr) implements CopyForecast.Source {
+    @Override
+    public boolean isDirectory() {
+      return attr.isDirectory();
+    }
+
+    @Override
+    public Totals charge(boolean exact) throws IOException {
+      return exact ? files.charge(attr) : new Totals(0, attr.size(), 0, 1);
+    }
+
+    @Override
+    public @Nullable Totals below() throws IOException {
+      return files.usage(attr.inode()).totals();
+    }
+
+    @Override
+    public void list(BiConsumer<String, CopyForecast.Source> entries) {
+      files
+          .list(attr.inode())
+          .forEachRemaining(
+              entry -> entries.accept(entry.name(), new Original(files, entry.attr())));
+    }
   }
 
   /** The name of the copy in a directory; empty if the operand means a directory's content. */

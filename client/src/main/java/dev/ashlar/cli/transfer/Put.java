@@ -12,6 +12,7 @@ import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
@@ -28,6 +29,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Semaphore;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -87,7 +89,17 @@ public final class Put {
   public void copy(List<String> sources, Destination to, boolean recursive) throws IOException {
     List<String> names =
         sources.stream().map(s -> Objects.toString(LocalPaths.of(s).getFileName(), "")).toList();
-    tree = new RemoteTree(files, tasks, new Targets(names));
+    Targets targets = new Targets(names);
+    if (recursive || sources.size() > 1) {
+      CopyForecast.require(
+          files,
+          sources,
+          targets,
+          to,
+          true,
+          (source, forecast) -> forecast(source, to, recursive, forecast));
+    }
+    tree = new RemoteTree(files, tasks, targets);
     for (String source : sources) {
       tasks.guard(source, () -> copyOne(source, to, recursive));
       while (!levels.isEmpty()) {
@@ -97,12 +109,55 @@ public final class Put {
     tree.flush();
   }
 
+  private static void forecast(
+      String typed, Destination to, boolean recursive, CopyForecast forecast) throws IOException {
+    Path source = LocalPaths.of(typed);
+    BasicFileAttributes a = attributes(typed, recursive);
+    forecast.add(new Original(source, a), isContentsOnly(source) ? "" : name(source), to);
+  }
+
+  private record Original(Path path, BasicFileAttributes attributes)
+      implements CopyForecast.Source {
+    @Override
+    public boolean isDirectory() {
+      return attributes.isDirectory();
+    }
+
+    @Override
+    public Totals charge(boolean exact) throws IOException {
+      if (!exact || !attributes.isRegularFile()) {
+        return attributes.isOther()
+            ? Totals.NONE
+            : new Totals(0, exact ? 0 : attributes.size(), 0, 1);
+      }
+      try (SourceFile file = new SourceFile(path, SourceFile.Stat.of(path))) {
+        return new Totals(0, file.findDataBytes(), 0, 1);
+      }
+    }
+
+    @Override
+    public void list(BiConsumer<String, CopyForecast.Source> entries) throws IOException {
+      try (DirectoryStream<Path> stream = Files.newDirectoryStream(path)) {
+        for (Path child : stream) {
+          entries.accept(
+              name(child),
+              new Original(
+                  child,
+                  Files.readAttributes(
+                      child, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)));
+        }
+      }
+    }
+  }
+
   private static boolean isContentsOnly(Path source) {
     Path name = source.getFileName();
     return name == null || name.toString().equals(".") || name.toString().equals("..");
   }
 
-  private void copyOne(String typed, Destination to, boolean recursive) throws IOException {
+  /** Reads the attributes of a source operand, and fails if it cannot be copied. */
+  private static BasicFileAttributes attributes(String typed, boolean recursive)
+      throws IOException {
     Path source = LocalPaths.of(typed);
     boolean slash = typed.endsWith("/");
     BasicFileAttributes a =
@@ -112,10 +167,16 @@ public final class Put {
     if (slash && !a.isDirectory()) {
       throw new FailedException(source + " is not a directory");
     }
+    if (a.isDirectory() && !recursive) {
+      throw new FailedException(source + " is a directory; use put -r to copy it");
+    }
+    return a;
+  }
+
+  private void copyOne(String typed, Destination to, boolean recursive) throws IOException {
+    Path source = LocalPaths.of(typed);
+    BasicFileAttributes a = attributes(typed, recursive);
     if (a.isDirectory()) {
-      if (!recursive) {
-        throw new FailedException(source + " is a directory; use put -r to copy it");
-      }
       directoryOperand(source, a, to);
       return;
     }

@@ -102,7 +102,7 @@ final class SourceFile implements AutoCloseable {
   }
 
   /** The size without the holes. Call once. */
-  private long findDataBytes() throws IOException {
+  long findDataBytes() throws IOException {
     if (before.size > SMALL_BYTES) {
       holes = HoleFinder.open(path);
     }

@@ -32,6 +32,10 @@ public final class Targets {
             && (different.size() < names.size() || CONTENTS.stream().anyMatch(different::contains));
   }
 
+  boolean mayCollide() {
+    return mayCollide;
+  }
+
   /**
    * Claims the target of a file or link.
    *

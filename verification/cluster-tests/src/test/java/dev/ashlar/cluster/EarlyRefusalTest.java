@@ -20,7 +20,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -38,6 +37,7 @@ import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.file.Files;
@@ -340,29 +340,31 @@ class EarlyRefusalTest {
   }
 
   @Test
-  void putAndCpStopAtAQuotaAndCanBeRepeated() throws IOException {
-    Path local = Files.createDirectories(dir.resolve("tree"));
-    for (String name : List.of("a", "b", "c")) {
-      Files.write(local.resolve(name), new byte[100]);
-      put("/source/" + name, 100);
-    }
-    for (String command : List.of("put -r " + local + "/. ~/copy", "cp -r ~/source/. ~/copy")) {
-      run("rm -f ~/copy/b ~/copy/c");
-      put("/copy/a", 7);
-      fs.quotas().set(copy, 50, 0);
-      IOException e = assertThrows(IOException.class, () -> run(command));
-      assertTrue(e.getMessage().contains(ErrorReply.QUOTA_EXCEEDED), e::toString);
-      assertEquals(List.of(7L), sizes(copy));
-
-      fs.quotas().set(copy, 300, 0);
-      run(command);
-      assertEquals(List.of(100L, 100L, 100L), sizes(copy));
-      fs.quotas().set(copy, 0, 0);
-    }
+  void cpOfTreesAndSeveralOperands() throws Throwable {
+    mkdirs("/source/sub");
+    put("/source/a", 100);
+    write(put("/source/sub/sparse", 0), 1 << 20, 200);
+    fs.snapshots().create(source, "s");
+    assertNeedsQuota(copy, 300, 4, () -> run("cp -r ~/source ~/copy"));
+    put("/source/sub/b", 50);
+    assertNeedsQuota(copy, 350, 5, () -> run("cp -r ~/source ~/copy"));
+    put("/source/sub/c", 1);
+    assertNeedsQuota(
+        mkdirs("/copy/source/sub"), 251, 3, () -> run("cp -r ~/source/. ~/copy/source"));
+    assertNeedsQuota(copy, 651, 10, () -> run("cp -r ~/source/.snapshots/s ~/copy/old"));
+    assertNeedsQuota(copy, 801, 12, () -> run("cp ~/source/a ~/source/sub/b ~/copy"));
   }
 
-  private static List<Long> sizes(long directory) {
-    return fs.stream(directory).map(entry -> entry.attr().size()).toList();
+  @Test
+  void putOfATree() throws Throwable {
+    Path local = Files.createDirectories(dir.resolve("tree/sub")).getParent();
+    Files.write(local.resolve("a"), new byte[100]);
+    try (RandomAccessFile hole = new RandomAccessFile(local.resolve("hole").toFile(), "rw")) {
+      hole.setLength(1 << 20);
+    }
+    assertNeedsQuota(copy, 100, 4, () -> run("put -r " + local + " ~/copy"));
+    Files.write(local.resolve("sub/b"), new byte[50]);
+    assertNeedsQuota(copy, 150, 5, () -> run("put -r " + local + " ~/copy"));
   }
 
   @Test
