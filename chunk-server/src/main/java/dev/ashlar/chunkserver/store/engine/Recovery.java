@@ -74,9 +74,6 @@ final class Recovery {
   /** Whether the index may name bytes that are lost. Seals after the synced part are verified. */
   private boolean suspect;
 
-  /** Whether a truncated tail had the remains of a record. */
-  private boolean truncatedRecord;
-
   private int uncommitted;
 
   /** How many more unreadable pages are tolerated. Each may take a dying disk many seconds. */
@@ -115,10 +112,9 @@ final class Recovery {
     if (state.damagedUpTo > 0) {
       index.damagedUpTo(state.damagedUpTo); // the next replay starts after the damage
     }
-    if (truncatedRecord || !rejected.isEmpty() || !damage.isEmpty()) {
-      index.commit();
-      index.chunkAtDroppedTail(
-          Math.max(index.highestChunk(), index.chunkAtDroppedTail(index.committed())));
+    boolean rebuilt = position == 0 && !files.isEmpty(); // the old index may have known of a tail
+    if (rebuilt || !rejected.isEmpty() || !damage.isEmpty()) {
+      rememberDroppedTail();
     }
     finishRecovery(appender);
     index.commit();
@@ -293,7 +289,9 @@ final class Recovery {
             bad.length(),
             LogAddress.text(bad.address()));
         end = LogAddress.position(bad.address());
-        truncatedRecord = !startsWithZeros(segment, bad);
+        if (!startsWithZeros(segment, bad)) {
+          rememberDroppedTail();
+        }
       } else {
         damaged(bad, "no valid records");
         whole = false;
@@ -311,6 +309,15 @@ final class Recovery {
       }
       log.resume(segment, end);
     }
+  }
+
+  /** Must be durable before the log changes, or a kill would leave no trace of the records. */
+  private void rememberDroppedTail() throws IOException {
+    index.commit();
+    index.chunkAtDroppedTail(
+        Math.max(index.highestChunk(), index.chunkAtDroppedTail(index.committed())));
+    index.commit();
+    state.checkpointer.checkpoint();
   }
 
   /** Tells the unused part of a segment from a torn record. */

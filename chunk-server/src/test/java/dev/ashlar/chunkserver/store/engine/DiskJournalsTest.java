@@ -115,7 +115,9 @@ class DiskJournalsTest {
   private static CrashDisk.Image imageWith(Fault fault) throws IOException {
     CrashScript script = new CrashScript(KIND, 1);
     script.append(JOURNAL, 1, 64);
-    script.turn();
+    script.rest();
+    CrashDisk checkpointed = new CrashDisk(blank());
+    script.history().forEach(checkpointed::apply);
     int start = (int) LogAddress.position(script.store().state().log.tail());
     CompletableFuture<Integer> acknowledged =
         CrashJournalCheck.append(script.store(), JOURNAL, 2, new byte[64])
@@ -127,7 +129,7 @@ class DiskJournalsTest {
     script.history().stream()
         .limit(fault == Fault.SEAL_BEFORE_SYNC_MARK ? Long.MAX_VALUE : acknowledged.resultNow())
         .forEach(disk::apply);
-    CrashDisk.Image image = disk.image((_, _) -> true, null);
+    CrashDisk.Image image = disk.image((_, _) -> true, checkpointed.indexes().getLast());
     byte[] segment = image.files().get(SegmentName.of(1));
     int payload = (int) LogAddress.position(data.address());
     switch (fault) {
@@ -153,6 +155,29 @@ class DiskJournalsTest {
       assertEquals(expected, fence(life));
     } finally {
       life.end();
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"DATA", "SEAL"})
+  void droppedTailOutlivesAKillDuringRecoveryAndTheLossOfTheIndex(Fault fault) throws IOException {
+    CrashDisk disk = new CrashDisk(imageWith(fault));
+    CrashLife recovered = CrashLife.begin(imageWith(fault), KIND);
+    recovered.end();
+    List<CrashDisk.Image> images = new ArrayList<>();
+    for (CrashOp op : recovered.history) {
+      disk.apply(op);
+      images.add(disk.cut((_, _) -> true));
+    }
+    images.add(disk.image((_, _) -> true, null));
+    for (CrashDisk.Image image : images) {
+      CrashLife life = CrashLife.begin(image, KIND);
+      try {
+        assertEquals(
+            LogCondition.TAIL_DROPPED, fence(life).log(), "image " + images.indexOf(image));
+      } finally {
+        life.end();
+      }
     }
   }
 
