@@ -11,11 +11,17 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.ChunkRequest.FoldJournal;
 import dev.ashlar.protocol.message.ChunkRequest.ReadBlock;
 import dev.ashlar.protocol.message.ChunkRequest.ReadBlocks;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.RecordCodec;
+import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -28,6 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -110,6 +117,34 @@ class RequestsTest {
     assertEquals(
         ReadBlocks.MAX_READS * SLICE,
         f.client.read(server, Collections.nCopies(100, first)).length);
+  }
+
+  @Test
+  void onlyTheLeaderCanHaveAJournalFoldedIntoABlock() throws AshlarException {
+    byte[] bytes = f.bytes(5_000);
+    byte[] record =
+        RecordCodec.encode(
+            new JournalFormat.Entry(5_100, 1, List.of(new JournalFormat.Write(100, bytes))));
+    BlockToken writer = f.master.token(9, JournalFormat.VERSION, 7, JournalFormat.GROUP);
+    BlockToken leader =
+        f.master.token(9, JournalFormat.VERSION, JournalFormat.FENCE_EPOCH, JournalFormat.GROUP);
+    f.client.call(
+        server, new ReplicaRequest.AppendJournal(disk, writer, 1, TestClient.crcs(record)), record);
+    f.client.call(server, new ReplicaRequest.FenceJournal(disk, leader), null);
+    List<BlockPlace> here = List.of(new BlockPlace(server.advertised(), disk, false));
+    BlockToken token = f.master.token(1, 1, 7, GROUP);
+    ChunkPlace chunk = new ChunkPlace(0, 1, 1, 0, 0, 0, GROUP, 0, here, new int[1], token);
+    Function<BlockToken, FoldJournal> fold =
+        sender ->
+            new FoldJournal(sender, here, false, new FoldJournal.Position(0, 0, 0), 1, chunk, 0);
+
+    AshlarException refusal =
+        assertThrows(AshlarException.class, () -> f.client.call(server, fold.apply(writer), null));
+    assertEquals(ErrorCode.BAD_TOKEN, refusal.code());
+    var folded = (ChunkReply.JournalFolded) f.client.call(server, fold.apply(leader), null);
+    assertEquals(5_100, folded.size());
+    assertArrayEquals(
+        bytes, f.client.read(server, disk, new BlockKey(1, 1, 0), token, 0, bytes.length));
   }
 
   @Test

@@ -34,6 +34,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Turns a journal into a committed version without its writer. The data goes to mirrored chunks,
@@ -42,6 +44,7 @@ import org.jspecify.annotations.Nullable;
  * or disagree, the leader reads the rest itself. Every step may be interrupted and repeated.
  */
 record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placement) {
+  private static final Logger LOG = LoggerFactory.getLogger(JournalFolder.class);
   private static final JournalFolded NOTHING =
       new JournalFolded(new Position(0, 0, 0), List.of(), 0, 0, 0, 0);
 
@@ -86,6 +89,9 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
         chunks.add(committed(chunk, copies));
         edits.addAll(done.edits());
       } else if (onServers) {
+        LOG.warn(
+            "The chunk servers cannot fold journal {}, so the leader copies its data",
+            Long.toHexString(journal.id()));
         onServers = false;
       } else {
         throw new AshlarException(
