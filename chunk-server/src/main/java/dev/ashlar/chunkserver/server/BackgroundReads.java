@@ -1,13 +1,11 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.protocol.World;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Runs the reads of rebuilds and scrubs within the {@link BackgroundWindow}. They have their own
  * threads, so that a client's read never queues behind them. Thread-safe.
  */
-@NullMarked
 final class BackgroundReads {
   /** One, so that the adjacent reads of a rebuild reach the disk in order. */
   private static final int THREADS_PER_DISK = 1;

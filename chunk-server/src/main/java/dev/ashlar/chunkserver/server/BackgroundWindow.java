@@ -3,7 +3,6 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Confines background I/O to the start of every period while client load is heavy. Unlike a byte
@@ -11,7 +10,6 @@ import org.jspecify.annotations.NullMarked;
  * clock: a striped read is as slow as its slowest server, so all servers must pause together.
  * Thread-safe.
  */
-@NullMarked
 final class BackgroundWindow {
   static final long PERIOD_MS = 1_000;
 

@@ -10,14 +10,12 @@ import dev.ashlar.protocol.rpc.RpcRequest;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Answers large reads with direct I/O, unless they repeat a recent one. Most are needed only once:
  * in the page cache they would evict data that is in use, and fresh pages cost more CPU than a
  * copy. Thread-safe.
  */
-@NullMarked
 final class DirectReads {
   /** The size of the hash, so that the set of recent reads takes at most 1 MiB. */
   private static final int HASH_BITS = 23;

@@ -11,13 +11,11 @@ import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import io.netty.buffer.ByteBuf;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Checks requests to journal replicas and passes them to the disk, bypassing its {@link
  * WriteAdmissionQueue}.
  */
-@NullMarked
 record JournalRequests(TokenVerifier gate, DiskSet disks) {
   /** Starts a request. The payload must stay valid until the result is complete. */
   CompletableFuture<? extends ChunkReply> start(ReplicaRequest request, ByteBuf payload)

@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Arrays;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,7 +17,6 @@ import org.slf4j.LoggerFactory;
  * A small file in which a disk keeps a record for metadata recovery, such as the locations of the
  * backups. Its methods block.
  */
-@NullMarked
 final class RecordFile<T extends Record> {
   private static final Logger LOG = LoggerFactory.getLogger(RecordFile.class);
 

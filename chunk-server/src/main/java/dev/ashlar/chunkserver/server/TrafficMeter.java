@@ -9,10 +9,8 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 
 /** Measures the bytes that clients ask this server to read and write. */
-@NullMarked
 final class TrafficMeter {
   /** The minimum interval between reports. Heartbeats are far more frequent during a rebuild. */
   private static final long MIN_INTERVAL_MS = 900;

@@ -4,10 +4,8 @@ import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkReply.Sealed;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.NullMarked;
 
 /** The journal replicas of one disk. Threading and errors are those of {@link BlockStore}. */
-@NullMarked
 public interface JournalStore {
   /** Stores a record durably, ahead of queued block writes. The previous record must be present. */
   CompletableFuture<Sealed> append(

@@ -2,10 +2,8 @@ package dev.ashlar.erasure;
 
 import dev.ashlar.erasure.RowProgram.Step;
 import java.lang.foreign.MemorySegment;
-import org.jspecify.annotations.NullMarked;
 
 /** Runs a {@link RowProgram} on heap copies of the shards, a few KiB at a time. */
-@NullMarked
 final class ArrayTransform implements Transform {
   private final boolean accumulate;
   private final Step[][] steps;

@@ -5,14 +5,12 @@ import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Multiplies by Horner's rule over the bits of the coefficients (see {@link Product#planes}). It
  * needs no byte shuffles, which the Vector API makes slow on AVX2. The coefficients are part of the
  * generated code, so each matrix is compiled separately.
  */
-@NullMarked
 final class HornerKernel extends VectorKernel {
   private final int bits;
 

@@ -1,13 +1,10 @@
 package dev.ashlar.erasure;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * GF(2^8) arithmetic on rows of bytes, four to an int. C2 vectorizes these loops without the Vector
  * API. They use ints because C2 unrolls a loop of this size only if it has several int XORs. The
  * output may be one of the inputs.
  */
-@NullMarked
 final class RowLoops {
   private RowLoops() {}
 

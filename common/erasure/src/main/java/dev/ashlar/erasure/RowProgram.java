@@ -6,7 +6,6 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Translates a product into calls of {@link RowLoops}.
@@ -15,7 +14,6 @@ import org.jspecify.annotations.NullMarked;
  * sum of 2^j times plane j, evaluated by Horner's rule. A plane is derived from earlier planes
  * where that takes fewer additions.
  */
-@NullMarked
 final class RowProgram {
   /** The row that holds a target after its steps. */
   static final int RESULT = Rows.ZEROS + 1;

@@ -2,14 +2,12 @@ package dev.ashlar.erasure;
 
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Multiplies by byte look-ups in 64-entry tables, which are one instruction with AVX-512 VBMI. A
  * look-up covers the six low bits of a source, and the high bits of three sources form one more
  * index. Table i of target t has the number {@code i * targets + t}.
  */
-@NullMarked
 final class SixBitKernel extends VectorKernel {
   static final int BITS = 512;
 

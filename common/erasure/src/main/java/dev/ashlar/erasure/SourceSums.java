@@ -4,10 +4,8 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 
 /** Expresses an XOR of source shards with few XORs of sums that {@link RowProgram} already has. */
-@NullMarked
 final class SourceSums {
   private SourceSums() {}
 

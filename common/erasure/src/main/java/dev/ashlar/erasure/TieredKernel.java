@@ -5,7 +5,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiPredicate;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Starts each product on the array kernel, and moves it to a vector kernel once it has done enough
@@ -14,7 +13,6 @@ import org.jspecify.annotations.NullMarked;
  * @param background runs the compilations
  * @param check warms a vector transform up and decides whether to use it
  */
-@NullMarked
 record TieredKernel(Kernel vector, Executor background, BiPredicate<Product, Transform> check)
     implements Kernel {
   /**

@@ -1,13 +1,10 @@
 package dev.ashlar.erasure;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * Loads the module of the Vector API when it is first needed. With {@code --add-modules}, every
  * start would lose the JVM's archived classes and print a warning, although most processes never
  * code enough to use it.
  */
-@NullMarked
 final class VectorModule {
   static final String NAME = "jdk.incubator.vector";
 

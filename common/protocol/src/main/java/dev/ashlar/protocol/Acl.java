@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.function.IntPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  * owner's, the others' and the mask's permissions are those of the file's mode; see {@link
  * #withMode}.
  */
-@NullMarked
 public record Acl(List<Acl.Entry> entries) {
   /** The extended attribute that decides access. */
   public static final String ACCESS = "system.posix_acl_access";

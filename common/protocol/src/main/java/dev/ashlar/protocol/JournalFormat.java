@@ -2,13 +2,11 @@ package dev.ashlar.protocol;
 
 import dev.ashlar.protocol.message.ExtentCommand;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * How an fsync journal is stored on chunk servers. Its id is a chunk id, and record n is the sealed
  * block with index n on every replica. Block 0 fences the writer.
  */
-@NullMarked
 public final class JournalFormat {
   /** The placement group in the blocks and tokens of journals. No real group has this id. */
   public static final long GROUP = 0;

@@ -1,12 +1,9 @@
 package dev.ashlar.protocol;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * Encodes the inode numbers of files in directory snapshots: the live inode number, with the
  * snapshot's <em>slot</em> (a small number that identifies it) in the high bits.
  */
-@NullMarked
 public final class SnapshotIds {
   /** The unlisted entry through which a directory shows its snapshots. */
   public static final String DIRECTORY = ".snapshots";

@@ -7,10 +7,8 @@ import java.time.format.DateTimeFormatter;
 import java.util.Collection;
 import java.util.Locale;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 
 /** The syntax of the names of snapshots and volumes. */
-@NullMarked
 public final class SnapshotNames {
   public static final String RULE =
       "starts with a letter, digit or _, may also contain . : + -, and has at most 120 bytes";

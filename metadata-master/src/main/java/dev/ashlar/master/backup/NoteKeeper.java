@@ -15,13 +15,11 @@ import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Tracks what a restored backup would lack: later revocations, S3 key removals and changed inodes.
  * Merges the {@link RecoveryNotes} read from the disks with newer events. Not thread-safe.
  */
-@NullMarked
 final class NoteKeeper {
   private static final int MAX_CHANGES = 100_000;
   private static final int MAX_REMOVED_KEYS = 10_000;

@@ -27,7 +27,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,7 +36,6 @@ import org.slf4j.LoggerFactory;
  * disks, and applies them after a restore. It reads a disk's notes before it replaces them, and
  * replaces none while the cluster is read-only. One instance per leader term; thread-safe.
  */
-@NullMarked
 public final class RecoveryNotesService {
   private static final Logger LOG = LoggerFactory.getLogger(RecoveryNotesService.class);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);

@@ -12,10 +12,8 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** Warns of directories and volumes whose incoming snapshot transfer was abandoned halfway. */
-@NullMarked
 public final class AbandonedReceives {
   private static final String CODE = "RECEIVE_ABANDONED";
   private static final int MAX_SCANNED = 100_000;

@@ -7,11 +7,9 @@ import dev.ashlar.protocol.message.MonitorRequest.ReportVolumes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Warns before a device class is full, and earlier if its thin volumes can fill it. */
-@NullMarked
 public record CapacityChecks(
     MasterReply.Space hardDisks, MasterReply.Space ssds, @Nullable ReportVolumes volumes) {
   private static final int NEARLY_FULL_PERCENT = 80;

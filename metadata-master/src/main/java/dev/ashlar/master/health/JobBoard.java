@@ -15,13 +15,11 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Tracks the status of background jobs during one term, on the leader, the maintenance processes
  * and the gateways. It also divides the work among the maintenance processes. Thread-safe.
  */
-@NullMarked
 public final class JobBoard {
   private static final Duration GATEWAY_LIFETIME = Duration.ofMinutes(1);
   private static final Duration MAINTENANCE_ABSENCE = Duration.ofMinutes(1);

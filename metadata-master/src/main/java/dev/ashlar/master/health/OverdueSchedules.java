@@ -15,13 +15,11 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Finds the schedules whose latest snapshot is missing, regardless of the status of the job that
  * takes it. Thread-safe.
  */
-@NullMarked
 public final class OverdueSchedules {
   private static final long MARGIN_MS = Duration.ofMinutes(1).toMillis();
 

@@ -15,11 +15,9 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Warns of expiring certificates, and of a cluster on a network without any. */
-@NullMarked
 public final class SecurityChecks {
   private static final Duration NOTICE = Duration.ofDays(30);
   private static final Pattern LOOPBACK =

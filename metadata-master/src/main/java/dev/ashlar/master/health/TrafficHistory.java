@@ -12,10 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 
 /** Client and rebuild throughput over the last ten minutes of a leader's term. Thread-safe. */
-@NullMarked
 public final class TrafficHistory {
   private static final long SAMPLE_INTERVAL_MS = 2000;
   private static final long RETENTION_MS = 600_000;

@@ -22,13 +22,11 @@ import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Fills in the placement groups of commands during one term, or offers a narrower code.
  * Thread-safe.
  */
-@NullMarked
 public record Allocator(
     Metadata metadata,
     LivenessTracker liveness,

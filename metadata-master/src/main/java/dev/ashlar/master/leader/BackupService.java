@@ -23,7 +23,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,7 +30,6 @@ import org.slf4j.LoggerFactory;
  * Pins the data of metadata backups during one term, ends the pins, and reports on both. Only the
  * duty thread may call {@link #run}; the rest is thread-safe.
  */
-@NullMarked
 public final class BackupService {
   private static final Logger LOG = LoggerFactory.getLogger(BackupService.class);
 

@@ -5,10 +5,8 @@ import java.util.LongSummaryStatistics;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.jspecify.annotations.NullMarked;
 
 /** Reads the clocks of the cluster for one term of leadership. Thread-safe. */
-@NullMarked
 final class ClockReader {
   private final long leader;
   private final LongSupplier nanoTime;

@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Checks the leader's wall clock against its monotonic clock and against the clocks of the other
@@ -19,7 +18,6 @@ import org.jspecify.annotations.NullMarked;
  * <p>Each clock is kept as its <em>origin</em>: the wall time at which the leader's monotonic clock
  * was zero. An origin changes only when its clock is set.
  */
-@NullMarked
 public final class ClusterClock {
   private static final long MAX_SKEW_MS = Changes.MAX_SKEW_NS / 1_000_000;
 

@@ -11,10 +11,8 @@ import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.Assignment;
 import dev.ashlar.protocol.message.MonitorRequest;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** Answers the requests about background jobs. */
-@NullMarked
 public record JobService(Metadata metadata, Leader leader) {
   public Assignment checkIn(MonitorRequest.CheckIn worker) {
     JobBoard.Share share = leader.jobs().checkIn(worker);

@@ -25,14 +25,12 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Enforces the maximum duration of locks, advances the replicated {@link LockClock} while any may
  * exist, and ends the expired ones of snapshots. Only the leader's duty thread may call {@link
  * #run}.
  */
-@NullMarked
 public final class LockService {
   private static final long MIN_TERM_MS = 1_000;
   private static final long MIN_TICK_MS = 1_000;

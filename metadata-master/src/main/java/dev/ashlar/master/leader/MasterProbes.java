@@ -7,10 +7,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 
 /** Asks the other masters for their state, since they send no heartbeats. For the duty thread. */
-@NullMarked
 public final class MasterProbes {
   public static final Duration INTERVAL = Duration.ofSeconds(3);
 

@@ -3,13 +3,11 @@ package dev.ashlar.master.placement;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Decides whether a lack of space justifies giving up data, such as the pin of a backup. Absent
  * disks offer no space either, but giving up data does not bring them back, so they count as empty.
  */
-@NullMarked
 public record SpacePressure(Topology topology, ClusterView view) {
   /** Whether less than 5 % of the space for files is free. */
   public boolean isShort() {

@@ -18,10 +18,8 @@ import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.util.List;
 import java.util.OptionalLong;
-import org.jspecify.annotations.NullMarked;
 
 /** Queries for block reports and the deletion queue, over one read transaction. */
-@NullMarked
 public record BlockQueries(Tables t) {
   /** The maximum number of blocks in one call of {@link #explain}. */
   private static final int MAX_EXPLAINED = 1_000;

@@ -20,11 +20,9 @@ import dev.ashlar.protocol.message.TreeRequest;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Finds files that share chunks with a file in a snapshot: {@link TreeRequest.FindClones}. */
-@NullMarked
 final class CloneSearch {
   /** The most references read for one extent. A page also ends once it has read this many. */
   private static final int MAX_REFERENCES = 20_000;

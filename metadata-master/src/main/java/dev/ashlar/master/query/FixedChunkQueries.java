@@ -23,13 +23,11 @@ import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Answers the content queries of level-1 clients, which see a file as chunks of a fixed size, over
  * one read transaction.
  */
-@NullMarked
 public record FixedChunkQueries(Tables t) {
   private static final int MAX_LAYOUT = 1_000;
 

@@ -18,13 +18,11 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Finds the chunks with a narrow code that only snapshots have. Re-encoding the live files does not
  * reach them.
  */
-@NullMarked
 final class FrozenNarrowChunks {
   private final Tables t;
   private final Retention retention;

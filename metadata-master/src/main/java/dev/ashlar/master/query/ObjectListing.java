@@ -28,7 +28,6 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +40,6 @@ import org.jspecify.annotations.Nullable;
  * <p>A common prefix is listed at the first object that has it, so directories without objects do
  * not show. In the tree of old versions, a directory is both a key and the start of longer keys.
  */
-@NullMarked
 final class ObjectListing {
   /** Bounds the work among directories that have no objects. */
   private static final int MAX_STEPS = 8_192;

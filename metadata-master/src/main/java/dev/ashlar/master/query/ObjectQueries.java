@@ -19,11 +19,9 @@ import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Answers S3 gateways' queries about objects and access keys over one read transaction. */
-@NullMarked
 public record ObjectQueries(Tables t) {
   private static final int MAX_XATTRS = 8;
 

@@ -18,7 +18,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  * last part of a {@link ScanContent}. Pass 1 covers deleted files, pass 2 overwritten extents. In
  * the cursor, the inode's snapshot slot holds the pass, and the offset is the end of an extent.
  */
-@NullMarked
 final class SnapshotScan {
   private static final int DELETED_PASS = 1;
   private static final int RETIRED_PASS = 2;

@@ -13,10 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** Explains, for the error of a full cluster, what uses the space and how to free it. */
-@NullMarked
 public final class SpaceHolders {
   /** The number of entries of the root directory that are searched for S3 uploads. */
   private static final int EXAMINED_ENTRIES = 256;

@@ -9,10 +9,8 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MonitorReply;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 
 /** Answers the queries about the capacity of each device class. */
-@NullMarked
 public record SpaceQueries(Topology topology, ClusterView view) {
   private static final int DEFAULT_SSD_COPIES = 3;
 

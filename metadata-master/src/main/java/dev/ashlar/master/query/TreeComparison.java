@@ -18,11 +18,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Lists the differences between two snapshots of a tree, or a snapshot and the live tree. */
-@NullMarked
 final class TreeComparison {
   private final Tables t;
   private final TreeRequest.Compare request;

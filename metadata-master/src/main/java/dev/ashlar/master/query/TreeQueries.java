@@ -33,11 +33,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Answers queries about snapshots, schedules, quotas and usage over one read transaction. */
-@NullMarked
 public final class TreeQueries {
   /** A page ends once its paths are this long. */
   static final int PAGE_CHARACTERS = 128 << 10;

@@ -26,7 +26,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +33,6 @@ import org.jspecify.annotations.Nullable;
  * ordinary clients. Clients limited to a uid, path or volume need no such guard: they reach only
  * named files and their own. Errors are {@link Refusal}s.
  */
-@NullMarked
 record BackupGuard(Metadata metadata, PeerIdentity peer) {
   /** The guard for the sender of a request; null if it needs none. */
   static @Nullable BackupGuard of(RpcRequest r, Metadata metadata) {

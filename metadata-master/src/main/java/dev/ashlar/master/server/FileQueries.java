@@ -30,7 +30,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +38,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param restricted the sender, if it has a uid, path or volume
  */
-@NullMarked
 record FileQueries(Metadata metadata, Leader leader, @Nullable Caller restricted) {
   CompletableFuture<Message> answer(Message request, JournalGate.Query query)
       throws AshlarException {

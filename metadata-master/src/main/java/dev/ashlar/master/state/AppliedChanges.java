@@ -7,13 +7,11 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.SequencedMap;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Records recently changed inodes, for the report after a restore, and jumps of the log's clock.
  * Followers record them too, for use after a failover. Not replicated. Thread-safe.
  */
-@NullMarked
 public final class AppliedChanges {
   private static final int MAX_INODES = 65_536;
   private static final long HANDOVER_MS = 10_000;

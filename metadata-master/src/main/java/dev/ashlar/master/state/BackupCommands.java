@@ -17,13 +17,11 @@ import dev.ashlar.protocol.message.RecoveryReply.DiskBackup;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Applies the commands on {@link BackupPins}, and on the backups that the cluster keeps on its
  * disks.
  */
-@NullMarked
 public record BackupCommands(Changes c) {
   private static final int GENERATIONS = 2;
 

@@ -2,13 +2,11 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.Tag;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The leader's commands on metadata backups, which are named by the random id that their reader
  * chose.
  */
-@NullMarked
 public sealed interface BackupLogCommand extends LogCommand.Backup {
   /** Pins all chunks, including future ones, before the backup's view of the store is opened. */
   @Tag(3110)

@@ -22,7 +22,6 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TypedError;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +29,6 @@ import org.jspecify.annotations.Nullable;
  * {@link Continuation}s and answers {@link #UNFINISHED}. Any leader then proposes {@link
  * ContentLogCommand.Continue} until none is left, and only then does the client get its reply.
  */
-@NullMarked
 public final class Continuations {
   public static final Failure UNFINISHED =
       new TypedError(ErrorCode.RETRY, ErrorReply.IN_PROGRESS, ErrorReason.IN_PROGRESS, "");

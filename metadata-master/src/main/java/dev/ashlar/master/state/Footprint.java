@@ -8,7 +8,6 @@ import dev.ashlar.protocol.message.PosixReply.ChangeKind;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Declares what a client's command touches, for the rules that apply to all commands. {@link
@@ -23,7 +22,6 @@ import org.jspecify.annotations.NullMarked;
  * @param needsSpace whether it adds rows, and is refused while the metadata store is full. False if
  *     it adds few rows or none, or is needed to free space
  */
-@NullMarked
 public record Footprint(
     List<Long> changed,
     Consumer<TreeGuard> quotas,

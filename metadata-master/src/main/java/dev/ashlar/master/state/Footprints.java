@@ -16,14 +16,12 @@ import dev.ashlar.protocol.message.TreeCommand;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Declares what each command touches ({@link Footprint}). The switch has no default and names no
  * family of commands, so a new command does not compile until it is declared here. The same holds
  * for its permission, in {@link dev.ashlar.master.state.access.CommandGuard}.
  */
-@NullMarked
 public final class Footprints {
   private static final JournalWait NO_WAIT = new JournalWait.None();
   private static final JournalWait MAY_DELETE = new JournalWait.DeletedFiles();

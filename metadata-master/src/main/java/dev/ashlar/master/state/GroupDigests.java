@@ -19,11 +19,9 @@ import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import dev.ashlar.protocol.message.Message;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and recomputes a group's {@link DigestRow}, the checksums of its block lists. */
-@NullMarked
 public final class GroupDigests {
   private GroupDigests() {}
 

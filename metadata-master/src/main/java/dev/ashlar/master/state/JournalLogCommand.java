@@ -5,14 +5,12 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The leader's commands on fsync journals. The fold commands fail with CONFLICT once the journal
  * has ended.
  */
-@NullMarked
 public sealed interface JournalLogCommand extends LogCommand.Journal {
   /** Stages a chunk for the journal's data, replacing that of an earlier attempt. */
   @Tag(2100)

@@ -1,10 +1,8 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.protocol.message.Tag;
-import org.jspecify.annotations.NullMarked;
 
 /** The leader's commands on client leases. */
-@NullMarked
 public sealed interface PosixLogCommand extends LogCommand.Posix {
   /** Starts the grace period of a client lease that was not renewed. */
   @Tag(3002)

@@ -11,7 +11,6 @@ import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.TreeRequest;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Declares what a query reads, for delegation recalls and access checks. The switch has no default,
@@ -19,7 +18,6 @@ import org.jspecify.annotations.NullMarked;
  *
  * @param delegations names the inodes whose delegations must be recalled first
  */
-@NullMarked
 public record QueryFootprint(Consumer<QueryTargets> delegations, Content content) {
   private static final QueryFootprint NONE = recalls(_ -> {});
 

@@ -2,10 +2,8 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.ErrorCode;
-import org.jspecify.annotations.NullMarked;
 
 /** Limits on the size of query replies. */
-@NullMarked
 public final class QueryLimits {
   public static final int MAX_ENTRIES = 10_000;
 

@@ -8,10 +8,8 @@ import dev.ashlar.master.state.table.Rows.SessionRow;
 import dev.ashlar.master.state.table.Tables;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** Queries about client sessions and leases, over one read transaction. */
-@NullMarked
 public record SessionQueries(Tables t) {
   /** Those of {@code epochs} that are closed or belong to another client. */
   public long[] lostEpochs(long client, long[] epochs) {

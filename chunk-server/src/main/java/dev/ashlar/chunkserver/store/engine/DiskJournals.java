@@ -18,12 +18,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Keeps journals as sealed blocks, so that the log's recovery, compaction and scrub apply to them.
  */
-@NullMarked
 final class DiskJournals implements JournalStore {
   /** Twice the journals that a cluster allows. Forgetting one only makes it less trusted. */
   private static final int MAX_REMEMBERED = 8_192;

@@ -1,13 +1,10 @@
 package dev.ashlar.chunkserver.store.engine;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * Spreads the punching of a large deletion over time while a disk is in use. A file system that
  * discards freed blocks would otherwise stall all writes for seconds. The rate grows with the
  * backlog, so punching keeps up with any writer. Disk's thread only.
  */
-@NullMarked
 final class PunchRate {
   /** The largest burst, and the lowest rate per second. */
   static final int BURST_BYTES = 4 << 20;

@@ -6,14 +6,12 @@ import dev.ashlar.protocol.message.Attr;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The cluster's internal directories, which hold the volumes, the CSI driver's data, and the
  * unfinished uploads in the root of each S3 gateway. They are recognized by their names, so their
  * modes and their origin do not matter.
  */
-@NullMarked
 public final class ClusterDirectories {
   public static final String CSI = "/.csi";
 

@@ -6,10 +6,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
-import org.jspecify.annotations.NullMarked;
 
 /** A background job or a duty of the leader. It works in rounds, which a {@link JobRunner} runs. */
-@NullMarked
 @FunctionalInterface
 public interface Job {
   /** Runs one round. */

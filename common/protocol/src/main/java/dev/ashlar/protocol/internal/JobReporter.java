@@ -4,12 +4,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import java.time.Duration;
 import java.util.concurrent.Callable;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Sends the status of a client's job to the leader every few seconds, until it is closed. */
-@NullMarked
 public final class JobReporter implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(JobReporter.class);
   private static final Duration PERIOD = Duration.ofSeconds(2);

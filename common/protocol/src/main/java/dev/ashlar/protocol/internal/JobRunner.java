@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -25,7 +24,6 @@ import org.slf4j.event.Level;
  * Runs the rounds of one job, logs its failures and keeps its status. One thread runs the rounds;
  * any may ask for the report.
  */
-@NullMarked
 public final class JobRunner {
   private static final Logger LOG = LoggerFactory.getLogger(JobRunner.class);
 

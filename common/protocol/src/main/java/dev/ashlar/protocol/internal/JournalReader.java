@@ -32,7 +32,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +40,6 @@ import org.jspecify.annotations.Nullable;
  * request stores the same bytes or none, unless a faulty writer has given the replicas different
  * records.
  */
-@NullMarked
 public final class JournalReader {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 

@@ -2,7 +2,6 @@ package dev.ashlar.protocol.internal;
 
 import dev.ashlar.protocol.message.SecurityReply;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Changes that restoring a metadata backup must not forget: revocations, removed S3 keys and
@@ -13,7 +12,6 @@ import org.jspecify.annotations.NullMarked;
  * @param changes the inodes of pinned backups that have changed since
  * @param omittedMs the time of the last change that did not fit into the list, or 0
  */
-@NullMarked
 public record RecoveryNotes(
     long cluster,
     List<SecurityReply.Revocation> revocations,

@@ -15,13 +15,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * How many hourly, daily, weekly, monthly and yearly snapshots to keep. A period's first snapshot
  * represents it. Periods without one do not count, so a pause in the schedule expires nothing.
  */
-@NullMarked
 public record Retention(Map<Period, Integer> counts) {
   public static final Retention NONE = new Retention(Map.of());
 

@@ -8,10 +8,8 @@ import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 
 /** The names of scheduled snapshots, which hold the start of their time slot. */
-@NullMarked
 public final class ScheduledNames {
   public static final String PREFIX = "auto-";
 

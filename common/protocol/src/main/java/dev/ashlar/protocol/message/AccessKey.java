@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The public part of a key for S3 gateways.
@@ -9,7 +8,6 @@ import org.jspecify.annotations.NullMarked;
  * @param id what S3 clients call the access key
  * @param buckets those that the key can use; empty for all
  */
-@NullMarked
 public record AccessKey(
     String id, String name, List<String> buckets, boolean readOnly, long createdMs) {
   /** The most keys in a cluster. */

@@ -1,10 +1,8 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.NodeType;
-import org.jspecify.annotations.NullMarked;
 
 /** Computes an inode's {@link Attr} after a change. Masters and caching clients share this code. */
-@NullMarked
 public final class Attrs {
   public static final int SET_UID = 04000;
   public static final int SET_GID = 02000;

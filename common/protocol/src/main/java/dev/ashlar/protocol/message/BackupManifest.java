@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Where the metadata backups on a cluster's own disks are. Every disk has a copy, so that they can
@@ -9,7 +8,6 @@ import org.jspecify.annotations.NullMarked;
  *
  * @param backups newest first
  */
-@NullMarked
 public record BackupManifest(long cluster, List<Backup> backups) {
   /** A backup, whose bytes are those of the pieces in order. */
   public record Backup(RecoveryReply.BackupInfo info, List<Piece> pieces) {}

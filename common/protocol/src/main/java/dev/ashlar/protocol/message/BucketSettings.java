@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.message;
 
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,7 +8,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param lock null unless object lock is enabled
  */
-@NullMarked
 public record BucketSettings(Versioning versioning, @Nullable DefaultRetention lock) {
   public static final BucketSettings NONE = new BucketSettings(Versioning.OFF, null);
 

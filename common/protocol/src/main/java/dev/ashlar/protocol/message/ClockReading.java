@@ -1,7 +1,5 @@
 package dev.ashlar.protocol.message;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * A leader's reading of the clocks, which advances the time by which snapshot locks expire. Clients
  * send {@link #NONE}, and the leader replaces whatever they send.
@@ -11,7 +9,6 @@ import org.jspecify.annotations.NullMarked;
  * @param earliestMs the earliest of the cluster's wall clocks
  * @param latestMs the latest of them
  */
-@NullMarked
 public record ClockReading(long leader, long monotonicMs, long earliestMs, long latestMs) {
   public static final ClockReading NONE = new ClockReading(0, 0, 0, 0);
 }

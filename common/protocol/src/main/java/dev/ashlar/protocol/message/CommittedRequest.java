@@ -1,13 +1,11 @@
 package dev.ashlar.protocol.message;
 
 import java.util.Arrays;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Linearizable queries that may show some files as of their last commit, without journaled writes.
  * The master therefore need not fold the journals of those files before it replies.
  */
-@NullMarked
 public sealed interface CommittedRequest extends MasterRequest.Journal {
   MasterRequest query();
 

@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The state of a background job or a duty of the leader. Times are in ms since 1970 by the runner's
@@ -11,7 +10,6 @@ import org.jspecify.annotations.NullMarked;
  * @param running whether a round is in progress
  * @param failing whether the last round has failed, as a whole or for any item
  */
-@NullMarked
 public record JobStatus(
     String name,
     String runner,

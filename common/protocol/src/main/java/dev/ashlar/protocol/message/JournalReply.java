@@ -1,10 +1,8 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** Replies to {@link JournalCommand} and {@link JournalRequest}. */
-@NullMarked
 public sealed interface JournalReply extends MasterReply.Journal {
   /**
    * @param place its chunk is the journal's id, and its blocks are the replicas

@@ -1,9 +1,6 @@
 package dev.ashlar.protocol.message;
 
-import org.jspecify.annotations.NullMarked;
-
 /** Requests to the leader about fsync journals. */
-@NullMarked
 public sealed interface JournalRequest extends MasterRequest.Journal {
   /**
    * Answered by {@link MasterReply.Done} if the journal and its lease are open, else by CONFLICT.

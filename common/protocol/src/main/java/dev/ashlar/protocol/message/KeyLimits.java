@@ -1,7 +1,6 @@
 package dev.ashlar.protocol.message;
 
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * What an {@link AccessKey} is limited to, beyond its buckets.
@@ -11,7 +10,6 @@ import org.jspecify.annotations.NullMarked;
  * @param expiresMs 0 for never
  * @param owner UID:GID of the files and directories that it creates; empty for the gateway's user
  */
-@NullMarked
 public record KeyLimits(String prefix, boolean noDelete, long expiresMs, String owner) {
   public static final KeyLimits NONE = new KeyLimits("", false, 0, "");
 

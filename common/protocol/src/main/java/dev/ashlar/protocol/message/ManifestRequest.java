@@ -2,13 +2,11 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.internal.RecoveryNotes;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Requests about the {@link BackupManifest} and the recovery notes of one disk. They need no token,
  * and so no master.
  */
-@NullMarked
 public sealed interface ManifestRequest extends ChunkRequest.Backup {
   long disk();
 

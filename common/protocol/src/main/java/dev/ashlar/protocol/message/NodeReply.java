@@ -2,11 +2,9 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.AshlarException;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Replies to {@link NodeRequest}. */
-@NullMarked
 public sealed interface NodeReply extends MasterReply.Node {
   /**
    * The facts about an inode that {@link Attr} lacks.

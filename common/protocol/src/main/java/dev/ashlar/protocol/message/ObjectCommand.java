@@ -1,13 +1,10 @@
 package dev.ashlar.protocol.message;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * Commands for object storage, which need feature level 4. A bucket is a directory. Its objects are
  * the regular files below it, and the directories that have a {@link #DIGEST}. A key is the path
  * from the bucket, and that of a directory ends with a slash. No symbolic link is followed.
  */
-@NullMarked
 public sealed interface ObjectCommand extends Command.Extension {
   /** The start of the names of the extended attributes that belong to an object. */
   String XATTR_PREFIX = "user.s3.";

@@ -2,7 +2,6 @@ package dev.ashlar.protocol.message;
 
 import java.nio.ByteBuffer;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,7 +12,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param untilMs 0 without a mode
  */
-@NullMarked
 public record ObjectLock(Mode mode, long untilMs, boolean legalHold) {
   public static final String XATTR = "ashlar.lock";
   public static final ObjectLock NONE = new ObjectLock(Mode.NONE, 0, false);

@@ -1,11 +1,9 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Replies to {@link ObjectRequest}. */
-@NullMarked
 public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
   /** A file or directory, with those of the requested extended attributes that it has. */
   record Node(Attr attr, List<CommitFiles.Xattr> xattrs) {

@@ -1,10 +1,8 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** Queries about the buckets and objects of {@link ObjectCommand}. They need feature level 4. */
-@NullMarked
 public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   /** The longest key, in bytes of UTF-8. */
   int MAX_KEY_BYTES = 1_024;

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import java.util.HexFormat;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  * @param isNull whether clients know it as the version "null"
  * @param latest whether it is the newest of its key. Replies have this, and it is not stored
  */
-@NullMarked
 public record ObjectVersion(long id, boolean isNull, boolean deleteMarker, boolean latest) {
   public static final String XATTR = ObjectCommand.XATTR_PREFIX + "version";
   public static final String NULL = "null";

@@ -1,12 +1,10 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockToken;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Requests to one replica of the fsync journal that the token names. Records are read as blocks.
  */
-@NullMarked
 public sealed interface ReplicaRequest extends ChunkRequest.Journal {
   long disk();
 

@@ -1,13 +1,10 @@
 package dev.ashlar.protocol.message;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * Commands on whole directory trees: snapshots and quotas. They need {@link
  * dev.ashlar.protocol.FeatureLevel#SNAPSHOTS}, and are answered by {@link MasterReply.Done} unless
  * stated otherwise.
  */
-@NullMarked
 public sealed interface TreeCommand extends Command.Extension {
   long directory();
 

@@ -1,11 +1,9 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Replies to {@link TreeRequest} and {@link TreeCommand}. */
-@NullMarked
 public sealed interface TreeReply extends MasterReply.Tree {
   /**
    * A snapshot of a directory.

@@ -1,9 +1,6 @@
 package dev.ashlar.protocol.message;
 
-import org.jspecify.annotations.NullMarked;
-
 /** Queries about snapshots, usage and quotas. */
-@NullMarked
 public sealed interface TreeRequest extends MasterRequest.Tree {
   /** The most items in a request or a reply. */
   int PAGE = 1_000;

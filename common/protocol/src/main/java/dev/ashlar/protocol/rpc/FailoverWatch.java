@@ -15,14 +15,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Ends the wait for a silent master once another one leads. A frozen leader keeps its connections
  * open, so a request would otherwise wait for its whole timeout. Thread-safe.
  */
-@NullMarked
 public final class FailoverWatch {
   /** The wait before probing other masters: below an election's time, above most requests'. */
   private static final long SILENCE_NS = 600_000_000;

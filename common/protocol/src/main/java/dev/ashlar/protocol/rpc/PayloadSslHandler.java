@@ -10,14 +10,12 @@ import java.nio.ByteBuffer;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult;
 import javax.net.ssl.SSLException;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Decrypts straight into the payload that the reader is filling, which saves a buffer and a copy
  * for each read. This starts with a connection's first large payload, long after the handshake. It
  * needs the BoringSSL engine, which accepts partial records and targets of any size.
  */
-@NullMarked
 final class PayloadSslHandler extends SslHandler {
   private static final int MAX_RECORD_BYTES = 16 << 10;
 

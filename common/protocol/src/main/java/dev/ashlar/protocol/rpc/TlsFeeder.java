@@ -9,14 +9,12 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.PendingWriteQueue;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Passes outgoing data to the TLS handler in small batches, each once the socket has taken the
  * previous one. This bounds the memory for ciphertext and keeps it in the CPU cache. File regions,
  * which cannot use sendfile under TLS, are read at the same pace. Event loop only.
  */
-@NullMarked
 final class TlsFeeder extends ChannelDuplexHandler {
   private static final int BATCH_BYTES = 256 << 10;
 

@@ -13,7 +13,6 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import javax.net.ssl.SSLException;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>socket - PlaintextDetector - SslHandler - TlsFeeder - TlsGate - FrameReader</pre>
  */
-@NullMarked
 final class TlsGate extends ChannelInboundHandlerAdapter {
   /** The first byte of a TLS handshake. */
   static final int HANDSHAKE_RECORD = 22;

@@ -9,10 +9,8 @@ import java.util.Base64;
 import java.util.HexFormat;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
-import org.jspecify.annotations.NullMarked;
 
 /** The keys and signatures of AWS Signature Version 4. */
-@NullMarked
 public final class SignatureV4 {
   private static final String HMAC = "HmacSHA256";
 

@@ -9,7 +9,6 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Failure;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,7 +17,6 @@ import org.slf4j.LoggerFactory;
  * after the upgrade to level 3, then weekly, so that an error does not persist. Progress and age
  * are replicated, so a failover neither repeats nor postpones the work. Runs on the duty thread.
  */
-@NullMarked
 public final class DigestAudit {
   static final long PERIOD_NS = TimeUnit.DAYS.toNanos(7);
 

@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Selects the placement groups whose blocks a disk must list. Digests decide nothing else: only a
@@ -35,7 +34,6 @@ import org.jspecify.annotations.NullMarked;
  *
  * <p>Thread-safe.
  */
-@NullMarked
 final class DigestComparison {
   /** Limits the groups requested at once; the rest are found with the next digests. */
   private static final int MAX_GROUPS_PER_REQUEST = 200;

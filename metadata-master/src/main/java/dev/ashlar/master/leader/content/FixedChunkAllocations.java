@@ -15,7 +15,6 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.protocol.message.FileType;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,7 +23,6 @@ import org.slf4j.LoggerFactory;
  * Adds the leader's choice of placement groups to the commands of feature level 1 (Stage, Allocate
  * and CommitPack) before they are proposed.
  */
-@NullMarked
 public record FixedChunkAllocations(Metadata metadata, WritableGroups groups) {
   private static final Logger LOG = LoggerFactory.getLogger(FixedChunkAllocations.class);
   private static final long ANY_GROUP = 1;

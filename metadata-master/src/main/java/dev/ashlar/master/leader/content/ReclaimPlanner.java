@@ -27,7 +27,6 @@ import java.util.function.Function;
 import java.util.function.ToIntFunction;
 import java.util.stream.Gatherers;
 import java.util.stream.LongStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +38,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Pins are read after the transaction began. A reader or a snapshot that is not among them
  * therefore has a version at least as new as the one seen here, and those versions are all kept.
  */
-@NullMarked
 public final class ReclaimPlanner {
   private static final int ROWS_PER_CALL = 16 * Reclamation.ROWS_PER_COMMAND;
 

@@ -6,14 +6,12 @@ import dev.ashlar.master.state.posix.Delegations;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Revokes the delegations whose holders renew their leases, but make no progress after a recall.
  */
-@NullMarked
 final class StuckRecalls {
   private static final Logger LOG = LoggerFactory.getLogger(StuckRecalls.class);
   private static final long TIMEOUT_NS = TimeUnit.MINUTES.toNanos(10);

@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * commands that bring the registered disks in line with the heartbeats, and schedules each disk's
  * digest comparison. Not thread-safe.
  */
-@NullMarked
 final class DiskTracker {
   /** Limits the digest requests per heartbeat, since each may scan all groups on its disk. */
   private static final int MAX_DIGEST_REQUESTS = 4;

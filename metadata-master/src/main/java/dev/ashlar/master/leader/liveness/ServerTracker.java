@@ -12,7 +12,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  * rejects stale heartbeats and those of a second process with the same name. A server that has not
  * reported in this term counts as silent since the term began. Not thread-safe.
  */
-@NullMarked
 final class ServerTracker {
   private static final int MAX_EARLIER_BOOTS = 16;
 

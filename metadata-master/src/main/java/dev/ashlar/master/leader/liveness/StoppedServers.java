@@ -12,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  * them at once, so writers need not wait until the silence has lasted long enough. Healing does not
  * use this: a quick restart must not start a rebuild. Thread-safe; never blocks.
  */
-@NullMarked
 public final class StoppedServers {
   private static final long PROBE_INTERVAL_NS = 50_000_000L;
 

@@ -12,13 +12,11 @@ import java.io.IOException;
 import java.net.Socket;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocket;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A connection between masters, with mutual TLS if there are credentials. */
-@NullMarked
 final class PeerSocket implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PeerSocket.class);
 

@@ -6,13 +6,11 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.PosixCommand;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The rights with which restricted callers have opened files. A grant lasts as long as its hold or
  * lease, so an open file stays usable after a chmod or a rename.
  */
-@NullMarked
 public final class Grants {
   record Grant(long client, int rights) {}
 

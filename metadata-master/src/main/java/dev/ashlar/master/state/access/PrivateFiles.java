@@ -12,7 +12,6 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.Attr;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Identifies the files that have never had a name. A metadata backup is such a file: staged during
@@ -24,7 +23,6 @@ import org.jspecify.annotations.NullMarked;
  *
  * @param stager the identity whose own staged files are not private; empty for none
  */
-@NullMarked
 public record PrivateFiles(Tables t, String stager) {
   /** Whether the content of an inode, which may be deleted or in a snapshot, is private. */
   public boolean contains(long id) {

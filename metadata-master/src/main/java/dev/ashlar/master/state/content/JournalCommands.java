@@ -26,11 +26,9 @@ import dev.ashlar.protocol.message.MasterReply;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Applies the commands on {@link Journals}. */
-@NullMarked
 public final class JournalCommands {
   private final Changes c;
   private final LeaseTable leases;

@@ -9,7 +9,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  * <p>A file has at most one open journal. It outlives its lease, and no new lease is granted until
  * it has ended.
  */
-@NullMarked
 public final class Journals {
   /** SSDs on this many hosts suffice for any policy, because the masters survive no more. */
   public static final int ENOUGH_SSDS = 3;

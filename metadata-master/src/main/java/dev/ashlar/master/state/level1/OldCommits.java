@@ -49,7 +49,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,7 +56,6 @@ import org.jspecify.annotations.Nullable;
  * The code of that command publishes them. Those of level 1 have checks of their own, because their
  * refusals and the order of those must never change.
  */
-@NullMarked
 public record OldCommits(Changes c, DirectoryEntries names, long client, FileCommits commits) {
   public MasterReply commit(ExtentCommand.CommitExtents m) {
     ExtentCommands.requireExtents(c);

@@ -12,11 +12,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.FileType;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Stores and inherits access control lists. They have no effect below feature level 4. */
-@NullMarked
 public final class Acls {
   private static final int PERMISSIONS = 0777;
 

@@ -17,10 +17,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** The keys for S3 gateways. */
-@NullMarked
 public final class AccessKeyTable {
   private static final int MAX_PREFIX_BYTES = 256;
 

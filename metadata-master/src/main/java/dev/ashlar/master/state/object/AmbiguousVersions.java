@@ -11,14 +11,12 @@ import dev.ashlar.protocol.message.CommitFiles.Condition;
 import dev.ashlar.protocol.message.CommitFiles.Name;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectVersion;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The leader's checks below {@link FeatureLevel#UNIQUE_VERSION_IDS}. There, the state machine lets
  * the current file answer to the id of an old version, while queries show it under another. So the
  * leader rewrites or refuses a request that would delete the wrong file, before it logs it.
  */
-@NullMarked
 public record AmbiguousVersions(Tables t) {
   /** Returns a deletion that removes the version that queries show under the requested id. */
   public ObjectCommand.Delete resolve(ObjectCommand.Delete m) {

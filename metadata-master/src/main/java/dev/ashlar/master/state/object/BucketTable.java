@@ -23,7 +23,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +30,6 @@ import org.jspecify.annotations.Nullable;
  * Object lock is a row for the bucket and for each directory above it, none of which can be
  * renamed.
  */
-@NullMarked
 public final class BucketTable {
   private static final String VERSIONING = ObjectCommand.XATTR_PREFIX + "versioning";
   private static final byte[] ENABLED = "Enabled".getBytes(US_ASCII);

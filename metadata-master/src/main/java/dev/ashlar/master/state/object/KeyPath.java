@@ -16,7 +16,6 @@ import dev.ashlar.protocol.message.ObjectRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +24,6 @@ import org.jspecify.annotations.Nullable;
  * @param rows the bucket, and then one for each name that exists
  * @param wantsDirectory whether the key is empty or ends with a slash
  */
-@NullMarked
 public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDirectory) {
   public static KeyPath of(Tables t, long bucket, String key) {
     if (FileNames.toBytes(key).length > ObjectRequest.MAX_KEY_BYTES) {

@@ -10,13 +10,11 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The lifecycle rules of buckets. The maintenance job deletes with the rights of a master, so the
  * rules are not stored in an extended attribute, which users could set or copy.
  */
-@NullMarked
 public final class LifecycleTable {
   private static final int PAGE = 32;
 

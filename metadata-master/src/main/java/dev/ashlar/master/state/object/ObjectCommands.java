@@ -18,11 +18,9 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Applies the commands of S3 gateways. */
-@NullMarked
 public record ObjectCommands(Changes c, DirectoryEntries entries) {
   /** Bounds the work for a directory to which users have added extended attributes. */
   private static final int MAX_XATTRS = 16;

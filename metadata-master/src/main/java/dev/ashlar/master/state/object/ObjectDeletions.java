@@ -23,10 +23,8 @@ import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 
 /** Deletes objects and their versions. An object that is a directory has no versions. */
-@NullMarked
 record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objects) {
   void remove(ObjectCommand.Remove m) {
     KeyPath path = objects.live(m.bucket(), m.key());

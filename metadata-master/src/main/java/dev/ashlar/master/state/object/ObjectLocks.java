@@ -23,13 +23,11 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Sets and enforces the locks of objects. A lock is a reserved extended attribute of its file: the
  * {@link ObjectLock}, and then the two bounds of its {@link LockTerm}. It stays after it has ended.
  */
-@NullMarked
 public final class ObjectLocks {
   private record Row(ObjectLock lock, LockTerm term) {
     boolean isRetained(Tables t) {

@@ -30,7 +30,6 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +38,6 @@ import org.jspecify.annotations.Nullable;
  * gateways cannot skip this. {@link #check} changes nothing, and {@link #link} cannot fail after
  * it.
  */
-@NullMarked
 public final class ObjectWrite {
   /** Bounds the work of copying extended attributes. */
   private static final int MAX_XATTRS = 128;

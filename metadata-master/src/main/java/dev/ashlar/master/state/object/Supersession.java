@@ -23,7 +23,6 @@ import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +30,6 @@ import org.jspecify.annotations.Nullable;
  * archive, and while versioning is suspended deletes the null version. The constructor checks and
  * changes nothing, and {@link #run} cannot fail after it.
  */
-@NullMarked
 final class Supersession {
   private final Changes c;
   private final VersionChain chain;

@@ -17,7 +17,6 @@ import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +33,6 @@ import org.jspecify.annotations.Nullable;
  * @param uniqueIds false for commands below {@link FeatureLevel#UNIQUE_VERSION_IDS}, for which
  *     "null" names the current file even if an old version has that name
  */
-@NullMarked
 public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniqueIds) {
   /** The start of the name of an old version. */
   static final String FILE_PREFIX = ObjectVersion.RESERVED + "-";

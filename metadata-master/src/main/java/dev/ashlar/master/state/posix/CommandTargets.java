@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The inodes that a command reads or changes, collected to find the delegations to recall first.
@@ -23,7 +22,6 @@ import org.jspecify.annotations.NullMarked;
  * @param inodes those whose attributes or content matter
  * @param subtrees directories for which the path or policy of everything below them changes
  */
-@NullMarked
 public record CommandTargets(
     Tables t, List<Long> directories, List<Long> inodes, List<Long> subtrees) {
   static CommandTargets of(Tables t, Consumer<CommandTargets> declared) {

@@ -27,7 +27,6 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,7 +41,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Returning a delegation moves {@code first} up to {@code next}. The whole range ends with its
  * hold.
  */
-@NullMarked
 public final class Delegations {
   /**
    * @param end also reserved, so that no inode has the number that names the range

@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,7 +34,6 @@ import org.jspecify.annotations.Nullable;
  * revokes those, and leaves its other files alone. The client learns of revoked locks when it
  * resumes, and can take no lease or lock before that.
  */
-@NullMarked
 public record LeaseGrace(Changes c) {
   /** The state of one client lease. */
   public record Row(int graceSeconds, boolean lapsed) {}

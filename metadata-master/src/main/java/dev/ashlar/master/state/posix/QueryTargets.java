@@ -20,10 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 
 /** Finds the delegations whose uncommitted operations could change the answer to a query. */
-@NullMarked
 public final class QueryTargets {
   private final Tables t;
   private final long client;

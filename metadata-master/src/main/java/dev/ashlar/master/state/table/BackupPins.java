@@ -7,13 +7,11 @@ import dev.ashlar.protocol.NarrowPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The chunks that metadata backups refer to. A pinned chunk that loses its last extent stays
  * committed, and so is healed like any other. It is assigned to the newest pin that needs it.
  */
-@NullMarked
 public final class BackupPins {
   /**
    * The pin of one backup. Fields may only be appended.

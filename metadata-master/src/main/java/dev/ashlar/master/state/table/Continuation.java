@@ -7,14 +7,12 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The rest of a command that exceeded the budget of one log entry. Each later entry deletes the
  * row, does one step, and stores a new row if work remains. Fields may only be appended.
  */
-@NullMarked
 public sealed interface Continuation {
   /**
    * The command whose reply waits for a continuation: a client's, or with client 0 the fold of the

@@ -9,7 +9,6 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  * snapshots or an inode with saved values: the path to the snapshot's root is either unchanged, or
  * its first changed inode was saved. The rows of all other inodes are written without a copy.
  */
-@NullMarked
 final class CopyOnWrite {
   /** The most ancestors examined. Deeper inodes are assumed to be in a snapshot. */
   private static final int MAX_LEVELS = 64;

@@ -7,7 +7,6 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.Policy;
 import java.util.Arrays;
 import java.util.function.Function;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +18,6 @@ import org.jspecify.annotations.Nullable;
  * @param computedNs the log time at which the last computation ended
  * @param partial covers the chunks below {@code cursor}; null between computations
  */
-@NullMarked
 public record DigestRow(
     @Nullable Sums complete, long computedNs, @Nullable Sums partial, long cursor) {
   /**

@@ -9,14 +9,12 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A read transaction that shows the tables as of a directory snapshot, by laying the old values in
  * {@link RowHistory} over the live rows. Reliable only for the inodes in its {@link Subtree}.
  */
-@NullMarked
 final class FrozenTxn implements ReadTxn {
   private static final int FIRST_PAGE = 4;
   private static final int MAX_PAGE = 1_024;

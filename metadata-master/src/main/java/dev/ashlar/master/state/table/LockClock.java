@@ -2,7 +2,6 @@ package dev.ashlar.master.state.table;
 
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.message.ClockReading;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The replicated clock that ends {@linkplain LockTerm locks}. Its running time adds up the
@@ -12,7 +11,6 @@ import org.jspecify.annotations.NullMarked;
  * @param reading the latest reading
  * @param logTimeMs the time of that reading's log entry, used only to display dates
  */
-@NullMarked
 public record LockClock(ClockReading reading, long runningMs, long logTimeMs) {
   public static LockClock of(Tables t) {
     return t.getOrDefault(

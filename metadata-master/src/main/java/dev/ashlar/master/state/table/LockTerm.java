@@ -1,7 +1,5 @@
 package dev.ashlar.master.state.table;
 
-import org.jspecify.annotations.NullMarked;
-
 /**
  * The expiry of a snapshot lock or an object lock: a date, and two bounds on the {@link
  * LockClock}'s running time.
@@ -23,7 +21,6 @@ import org.jspecify.annotations.NullMarked;
  * @param minRunningMs the lock lasts until this running time, whatever the date
  * @param maxRunningMs the lock ends at this running time, whatever the date
  */
-@NullMarked
 public record LockTerm(long dateMs, long minRunningMs, long maxRunningMs) {
   /** A clock that has never run starts with the leader's next duties, and loses this at most. */
   private static final long START_SLACK_MS = 2_000;

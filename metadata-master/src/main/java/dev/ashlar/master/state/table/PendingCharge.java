@@ -4,7 +4,6 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.message.TreeReply.Totals;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  * @param replacedBytes the existing, already charged data that it will overwrite or replace
  * @param uploads if it is assembled from the parts of an S3 upload, the directory of all uploads
  */
-@NullMarked
 public record PendingCharge(long directory, long reservedBytes, long replacedBytes, long uploads) {
   /** The {@link #replacedBytes} until the writer states them. */
   public static final long UNKNOWN = Long.MAX_VALUE;

@@ -4,7 +4,6 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +11,6 @@ import org.jspecify.annotations.Nullable;
  * file, and has the row of its directory entry. The {@code @} in that name tells it from a snapshot
  * of the directory. Fields may only be appended.
  */
-@NullMarked
 public record ProtectionRow(@Nullable LockTerm lock, List<Hold> holds) {
   public static final ProtectionRow NONE = new ProtectionRow(null, List.of());
 

@@ -12,7 +12,6 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * <p>A saved value is one byte, 0 if the row did not exist and 1 if it did, and then the row's
  * value. Keys are ended by a zero byte, which no name contains.
  */
-@NullMarked
 public final class RowHistory {
   /** Bounds the work for one directory in a {@link #sweep}. */
   private static final int EXAMINED_SNAPSHOTS = 128;

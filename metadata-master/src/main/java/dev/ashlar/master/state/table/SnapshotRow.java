@@ -5,7 +5,6 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import java.util.Comparator;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  * @param nextInode the snapshot has no inode with this number or a higher one
  * @param heldBytes the sum of its rows in RETAINED_FILES
  */
-@NullMarked
 public record SnapshotRow(
     long id,
     int slot,

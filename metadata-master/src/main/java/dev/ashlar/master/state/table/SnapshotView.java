@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * that all queries and permission checks work on them. A directory with snapshots gets the entry
  * {@code .snapshots}, which a lookup finds and a scan does not.
  */
-@NullMarked
 final class SnapshotView implements ReadTxn {
   private static final byte[] LIST_KEY = Table.ENTRIES.key(0, SnapshotIds.DIRECTORY);
   private static final int LIST_MODE = 0555;

@@ -11,7 +11,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +18,6 @@ import org.jspecify.annotations.Nullable;
  * valid for one transaction. Each step towards the top is checked against the directory entries,
  * because a snapshot may see wrong rows for inodes that it does not contain.
  */
-@NullMarked
 public final class Subtree {
   /** A name of an inode. */
   public record Name(long parent, String name) {}

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  * <p>A command may move several directories. All of them are first detached from their ancestors,
  * then the files are charged, and then the directories are attached again.
  */
-@NullMarked
 public final class UsageLedger {
   /** The cursor once all inodes are counted. */
   public static final long COUNTED = Long.MAX_VALUE;

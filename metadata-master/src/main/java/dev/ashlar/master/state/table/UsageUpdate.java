@@ -13,11 +13,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Updates the committed and pending usage of directory trees from one command's changes. */
-@NullMarked
 final class UsageUpdate {
   private final Changes c;
   private final long cursor;

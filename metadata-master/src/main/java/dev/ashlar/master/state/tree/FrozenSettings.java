@@ -20,10 +20,8 @@ import dev.ashlar.protocol.message.TreeRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** The quotas and schedules that directories had in a snapshot. */
-@NullMarked
 public final class FrozenSettings {
   private static final int PAGE = TreeRequest.PAGE / 10;
 

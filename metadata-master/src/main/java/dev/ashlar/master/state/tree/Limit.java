@@ -15,14 +15,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * One quota, as it applies to one change.
  *
  * @param allowanceBytes by how much this change may exceed it; negative to count extra bytes
  */
-@NullMarked
 record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowanceFiles) {
   /** Bounds the amounts that clients state, so that their sums cannot overflow. */
   static final long MAX_AMOUNT = 1L << 50;

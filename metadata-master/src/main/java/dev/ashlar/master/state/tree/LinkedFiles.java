@@ -13,13 +13,11 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ErrorReply;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Decides which hard link of a file is charged for it: the first name, stored in the inode row. A
  * name under a strict superset of its quotas becomes the first, so each quota counts the file once.
  */
-@NullMarked
 public record LinkedFiles(Changes c) {
   /** The most hard links examined when choosing a new first name. */
   private static final int EXAMINED_NAMES = 64;

@@ -9,11 +9,9 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Lets a session exceed quotas while it restores or receives a tree, by a stated amount. */
-@NullMarked
 final class Overdrafts {
   private static final int MAX_PER_SESSION = 256;
 

@@ -12,14 +12,12 @@ import dev.ashlar.protocol.message.ExtentCommand.Reservation;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Counts uncommitted and unnamed data against quotas, as one {@link PendingCharge} per file. An
  * unnamed file's charge ends when it is named or deleted, a writer's reservation with the next
  * commit or the lease. A writer that dies loses its lease and holds, and so its charges.
  */
-@NullMarked
 public record PendingCharges(Changes c) {
   /** The number of staged chunks that a writer preallocates and keeps empty. */
   private static final int PREALLOCATED_CHUNKS = 4;

@@ -24,10 +24,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** Sets and ends the locks and holds of snapshots. {@link ProtectionGuard} enforces them. */
-@NullMarked
 public record ProtectionCommands(Changes c) {
   private static final int MAX_NAMED_HOLDS = 16;
   private static final int MAX_SEND_HOLDS = 64;

@@ -30,7 +30,6 @@ import dev.ashlar.protocol.message.PosixCommand;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Enforces the locks and holds of snapshots and objects against every command, even an admin's.
@@ -45,7 +44,6 @@ import org.jspecify.annotations.NullMarked;
  *       {@link #requireLowerParityAllowed}.
  * </ul>
  */
-@NullMarked
 public final class ProtectionGuard {
   private static final int PAGE = 64;
 

@@ -5,14 +5,12 @@ import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.TreeReply.PendingUsage;
 import dev.ashlar.protocol.message.TreeReply.Totals;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * The usage that counts against the quota of a directory.
  *
  * @param replacingBytes pending bytes that overwrite existing data, and so are not charged
  */
-@NullMarked
 public record QuotaUse(Totals named, PendingUsage pending, long replacingBytes) {
   public static QuotaUse of(Tables t, long directory) {
     Totals named = UsageLedger.of(t, directory).totals();

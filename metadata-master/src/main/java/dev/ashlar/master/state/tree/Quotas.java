@@ -30,7 +30,6 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +40,6 @@ import org.jspecify.annotations.Nullable;
  * operations of a delegation. Volumes are counted but never refused, because they must write to
  * free space.
  */
-@NullMarked
 public final class Quotas {
   /**
    * The most extents read to learn how much an edit overwrites. The rest of its range is assumed to

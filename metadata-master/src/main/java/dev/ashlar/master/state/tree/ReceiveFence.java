@@ -16,14 +16,12 @@ import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Prevents snapshots of a directory while a snapshot transfer into it is unfinished, because the
  * source never had that state. It is active while the transfer's marker snapshot exists.
  */
-@NullMarked
 final class ReceiveFence {
   /** Safety snapshots, taken before a restore or a receive, are exempt from the fence. */
   private static final String SAFETY_PREFIX = "before-";

@@ -22,11 +22,9 @@ import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the versions of files that snapshots contain. Valid for one transaction. */
-@NullMarked
 public final class Retention {
   /** The newest snapshot that has a version of a file. */
   public record Holder(SnapshotRow snapshot, long version) {

@@ -15,10 +15,8 @@ import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
 import dev.ashlar.protocol.message.TreeCommand.SetSchedule;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** The snapshot schedules of directories and volumes. */
-@NullMarked
 public final class Schedules {
   private static final int MAX_SCHEDULES = 4_096;
 

@@ -24,10 +24,8 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 
 /** Creates and deletes directory snapshots. */
-@NullMarked
 public record SnapshotCommands(Changes c) {
   /** Limited, because each version of a file slows down reads of its older versions. */
   static final int MAX_PER_DIRECTORY = 1_024;

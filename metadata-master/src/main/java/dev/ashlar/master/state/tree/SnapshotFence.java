@@ -14,13 +14,11 @@ import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Keeps busy writers from starving a snapshot, which needs its tree free of open journals and
  * delegations. While it waits, no new ones are granted in the tree, and writers commit instead.
  */
-@NullMarked
 public final class SnapshotFence {
   /** How long a fence lasts. Each retry of the snapshot command renews it. */
   private static final long DURATION_NS = 5_000_000_000L;

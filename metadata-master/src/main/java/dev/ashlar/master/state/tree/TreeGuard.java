@@ -17,14 +17,12 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.util.Set;
 import java.util.function.Consumer;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Checks a client's command against snapshots, quotas and the depth of the tree before it is
  * applied. Commits are checked file by file instead, where they are applied.
  */
-@NullMarked
 public final class TreeGuard {
   private static final Totals ONE_INODE = new Totals(0, 0, 0, 1);
 

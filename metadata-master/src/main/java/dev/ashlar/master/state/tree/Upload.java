@@ -14,7 +14,6 @@ import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.ObjectCommand;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,7 +22,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param area the directory {@code .s3-uploads}
  */
-@NullMarked
 public record Upload(long area, long bucket, long directory) {
   private static final Pattern INODE = Pattern.compile("[1-9][0-9]{0,13}");
   private static final Pattern KEY = Pattern.compile("(?:^|&)key=([^&]*)");
