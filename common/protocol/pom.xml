@@ -22,6 +22,8 @@
     <dependency><groupId>dev.ashlar</groupId><artifactId>testing</artifactId><scope>test</scope></dependency>
   </dependencies>
   <build><plugins>
+    <!-- Most other modules wait for this one. -->
+    <plugin><artifactId>maven-surefire-plugin</artifactId><configuration><forkCount>2</forkCount></configuration></plugin>
     <plugin><artifactId>maven-source-plugin</artifactId></plugin>
     <plugin><artifactId>maven-javadoc-plugin</artifactId></plugin>
   </plugins></build>

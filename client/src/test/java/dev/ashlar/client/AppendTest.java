@@ -33,6 +33,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -248,6 +249,7 @@ class AppendTest {
   }
 
   @Test
+  @Tag("extended")
   void appendsCrossChunks() throws Exception {
     Policy policy = Policy.parse("mirror-2-16k");
     try (FakeCluster cluster = FakeCluster.withoutExtents(3, policy);

@@ -7,9 +7,11 @@ import dev.ashlar.protocol.Policy;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the read-ahead of many open readers that share one memory budget. */
+@Tag("extended")
 final class OpenReadersTest {
   @Test
   void alternatingReadersDoNotRefetchData() throws Exception {

@@ -32,6 +32,7 @@ class RoundTripTest {
         "rs-1-1",
         "rs-2-0-16k"
       })
+  @Tag("extended")
   void putFilesAreReadBack(String text) throws Exception {
     Policy policy = Policy.parse(text);
     long seed = Seed.value();

@@ -47,10 +47,12 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A real chunk server's heartbeats, reports and tasks, against a fake master. */
+@Tag("extended")
 class MasterLinkTest {
   private static final int SLICE = BlockLayout.SLICE_BYTES;
   private static final long GROUP = 4;

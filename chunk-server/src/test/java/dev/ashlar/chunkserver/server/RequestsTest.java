@@ -37,6 +37,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
@@ -92,6 +93,7 @@ class RequestsTest {
   }
 
   @Test
+  @Tag("extended")
   void aBatchOfReadsEndsBeforeTheFirstThatFails() throws AshlarException {
     BlockKey block = new BlockKey(1, 1, 0);
     BlockToken token = f.master.token(1, 1, 7, GROUP);

@@ -26,6 +26,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -229,6 +230,7 @@ class JournalFolderTest {
   }
 
   @Test
+  @Tag("extended")
   void fullJournalOnSsdsIsFolded() throws Exception {
     int recordBytes = (2 << 20) - 64;
     for (int i = 0; i < JournalFormat.MAX_SSD_BYTES >> 21; i++) {

@@ -21,10 +21,12 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One real master whose only disk has nothing but the reserve left. */
+@Tag("extended")
 final class SpaceReserveTest {
   @Test
   void aFullClusterStillCompactsPunchesAndDeletes(@TempDir Path dir) throws Exception {

@@ -103,6 +103,7 @@ class CheckpointTest {
   }
 
   @Test
+  @Tag("extended")
   void damageInALargeIndexAsksForTheDiskToBeOpenedAgain() throws Exception {
     try (DiskStore store = DiskStore.open(dir, OPTIONS)) {
       for (int chunk = 1; chunk <= 20; chunk++) {

@@ -12,6 +12,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * with a model all the time.
  */
 @ExtendWith(QuietLog.class)
+@Tag("extended")
 class StoreModelTest {
   private static final DiskOptions OPTIONS =
       DiskOptions.DEFAULTS.withSegment(96 << 10).withReserve(0).withPunch(4096);

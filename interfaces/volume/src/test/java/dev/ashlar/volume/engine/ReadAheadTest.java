@@ -13,8 +13,10 @@ import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("extended")
 final class ReadAheadTest {
   private static final int MIB = 1 << 20;
   private static final int SIZE = 40 * MIB;

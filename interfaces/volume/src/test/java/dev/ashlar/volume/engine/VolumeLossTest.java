@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.NullMarked;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -202,6 +203,7 @@ final class VolumeLossTest {
   }
 
   @Test
+  @Tag("extended")
   void randomLossesNeverSilentlyExposeOlderData() throws Exception {
     for (int seed = 0; seed < 25 * Integer.getInteger("ashlar.seeds", 2); seed++) {
       try {

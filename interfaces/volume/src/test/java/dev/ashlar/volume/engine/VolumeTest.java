@@ -20,6 +20,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -234,6 +235,7 @@ final class VolumeTest {
 
   @Test
   @SuppressWarnings("ThreadPriorityCheck") // yielding during I/O only varies the interleaving
+  @Tag("extended")
   void threadsReadTheirOwnWritesWhileOthersWriteAndClean() throws Exception {
     int threads = 6;
     int slotBytes = 6000; // neighbouring slots share a block
