@@ -52,7 +52,9 @@ final class StoredFormatTest {
     "3, true",
     "3, false",
     "4, true",
-    "4, false"
+    "4, false",
+    "5, false",
+    "6, true"
   })
   void opensUpgradesAndReadsEverything(int level, boolean rebooted) throws Exception {
     unpack("level-" + level, rebooted);
