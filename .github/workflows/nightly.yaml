@@ -13,8 +13,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [modules, crashes, volumes, clusters, torture, csi, bench, packages, hosts, seeds, cluster-seeds,
-               simulation, plants]
+        part: [modules, crashes, volumes, guests, clusters, torture, csi, bench, packages, hosts, seeds,
+               cluster-seeds, simulation, plants]
     uses: ./.github/workflows/debian.yaml
     with:
       command: .ci/long ${{ matrix.part }}

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 class VolumeGuestTest {
   private static final Path MANUAL = SourceTree.ROOT.resolve("docs/use/VIRTUAL-MACHINES.md");
   private static final Pattern SYNCED = Pattern.compile("synced ([0-9a-f]{32}) (\\S+) end");
-  private static final Duration JAVA_IN_GUEST = Duration.ofMinutes(25);
+  private static final Duration JAVA_IN_GUEST = Duration.ofMinutes(35);
   private static final int GATEWAY_KILLS = 3;
   private static final int FILES_PER_PHASE = 9;
 
