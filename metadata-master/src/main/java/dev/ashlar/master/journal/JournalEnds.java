@@ -6,12 +6,14 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.state.content.Journals.JournalRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd.LogCondition;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /**
  * The answers of a journal's replicas to a fence. The writer acknowledges a record only when every
@@ -35,15 +37,27 @@ record JournalEnds(ClusterView view, JournalRow journal, List<Answer<JournalEnd>
    */
   record Prefix(int records, String loss) {}
 
-  static JournalEnds fence(DiskCalls calls, JournalRow journal) throws AshlarException {
+  /**
+   * @param upgraded whether all chunk servers should report the condition of their logs
+   */
+  static JournalEnds fence(DiskCalls calls, JournalRow journal, boolean upgraded)
+      throws AshlarException {
     BlockToken token = calls.tokenFor(journal.id());
     var fences =
         Arrays.stream(journal.disks())
             .mapToObj(disk ->
                 calls.send(
                     disk, new ReplicaRequest.FenceJournal(disk, token), null, JournalEnd.class))
+            .map(fence -> upgraded ? fence.thenApply(end -> end.map(JournalEnds::checked)) : fence)
             .toList();
     return new JournalEnds(calls.view(), journal, calls.gather(fences, JournalEnds::areTrusted));
+  }
+
+  /** A server of 0.5.0 calls its replica intact even after a restart. Its log reads as damaged. */
+  private static Answer<JournalEnd> checked(Answer<JournalEnd> end) {
+    return end.reply().log() == LogCondition.DAMAGED
+        ? new Answer<>(end.disk(), new JournalEnd(end.reply().lastRecord(), false))
+        : end;
   }
 
   /** The replicas that have answered. */
@@ -93,10 +107,9 @@ record JournalEnds(ClusterView view, JournalRow journal, List<Answer<JournalEnd>
     if (silent.length == 0 || givenUp) {
       return "";
     }
-    return "%d of %d replicas do not answer, and the others cannot prove that %s"
+    return "there is no answer from disk %s, and the others cannot prove that %s"
         .formatted(
-            silent.length,
-            journal.disks().length,
+            Arrays.stream(silent).mapToObj(DiskName::id).collect(Collectors.joining(" and ")),
             ends.stream().allMatch(end -> end.reply().lastRecord() == 0)
                 ? "the journal is empty"
                 : "they have the last record");

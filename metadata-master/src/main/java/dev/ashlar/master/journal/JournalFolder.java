@@ -52,7 +52,8 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
    * Returns the records that were published. With {@code acceptLoss}, unreadable ones are given up.
    */
   JournalEnds.Prefix fold(JournalRow journal, boolean acceptLoss) throws AshlarException {
-    JournalEnds ends = JournalEnds.fence(calls, journal);
+    boolean upgraded = metadata.level() >= FeatureLevel.FOLDS_ON_SERVERS;
+    JournalEnds ends = JournalEnds.fence(calls, journal, upgraded);
     InodeRow file = metadata.read(t -> t.inode(journal.inode()));
     if (file == null) {
       metadata.proposeAndWait(new JournalLogCommand.FinishFold(journal.id(), null));
@@ -62,7 +63,7 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
     List<CommittedChunk> chunks = new ArrayList<>();
     List<Edit> edits = new ArrayList<>();
     JournalFolded done = NOTHING;
-    boolean onServers = metadata.level() >= FeatureLevel.FOLDS_ON_SERVERS;
+    boolean onServers = upgraded;
     while (done.end().records() < prefix.records()) {
       GroupRow group = placement.foldGroup(journal, Policies.of(file.attr().policy()));
       int needed = Policies.of(group.policy()).minimumBlocks();
@@ -89,9 +90,6 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
         chunks.add(committed(chunk, copies));
         edits.addAll(done.edits());
       } else if (onServers) {
-        LOG.warn(
-            "The chunk servers cannot fold journal {}, so the leader copies its data",
-            Long.toHexString(journal.id()));
         onServers = false;
       } else {
         throw new AshlarException(
@@ -109,6 +107,11 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
                     done.size(),
                     done.modifiedNs(),
                     chunks.subList(1, chunks.size()))));
+    if (upgraded && !onServers) {
+      LOG.warn(
+          "The chunk servers could not fold journal {}, so the leader copied its data",
+          Long.toHexString(journal.id()));
+    }
     return prefix;
   }
 

@@ -55,7 +55,7 @@ public final class JournalService {
   private static final long MAX_RETRY_NS = 2_000_000_000L;
 
   private static final String REMEDY =
-      "Bring its disks back, or add disks if none has space. If they are lost for good, 'ashlar journal salvage PATH' gives up the unreadable writes";
+      "Bring back its disks that are away, or add disks if none has space. If its disks or records are lost for good, 'ashlar journal salvage PATH' gives up the unreadable writes";
 
   /** The soft state of one journal, guarded by the service. */
   private static final class Progress {
@@ -365,7 +365,9 @@ public final class JournalService {
             + kept.records()
             + " fsyncs from the journal of "
             + path(journal)
-            + (kept.loss().isEmpty() ? "; none was lost" : "; if there were others, they are lost");
+            + (kept.loss().isEmpty()
+                ? "; none was lost"
+                : "; any later ones are lost: " + kept.loss());
     LOG.warn("{}", outcome);
     return new MasterReply.Text(outcome);
   }

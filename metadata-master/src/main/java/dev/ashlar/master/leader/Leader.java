@@ -180,6 +180,7 @@ public final class Leader {
             () -> new ClusterStatusBuilder(config, metadata).of(this),
             Instant.ofEpochMilli(metadata.world().wallMs())));
     content = new ContentService(metadata, leases);
+    health.register(_ -> content.healthReasons());
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
     health.register(scrubs::healthReasons);
     WritableGroups groups =

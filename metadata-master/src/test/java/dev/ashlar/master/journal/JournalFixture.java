@@ -72,6 +72,12 @@ final class JournalFixture {
     private boolean intact = true;
     private LogCondition log = LogCondition.CLEAN;
 
+    /** A chunk server of 0.5.0 calls itself intact after a restart, and reports no condition. */
+    void restartAsOldServer(int keptRecords) {
+      restart(LogCondition.DAMAGED, keptRecords);
+      intact = true;
+    }
+
     void restart(LogCondition found, int keptRecords) {
       intact = false;
       log = found;

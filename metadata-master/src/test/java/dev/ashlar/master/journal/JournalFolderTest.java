@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.journal.JournalFixture.Replica;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
@@ -62,6 +63,7 @@ class JournalFolderTest {
         case "emptied" -> replica.restart(LogCondition.CLEAN, 0);
         case "droppedTail" -> replica.restart(LogCondition.TAIL_DROPPED, 2);
         case "tornAfterLast" -> replica.restart(LogCondition.TAIL_DROPPED, 3);
+        case "oldServer" -> replica.restartAsOldServer(2);
         case "damaged" -> replica.restart(LogCondition.DAMAGED, 2);
         case "unreadable" -> replica.records.getLast()[0] ^= 1;
         default -> replica.health = Health.valueOf(names.get(i));
@@ -107,6 +109,7 @@ class JournalFolderTest {
     "lostCache   SUSPECT     SUSPECT",
     "emptied     DOWN        DOWN",
     "damaged     SUSPECT     SUSPECT",
+    "oldServer   DOWN        DOWN",
     "unreadable  SUSPECT     SUSPECT",
     "unreadable  lostCache   SUSPECT",
   })
@@ -201,6 +204,24 @@ class JournalFolderTest {
                   case "pool" -> pool;
                   default -> method.invoke(RealWorld.INSTANCE, arguments);
                 });
+  }
+
+  @Test
+  void oldServerIsBelievedBeforeTheUpgrade() throws Exception {
+    j = new JournalFixture(5);
+    writeThreeRecords();
+    become("running DOWN DOWN");
+    j.replicas.getFirst().restartAsOldServer(3);
+    j.fold(false);
+    assertFolded();
+  }
+
+  @Test
+  void lossNamesTheReplicasThatDoNotAnswer() throws Exception {
+    writeThreeRecords();
+    become("droppedTail droppedTail DOWN");
+    String loss = j.fold(true).loss();
+    assertTrue(loss.contains("disk " + DiskName.id(3) + ","), loss);
   }
 
   @Test

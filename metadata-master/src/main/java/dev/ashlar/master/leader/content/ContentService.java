@@ -28,10 +28,12 @@ import dev.ashlar.protocol.message.ExtentRequest.Renew;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureRequest;
+import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
@@ -74,6 +76,10 @@ public final class ContentService {
 
   public long compactionRequests() {
     return compactionRequests.get();
+  }
+
+  public List<HealthReason> healthReasons() {
+    return upgrade.healthReasons();
   }
 
   public void heard(MasterRequest.Heartbeat h) {

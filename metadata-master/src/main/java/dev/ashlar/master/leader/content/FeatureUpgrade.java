@@ -6,6 +6,7 @@ import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -45,6 +46,27 @@ public final class FeatureUpgrade {
   /** Records the level in a chunk server's heartbeat. */
   public void reported(String server, int level) {
     reports.put(server, new Report(level, clock.getAsLong()));
+  }
+
+  /** Names the chunk servers that were started with an older release after the upgrade. */
+  public List<HealthReason> healthReasons() {
+    int level = metadata.level();
+    long now = clock.getAsLong();
+    return reports.entrySet().stream()
+        .filter(e ->
+            Math.max(FeatureLevel.INITIAL, e.getValue().level) < level
+                && now - e.getValue().atNs < REPORT_LIFE_NS)
+        .map(Map.Entry::getKey)
+        .sorted()
+        .map(server ->
+            HealthReason.warn(
+                "SERVER_OUTDATED",
+                "Chunk server "
+                    + server
+                    + " runs a version that does not support feature level "
+                    + level,
+                "Update Ashlar on its host, and restart it"))
+        .toList();
   }
 
   /** Blocks until the level is raised, or fails with every obstacle named. */

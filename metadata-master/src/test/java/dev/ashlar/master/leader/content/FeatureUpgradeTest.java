@@ -68,6 +68,19 @@ final class FeatureUpgradeTest {
   }
 
   @Test
+  void healthNamesAServerThatReturnsWithAnOlderVersion() throws AshlarException {
+    upgrade.reported("s1", 0);
+    assertEquals(List.of(), upgrade.healthReasons());
+    upgrade.reported("s1", FeatureLevel.LATEST);
+    upgrade.raise(List.of(), UPDATED);
+    assertEquals(List.of(), upgrade.healthReasons());
+    upgrade.reported("s1", FeatureLevel.LATEST - 1);
+    assertEquals("SERVER_OUTDATED", upgrade.healthReasons().getFirst().code());
+    now += TimeUnit.MINUTES.toNanos(1);
+    assertEquals(List.of(), upgrade.healthReasons());
+  }
+
+  @Test
   void newCommandsStayOutOfALevel1Log() {
     AshlarException e =
         assertThrows(
