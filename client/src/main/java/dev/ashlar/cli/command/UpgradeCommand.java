@@ -10,6 +10,7 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureReply.Features;
 import java.io.IOException;
@@ -89,13 +90,16 @@ public final class UpgradeCommand extends DescribedCommand {
     return features;
   }
 
-  private static String describe(Features f) {
+  static String describe(Features f) {
     String level = "Feature level " + f.level();
     if (f.level() < f.supported()) {
       return level + "; run 'ashlar upgrade' to raise it to " + f.supported();
     }
     if (!f.migrating()) {
-      return level + ": the cluster is up to date";
+      return level
+          + (f.supported() < FeatureLevel.LATEST
+              ? ": the leading master runs an older version. Update and restart all servers, then run 'ashlar upgrade' again"
+              : ": the cluster is up to date");
     }
     return level
         + ": migrating, "
