@@ -35,7 +35,7 @@ final class CrashCheck {
     CUT,
     /** The index is lost. The next start must find the same blocks. */
     REBUILD,
-    /** More work, then a power cut. The next start must find all acknowledged blocks. */
+    /** More work, then a power cut. The next start must find all blocks, also without the index. */
     WORK
   }
 
@@ -156,7 +156,9 @@ final class CrashCheck {
     allowed.put(victim, ABSENT);
     found.put(fresh, CrashModel.Content.of(whole, 99).root());
     found.remove(victim);
-    same(found, image(start, life, false));
+    CrashDisk.Image cut = image(start, life, false);
+    same(found, cut);
+    same(found, new CrashDisk.Image(cut.files(), null));
   }
 
   private static final Allowed ABSENT = absent();
