@@ -116,6 +116,21 @@ final class RandomFileOperations {
     return path;
   }
 
+  /**
+   * Replaces only a target that the source neither contains nor may need as a link. The JDK deletes
+   * such a target and then fails.
+   */
+  private static CopyOption replacing(Path source, Path target) throws IOException {
+    boolean needed =
+        Files.isSymbolicLink(target)
+            && (Files.isSymbolicLink(source) || Files.isSymbolicLink(source.getParent()));
+    boolean contained =
+        Files.isDirectory(source)
+            && Files.isDirectory(target.getParent())
+            && Files.isSameFile(source, target.getParent());
+    return needed || contained ? NOFOLLOW_LINKS : REPLACE_EXISTING;
+  }
+
   private byte[] bytes() {
     byte[] bytes = new byte[random.nextInt(3000)];
     random.nextBytes(bytes);
@@ -130,13 +145,15 @@ final class RandomFileOperations {
       case 0 -> Files.createDirectory(path);
       case 1 -> Files.write(path, bytes());
       case 2, 3 -> Files.delete(path);
-      case 4 ->
-          Files.move(path, path(), pick(List.<CopyOption>of(NOFOLLOW_LINKS, REPLACE_EXISTING)));
-      case 5 ->
-          Files.copy(
-              path,
-              path(),
-              pick(List.<CopyOption>of(NOFOLLOW_LINKS, REPLACE_EXISTING, COPY_ATTRIBUTES)));
+      case 4 -> {
+        Path target = path();
+        Files.move(path, target, pick(List.of(NOFOLLOW_LINKS, replacing(path, target))));
+      }
+      case 5 -> {
+        Path target = path();
+        Files.copy(
+            path, target, pick(List.of(NOFOLLOW_LINKS, replacing(path, target), COPY_ATTRIBUTES)));
+      }
       case 6 -> Files.createSymbolicLink(path, path().getFileName());
       case 7 -> Files.createLink(path, path());
       case 8 -> log.add(root.relativize(path.toRealPath()));
