@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -31,11 +32,18 @@ public final class StatusChecks {
 
   private final ClusterStatus status;
   private final LongPredicate isSsd;
+  private final LongFunction<String> replacement;
   private final ClusterView view;
   private final int level;
   private final List<HealthReason> reasons = new ArrayList<>();
 
-  private StatusChecks(ClusterStatus status, ClusterView view, int level, LongPredicate isSsd) {
+  private StatusChecks(
+      ClusterStatus status,
+      ClusterView view,
+      int level,
+      LongPredicate isSsd,
+      LongFunction<String> replacement) {
+    this.replacement = replacement;
     this.isSsd = isSsd;
     this.level = level;
     this.status = status;
@@ -46,14 +54,16 @@ public final class StatusChecks {
    * Checks the leader's status, for a cluster at this feature level.
    *
    * @param ssdPolicies the policies that have data on SSDs
+   * @param replacement gives the {@link DriveRemedy} of a disk
    */
   public static List<HealthReason> reasons(
       ClusterStatus status,
       ClusterView view,
       int level,
       LongPredicate isSsd,
-      Collection<String> ssdPolicies) {
-    StatusChecks checks = new StatusChecks(status, view, level, isSsd);
+      Collection<String> ssdPolicies,
+      LongFunction<String> replacement) {
+    StatusChecks checks = new StatusChecks(status, view, level, isSsd, replacement);
     checks.checkData();
     checks.checkWrites(forPolicy(status, status.policy(), isSsd));
     ssdPolicies.forEach(policy -> checks.checkWrites(forPolicy(status, policy, isSsd)));
@@ -282,8 +292,8 @@ public final class StatusChecks {
       warn(
           "DISK_FAILED",
           name(disk) + " failed" + cause(disk),
-          "Replace it and restart %s, or run 'ashlar disk remove %s' after the rebuild"
-              .formatted(disk.server(), DiskName.id(disk.id())));
+          "%s. To do without it, run 'ashlar disk remove %s'"
+              .formatted(replacement.apply(disk.id()), DiskName.id(disk.id())));
     }
   }
 

@@ -3,6 +3,7 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.health.AbandonedReceives;
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
+import dev.ashlar.master.health.DriveRemedy;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.LossAnalysis;
@@ -189,7 +190,13 @@ public final class HealthMonitor {
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));
     Set<String> ssdPolicies = topology.ofClass(true).bytesByPolicy().keySet();
     reasons.addAll(
-        StatusChecks.reasons(current, view, metadata.level(), topology::isSsd, ssdPolicies));
+        StatusChecks.reasons(
+            current,
+            view,
+            metadata.level(),
+            topology::isSsd,
+            ssdPolicies,
+            disk -> metadata.read(t -> DriveRemedy.replace(t, disk))));
     if (Narrowing.isPreferred(topology, view)) {
       reasons.add(
           StatusChecks.writesNarrow(

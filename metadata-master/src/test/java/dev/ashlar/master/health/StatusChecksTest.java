@@ -65,7 +65,8 @@ final class StatusChecksTest {
         new ClusterStatus(
             1, policy, "m1", "m1", 1, masters, servers, disks, List.of(), data, rebuild, 0, 0, 0);
     return new HealthReport(
-        StatusChecks.reasons(status, this::view, level, ssds::contains, ssdPolicies),
+        StatusChecks.reasons(
+            status, this::view, level, ssds::contains, ssdPolicies, disk -> "Swap " + disk),
         new Tolerance(0, 0, 0, StatusChecks.masterMargin(status)));
   }
 
@@ -145,6 +146,7 @@ final class StatusChecksTest {
   void failedDiskWarnsUntilItIsReplaced() {
     cluster("up", "up", "failed");
     assertEquals("WARN [DISK_FAILED]", verdict());
+    assertTrue(report().reasons().getFirst().remedy().startsWith("Swap " + 0xa3));
     disks.add(new Disk(9, "s3", "/d", "up", GIB, 0, GIB, 0, ""));
     assertEquals("OK []", verdict());
   }
