@@ -246,6 +246,9 @@ final class BlockReads {
           ErrorCode.RETRY, "The read of " + block.block() + " was interrupted: try again", e);
     }
     suspects.accept(block);
+    disks.all().stream()
+        .filter(disk -> disk.id() == block.disk())
+        .forEach(disk -> disk.store().meter().failed(block.block()));
     return new AshlarException(
         ErrorCode.CORRUPT,
         "Disk "

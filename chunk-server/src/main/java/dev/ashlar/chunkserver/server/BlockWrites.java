@@ -73,7 +73,7 @@ record BlockWrites(TokenVerifier gate, DiskSet disks, ClientLoad load) {
           ErrorCode.BAD_TOKEN,
           "Refused: a write token needs a lease epoch, but this one has " + token.epoch());
     }
-    return disks.inService(disk);
+    return disks.responsive(disk);
   }
 
   static void checkKey(BlockKey block) throws AshlarException {

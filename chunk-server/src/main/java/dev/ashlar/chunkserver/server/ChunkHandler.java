@@ -8,6 +8,7 @@ import dev.ashlar.protocol.internal.JournalReader;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ManifestRequest;
+import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
@@ -74,12 +75,8 @@ final class ChunkHandler implements RpcHandler {
     }
     if (stored != null) {
       Runnable endWait = load.beginWait();
-      runner.finish(
-          request,
-          stored.whenComplete((_, _) -> {
-            payload.release();
-            endWait.run();
-          }));
+      var answer = untilHung(request.message(), stored.whenComplete((_, _) -> payload.release()));
+      runner.finish(request, answer.whenComplete((_, _) -> endWait.run()));
       return;
     }
     payload.release();
@@ -107,9 +104,23 @@ final class ChunkHandler implements RpcHandler {
     return request.message() instanceof ChunkRequest.WriteBlock w ? writes.write(w, payload) : null;
   }
 
+  /** Fails a change as soon as its disk hangs, so that the writer can use another one. */
+  private <T> CompletableFuture<T> untilHung(Message change, CompletableFuture<T> result) {
+    try {
+      return switch (change) {
+        case ChunkRequest.WriteBlock w -> disks.inService(w.disk()).hang().untilHung(result);
+        case ChunkRequest.SealBlock s -> disks.inService(s.disk()).hang().untilHung(result);
+        case ReplicaRequest r -> disks.inService(r.disk()).hang().untilHung(result);
+        default -> result;
+      };
+    } catch (AshlarException e) {
+      return result; // it fails too
+    }
+  }
+
   private void dispatch(RpcRequest request) throws AshlarException {
     switch (request.message()) {
-      case ChunkRequest.SealBlock s -> runner.finish(request, writes.seal(s));
+      case ChunkRequest.SealBlock s -> runner.finish(request, untilHung(s, writes.seal(s)));
       case ChunkRequest.ReadBlock r -> reads.start(request, r);
       case ChunkRequest.ReadBlocks r -> reads.start(request, r);
       case ChunkRequest.FoldJournal f -> {

@@ -24,6 +24,7 @@ import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
@@ -396,6 +397,7 @@ public final class ChunkServer implements AutoCloseable {
     boolean formatted = disks.format(reportedBlank, orders.held());
     for (ServedDisk d : disks.all()) {
       d.scrub().request(orders.scrubRequest());
+      d.hang().judged(Arrays.stream(orders.hung()).anyMatch(id -> id == d.id()));
       if (d.isUnbound()) {
         submitOnce(adoptingDisks, d.id(), d.id(), d::adopt);
       }

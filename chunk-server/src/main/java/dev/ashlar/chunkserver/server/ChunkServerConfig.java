@@ -65,7 +65,7 @@ public record ChunkServerConfig(
   /**
    * @param heartbeat the heartbeat interval when there is nothing urgent to report
    * @param diskCheck the interval between health checks of a disk's directory
-   * @param diskHang a disk counts as failed if a health check or a write takes this long
+   * @param diskHang the blocks of a disk that has not answered for this long are rebuilt elsewhere
    * @param scrubPeriod every block is verified within this time
    * @param scrubBytesPerSecond the maximum scrub rate of one disk, however late the scrub is
    */

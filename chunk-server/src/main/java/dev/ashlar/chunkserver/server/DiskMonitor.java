@@ -24,6 +24,9 @@ final class DiskMonitor {
 
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
+  /** A heartbeat that is this late means that the whole process was paused. */
+  private static final Duration PAUSE = Duration.ofSeconds(4);
+
   private final ServedDisk disk;
   private final Timing timing;
   private final DiskScrub scrub;
@@ -35,13 +38,11 @@ final class DiskMonitor {
   private final WorkerThread worker;
   private final LongSupplier clockMs;
 
-  private volatile long aliveNs;
-
   /** When {@link #detectHang} last ran. */
   private long watchedNs;
 
-  /** The end of the grace period after a process pause. The disk is not declared hung before it. */
-  private long graceUntilNs;
+  /** The end of the last pause of the process. */
+  private long resumedNs;
 
   private DiskState reportedState = DiskState.UP;
   private boolean scrubbing = true;
@@ -58,9 +59,8 @@ final class DiskMonitor {
       World world) {
     this.world = world;
     worker = new WorkerThread(world, server + "-disk-" + DiskName.id(disk.id()));
-    aliveNs = world.nanoTime();
-    watchedNs = aliveNs;
-    graceUntilNs = aliveNs;
+    watchedNs = world.nanoTime();
+    resumedNs = watchedNs - Long.MAX_VALUE / 2;
     this.disk = disk;
     this.timing = timing;
     this.outbox = outbox;
@@ -87,31 +87,22 @@ final class DiskMonitor {
     worker.start(this::run);
   }
 
-  /**
-   * Marks the disk as hung if the monitor thread or the disk's writer thread has been stuck for too
-   * long. Both are checked, since they access different files. Call from another thread at every
-   * heartbeat.
-   */
+  /** Notes for how long the disk has not answered. Call from another thread at every heartbeat. */
   void detectHang() {
-    long hang = timing.diskHang().toNanos();
-    long silent =
-        Math.max(worker.isAlive() ? world.nanoTime() - aliveNs : 0, disk.store().busyNs());
+    long stalledNs = disk.store().meter().stalledNs();
     long now = world.nanoTime(); // read last, so that a pause between the reads is detected
-    if (now - watchedNs > timing.heartbeat().toNanos() + hang / 2) {
-      // The whole process was paused, so the threads' silence says nothing about the disk.
-      graceUntilNs = now + hang;
+    if (now - watchedNs > timing.heartbeat().plus(PAUSE).toNanos() && !disk.hang().isHung()) {
+      resumedNs = now; // the silence until now says nothing about the disk
     }
     watchedNs = now;
-    boolean hangs = silent > hang && (now - graceUntilNs >= 0 || !disk.hung().isEmpty());
-    disk.hung(
-        hangs ? "has not responded for " + TimeUnit.NANOSECONDS.toSeconds(silent) + " s" : "");
+    stalledNs = Math.min(stalledNs, now - resumedNs);
+    disk.hang().stalled(stalledNs, stalledNs > timing.diskHang().toNanos());
   }
 
   private void run() throws InterruptedException {
     try {
       scrub.resume();
       while (!worker.isStopped()) {
-        aliveNs = world.nanoTime();
         checkAndScrub();
       }
     } finally {
@@ -139,12 +130,11 @@ final class DiskMonitor {
         && reportedState != DiskState.FAILED
         && !disk.isForeign()
         && world.nanoTime() - untilNs < 0) {
-      aliveNs = world.nanoTime();
       long waitNs =
           Math.max(
               0,
               Math.min(
-                  untilNs - aliveNs,
+                  untilNs - world.nanoTime(),
                   TimeUnit.MILLISECONDS.toNanos(scrub.nextMs() - clockMs.getAsLong())));
       if (!worker.pause(waitNs)) {
         return;
@@ -157,8 +147,13 @@ final class DiskMonitor {
   }
 
   private void checkHealth() {
-    disk.store().check();
-    stamps.flushIfDue();
+    try (var _ = disk.store().meter().begin()) {
+      disk.store().check();
+      stamps.flushIfDue();
+    }
+    if (!disk.isForeign()) {
+      disk.store().probe();
+    }
     for (BadBlock b : disk.store().takeBad()) {
       outbox.bad(b);
       scrub.damaged(b.block());

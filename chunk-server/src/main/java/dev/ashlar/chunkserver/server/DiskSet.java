@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.EnvironmentException;
@@ -18,7 +19,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -69,6 +72,9 @@ final class DiskSet implements AutoCloseable {
 
   /** The disks that are not in service, because they failed to open or are still opening. */
   private final List<Opening> openings = new CopyOnWriteArrayList<>();
+
+  /** The last meter of each disk, whose counts outlast a reopening. Guarded by this. */
+  private final Map<Long, DiskMeter> meters = new HashMap<>();
 
   private volatile long cluster;
 
@@ -347,6 +353,10 @@ final class DiskSet implements AutoCloseable {
       }
     }
     ServedDisk disk = new ServedDisk(opening.dir, store, new WriteAdmissionQueue(waiting));
+    DiskMeter earlier = meters.put(disk.id(), store.meter());
+    if (earlier != null) {
+      store.meter().continueFrom(earlier);
+    }
     disk.join(cluster);
     disks.add(disk);
     openings.remove(opening);
@@ -403,6 +413,13 @@ final class DiskSet implements AutoCloseable {
     return inService(disk).store();
   }
 
+  /** As {@link #inService}, but refuses a disk that hangs. Reads may still try such a disk. */
+  ServedDisk responsive(long disk) throws AshlarException {
+    ServedDisk served = inService(disk);
+    served.hang().requireResponsive();
+    return served;
+  }
+
   /** Check this before the disks in service: a disk joins them before it leaves the openings. */
   private boolean opening(long disk) {
     return !openings.isEmpty() && openings.stream().anyMatch(o -> o.disk == disk && !o.failed());
@@ -429,12 +446,6 @@ final class DiskSet implements AutoCloseable {
           throw new AshlarException(
               ErrorCode.DISK_FAILED,
               "Disk " + DiskName.id(disk) + " belongs to another cluster and is not served");
-        }
-        String hung = d.hung();
-        if (!hung.isEmpty()) {
-          // Heartbeats report it as failed, and a request would only block on it.
-          throw new AshlarException(
-              ErrorCode.DISK_FAILED, "Disk " + DiskName.id(disk) + " " + hung);
         }
         return d;
       }

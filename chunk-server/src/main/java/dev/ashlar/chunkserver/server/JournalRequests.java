@@ -23,7 +23,7 @@ record JournalRequests(TokenVerifier gate, DiskSet disks) {
     BlockToken token = request.token();
     long journal = token.chunk();
     checkToken(token, !(request instanceof ReplicaRequest.AppendJournal));
-    JournalStore store = disks.serving(request.disk()).journals();
+    JournalStore store = disks.responsive(request.disk()).store().journals();
     return switch (request) {
       case ReplicaRequest.AppendJournal m -> {
         checkRecord(

@@ -170,7 +170,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   @Override
   public boolean isHung(long disk) {
-    return disks.all().stream().anyMatch(d -> d.id() == disk && !d.hung().isEmpty());
+    return disks.all().stream().anyMatch(d -> d.id() == disk && d.hang().isHung());
   }
 
   /**

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -10,6 +11,7 @@ import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcRequest;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.slf4j.Logger;
@@ -51,14 +53,31 @@ final class RequestRunner {
     backgroundReads = new BackgroundReads(server, window, world);
   }
 
-  /**
-   * Rejects a disk that is out of service before queueing, because its threads may be stuck
-   * forever.
-   */
+  /** Runs a job that waits for a disk in service, and measures it. */
   void lookUp(RpcRequest request, long disk, Calls.Action<AshlarException> job)
       throws AshlarException {
-    var _ = disks.inService(disk);
-    run(request, disk, job);
+    DiskMeter meter = disks.serving(disk).meter();
+    List<ChunkRequest.ReadBlock> reads =
+        switch (request.message()) {
+          case ChunkRequest.ReadBlock read -> List.of(read);
+          case ChunkRequest.ReadBlocks batch -> batch.reads();
+          default -> List.of();
+        };
+    run(
+        request,
+        disk,
+        () -> {
+          try (var _ = meter.begin()) {
+            long start = meter.now();
+            job.run();
+            if (!reads.isEmpty()) {
+              meter.read(
+                  start,
+                  reads.size(),
+                  reads.stream().mapToLong(ChunkRequest.ReadBlock::length).sum());
+            }
+          }
+        });
   }
 
   void run(RpcRequest request, long disk, Calls.Action<AshlarException> job) {

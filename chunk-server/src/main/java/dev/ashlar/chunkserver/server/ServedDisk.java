@@ -34,7 +34,7 @@ final class ServedDisk {
   private final BlockStore store;
   private final WriteAdmissionQueue writeQueue;
   private volatile long cluster;
-  private volatile String hung = "";
+  private final HangGuard hang;
   private volatile String notice = "";
   private String refusal = "";
 
@@ -52,6 +52,7 @@ final class ServedDisk {
     this.dir = dir;
     this.store = store;
     this.writeQueue = writeQueue;
+    hang = new HangGuard(store.diskId());
   }
 
   long id() {
@@ -121,16 +122,8 @@ final class ServedDisk {
     }
   }
 
-  /**
-   * @param reason a description of the hang; empty if the disk responds
-   */
-  void hung(String reason) {
-    hung = reason;
-  }
-
-  /** Describes the hang for which the disk counts as failed; empty if the disk responds. */
-  String hung() {
-    return hung;
+  HangGuard hang() {
+    return hang;
   }
 
   /**
@@ -201,8 +194,8 @@ final class ServedDisk {
     if (isForeign()) {
       return withState(r, DiskState.FAILED, "belongs to another cluster and is not served");
     }
-    if (!hung.isEmpty() && r.state() != DiskState.FAILED) {
-      return withState(r, DiskState.FAILED, hung);
+    if (hang.isOverdue() && r.state() != DiskState.FAILED) {
+      return withState(r, DiskState.OPENING, hang.describe());
     }
     return withState(r, r.state(), r.error().isEmpty() ? notice : r.error());
   }
@@ -224,6 +217,7 @@ final class ServedDisk {
         history,
         r.fileSystem(),
         scrub.report(),
-        dir.ssd());
+        dir.ssd(),
+        hang.addTo(r.measured()));
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store;
 
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.ChunkReply.BlockData;
@@ -163,11 +164,14 @@ public interface BlockStore extends AutoCloseable {
   /** State, space and number of blocks, for heartbeats. Never fails, never blocks for long. */
   DiskReport report();
 
+  /** Measures the disk. Work outside the store that waits for the disk registers with it too. */
+  DiskMeter meter();
+
   /**
-   * How long the disk's thread has been working on its current batch, in ns; 0 if it is idle. The
-   * value grows without bound on a hung disk. Never blocks.
+   * Writes and reads a few bytes unless the {@link #meter} has seen such requests lately, so that
+   * the condition of an idle disk is known too. Blocks for the read.
    */
-  long busyNs();
+  void probe();
 
   /**
    * Fails the disk if its directory no longer holds the same disk. Call about once a second. Blocks

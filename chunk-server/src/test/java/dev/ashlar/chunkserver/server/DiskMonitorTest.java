@@ -1,7 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,6 +11,7 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
@@ -18,13 +19,13 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
-import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -97,52 +98,81 @@ class DiskMonitorTest {
     }
   }
 
+  /** A store with a request that never ends, on a clock that the test moves. */
+  private final class Stuck implements AutoCloseable {
+    final AtomicLong nowNs = new AtomicLong();
+    final DiskMeter meter = new DiskMeter(nowNs::get);
+    final DiskMeter.Request request = meter.begin();
+    final DiskStore store = open();
+    final ServedDisk disk = served(with(store, Map.of("meter", () -> meter)));
+    final DiskMonitor monitor =
+        monitor(
+            disk, TIMING, with(World.class, RealWorld.INSTANCE, Map.of("nanoTime", nowNs::get)));
+
+    Stuck() throws Exception {}
+
+    void heartbeats(int count, int secondsApart) {
+      for (int i = 0; i < count; i++) {
+        nowNs.addAndGet(TimeUnit.SECONDS.toNanos(secondsApart));
+        monitor.detectHang();
+      }
+    }
+
+    @Override
+    public void close() {
+      store.close();
+    }
+  }
+
   @Test
-  void blockedDiskThreadIsReportedAsHanging() throws Exception {
-    AtomicLong busy = new AtomicLong();
-    DiskDir path = new DiskDir(dir.resolve("d"), 0);
-    DiskSet.Opener opener = (d, _) -> with(store(d), Map.of("busyNs", busy::get));
-    try (DiskSet disks =
-        DiskSet.open("test", List.of(path), _ -> null, opener, RealWorld.INSTANCE)) {
-      ServedDisk disk = disks.all().getFirst();
-      DiskMonitor monitor = monitor(disk);
-      busy.set(TIMING.diskHang().toNanos());
-      monitor.detectHang();
-      assertEquals(DiskState.UP, disk.report().state());
-      assertSame(disk, disks.inService(disk.id()));
-      busy.set(TIMING.diskHang().toNanos() + 1);
-      monitor.detectHang();
-      assertEquals(DiskState.FAILED, disk.report().state());
-      AshlarException e = assertThrows(AshlarException.class, () -> disks.inService(disk.id()));
-      assertEquals(ErrorCode.DISK_FAILED, e.code());
-      busy.set(0);
-      monitor.detectHang();
-      assertEquals(DiskState.UP, disk.report().state());
-      assertSame(disk, disks.inService(disk.id()));
+  void aDiskThatHangsIsAwayButNeverFailed() throws Exception {
+    try (Stuck stuck = new Stuck()) {
+      stuck.heartbeats(120, 1);
+      assertEquals(DiskState.UP, stuck.disk.report().state());
+      assertEquals(120_000, stuck.disk.report().measured().stalledMs());
+
+      stuck.heartbeats(1, 1);
+      assertEquals(DiskState.OPENING, stuck.disk.report().state());
+      assertTrue(stuck.disk.report().measured().overdue());
+      assertThrows(AshlarException.class, stuck.disk.hang()::requireResponsive);
+
+      stuck.request.close();
+      stuck.heartbeats(1, 1);
+      assertEquals(DiskState.UP, stuck.disk.report().state());
+      stuck.disk.hang().requireResponsive();
+    }
+  }
+
+  @Test
+  void theLeadersVerdictReleasesWaitingWriters() throws Exception {
+    try (Stuck stuck = new Stuck()) {
+      CompletableFuture<Long> write = stuck.disk.hang().untilHung(new CompletableFuture<>());
+      stuck.heartbeats(6, 1);
+      assertFalse(write.isDone());
+
+      stuck.disk.hang().judged(true);
+      assertEquals(ErrorCode.DATA_AWAY, ((AshlarException) write.exceptionNow()).code());
+      stuck.heartbeats(1, 1);
+      assertTrue(stuck.disk.hang().isHung());
+
+      stuck.request.close();
+      stuck.heartbeats(1, 1);
+      assertFalse(stuck.disk.hang().isHung(), "The end of a hang needs no leader");
     }
   }
 
   /** After a pause or a VM migration, the hang check may run before the disk's thread resumes. */
   @Test
   void processPauseExtendsTheDiskTimeout() throws Exception {
-    AtomicLong passedNs = new AtomicLong();
-    World world = with(World.class, RealWorld.INSTANCE, Map.of("nanoTime", passedNs::get));
-    long second = TimeUnit.SECONDS.toNanos(1);
-    try (DiskStore store = open()) {
-      ServedDisk disk = served(with(store, Map.of("busyNs", passedNs::get)));
-      DiskMonitor monitor = monitor(disk, TIMING, world);
-      monitor.detectHang();
-      passedNs.addAndGet(180 * second);
-      for (int i = 0; i < 120; i++) {
-        monitor.detectHang();
-        assertEquals(DiskState.UP, disk.report().state());
-        passedNs.addAndGet(second);
-      }
-      monitor.detectHang();
-      assertEquals(DiskState.FAILED, disk.report().state(), "It had its time");
-      passedNs.addAndGet(180 * second);
-      monitor.detectHang();
-      assertEquals(DiskState.FAILED, disk.report().state(), "It has not answered since");
+    try (Stuck stuck = new Stuck()) {
+      stuck.heartbeats(1, 180);
+      assertEquals(0, stuck.disk.report().measured().stalledMs());
+      stuck.heartbeats(120, 1);
+      assertEquals(DiskState.UP, stuck.disk.report().state());
+      stuck.heartbeats(1, 1);
+      assertEquals(DiskState.OPENING, stuck.disk.report().state(), "It had its time");
+      stuck.heartbeats(1, 180);
+      assertEquals(DiskState.OPENING, stuck.disk.report().state(), "It has not answered since");
     }
   }
 
@@ -184,9 +214,5 @@ class DiskMonitorTest {
       assertTrue(checks.tryAcquire(3, 30, TimeUnit.SECONDS), "The scrub stands still");
       assertTrue(monitor.stop());
     }
-  }
-
-  private static BlockStore store(DiskDir d) throws IOException {
-    return DiskStore.open(d.path(), DiskOptions.DEFAULTS);
   }
 }

@@ -83,7 +83,9 @@ public final class ChunkServerCommand extends DescribedCommand {
         CommandOptions.value(
             "disk-check", "TIME", "interval between checks of each disk's directory (default 1s)"),
         CommandOptions.value(
-            "disk-hang", "TIME", "fail a disk that does not respond for this long (default 2m)"),
+            "disk-hang",
+            "TIME",
+            "rebuild the blocks of a disk that hangs for this long (default 2m)"),
         CommandOptions.value(
             "scrub-period",
             "TIME",

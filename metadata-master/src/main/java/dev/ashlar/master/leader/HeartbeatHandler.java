@@ -83,6 +83,7 @@ public final class HeartbeatHandler {
         .withFeatureLevel(topology.level())
         .withStamp(leader.rollback().stamp())
         .withProbes(leader.liveness().probes(h.server(), h.probed()))
+        .withHung(leader.liveness().hungDisks(h))
         .withScrubRequest(leader.scrubs().requestFor(h))
         .withHeld(leader.admission().review(h, topology));
   }

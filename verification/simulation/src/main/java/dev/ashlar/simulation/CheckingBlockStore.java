@@ -4,6 +4,7 @@ import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.JournalStore;
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.state.table.Tables;
@@ -337,8 +338,13 @@ final class CheckingBlockStore implements BlockStore {
   }
 
   @Override
-  public long busyNs() {
-    return store.busyNs();
+  public DiskMeter meter() {
+    return store.meter();
+  }
+
+  @Override
+  public void probe() {
+    store.probe();
   }
 
   @Override

@@ -2,12 +2,14 @@ package dev.ashlar.chunkserver.store.engine;
 
 import dev.ashlar.chunkserver.store.engine.DiskQueue.Operation;
 import dev.ashlar.chunkserver.store.engine.DiskQueue.Outcome;
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The main loop of a disk's writer thread. It takes a batch of queued operations, runs them, syncs
@@ -47,8 +49,9 @@ final class DiskLoop implements Runnable {
   private List<Operation<?>> urgent = List.of();
 
   private int sinceStep;
-  private volatile boolean busy;
-  private volatile long busySinceNs;
+
+  /** The current step of the work; null while the thread waits for operations. */
+  private DiskMeter.@Nullable Request step;
 
   DiskLoop(
       Function<Throwable, AshlarException> fail,
@@ -72,7 +75,7 @@ final class DiskLoop implements Runnable {
     try {
       long wait = 0;
       while (!queue.finished()) {
-        busy = false;
+        end();
         batch = queue.take(wait);
         begin();
         boolean idle = !serveUrgent() && batch.isEmpty();
@@ -80,6 +83,7 @@ final class DiskLoop implements Runnable {
         requireOpen();
         begin();
         boolean more = reclaimSpace(idle);
+        begin();
         checkpointIfDue();
         boolean quiescent =
             idle && !state.checkpointer.waiting() && punchRate.idleNs() >= SPARES_IDLE_NS;
@@ -100,19 +104,22 @@ final class DiskLoop implements Runnable {
       urgent.forEach(o -> o.answer().completeExceptionally(reason));
       batch.forEach(o -> o.answer().completeExceptionally(reason));
     } finally {
-      busy = false;
+      end();
       state.index.rollback();
     }
   }
 
+  /** Starts a step. Only one that does not end counts as a hang, however long a batch takes. */
   private void begin() {
-    busySinceNs = world.nanoTime();
-    busy = true;
+    end();
+    step = state.log.meter().begin();
   }
 
-  /** See {@code BlockStore#busyNs}. Any thread. */
-  long busyNs() {
-    return busy ? Math.max(0, world.nanoTime() - busySinceNs) : 0;
+  private void end() {
+    if (step != null) {
+      step.close();
+      step = null;
+    }
   }
 
   private void requireOpen() throws AshlarException {
@@ -127,6 +134,7 @@ final class DiskLoop implements Runnable {
     for (Operation<?> operation : batch) {
       requireOpen();
       Outcome outcome = operation.run(writer);
+      begin();
       if (outcome.afterSync()) {
         synced.add(outcome);
       } else {

@@ -10,6 +10,7 @@ import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.index.IndexException;
 import dev.ashlar.chunkserver.store.io.DiskIo;
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.chunkserver.store.io.RealDiskIo;
 import dev.ashlar.chunkserver.store.io.SegmentFile;
@@ -159,7 +160,8 @@ public final class DiskStore implements BlockStore {
       DiskHome directory, DiskOptions options, World world, boolean trusted) throws IOException {
     BlockIndex index = new BlockIndex(directory.openIndex());
     DiskIo io = directory.openLog();
-    BlockLog log = new BlockLog(io, directory.disk(), options.segmentBytes());
+    BlockLog log =
+        new BlockLog(io, directory.disk(), options.segmentBytes(), new DiskMeter(world::nanoTime));
     try {
       if (trusted && index.position(index.committed()) < 0) {
         throw new IndexException("it was never completed", null);
@@ -356,12 +358,24 @@ public final class DiskStore implements BlockStore {
         error,
         new DiskHistory(clusterId(), state.highestChunk(), stamp),
         fileSystem,
-        null);
+        null,
+        false,
+        meter().condition(false, io.isHardDisk()));
   }
 
   @Override
-  public long busyNs() {
-    return loop.busyNs();
+  public DiskMeter meter() {
+    return state.log.meter();
+  }
+
+  @Override
+  public void probe() {
+    if (failure == null && meter().needsWrite() && report().freeBytes() > 0) {
+      var _ = change(writer::mark, true); // a failure shows in the report
+    }
+    if (failure == null && meter().needsRead()) {
+      reader.probe();
+    }
   }
 
   @Override
@@ -471,6 +485,7 @@ public final class DiskStore implements BlockStore {
             cause);
     LOG.error("{}", reason.getMessage(), cause);
     failure = reason;
+    meter().failed(null);
     queue.close(reason);
     if (cause instanceof EnvironmentException) {
       return reason;

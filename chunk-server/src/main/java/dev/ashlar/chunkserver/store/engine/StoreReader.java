@@ -54,6 +54,8 @@ final class StoreReader {
   /** Pooled to reuse their direct buffers. */
   private final ArrayBlockingQueue<BlockVerifier> verifiers = new ArrayBlockingQueue<>(2);
 
+  private volatile int probed;
+
   StoreReader(StoreState state) {
     this.state = state;
   }
@@ -310,6 +312,21 @@ final class StoreReader {
     }
     verifiers.offer(verifier);
     return bad;
+  }
+
+  /** Reads a page of a segment from the device. The segments take turns. */
+  void probe() {
+    BlockLog.Segment segment = state.log.segment(state.log.oldestFrom(probed + 1));
+    segment = segment != null ? segment : state.log.segment(state.log.oldestFrom(0));
+    if (segment == null) {
+      return;
+    }
+    probed = segment.id();
+    try (var _ = state.epochs.pinForScrub()) {
+      var _ = state.log.readFromDevice(segment, ByteBuffer.allocate(BlockLog.FILE_HEADER), 0, null);
+    } catch (IOException e) { // the meter has counted a fault of the disk
+      LOG.debug("Disk {}: a probe failed", DiskName.id(state.log.disk()), e);
+    }
   }
 
   private @Nullable BlockRow row(BlockKey key) throws IOException {

@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.store.io;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The directory of segment files. It is an interface so that tests can inject errors, torn writes
@@ -34,6 +35,11 @@ public interface DiskIo extends AutoCloseable {
    */
   default boolean prepareFiles(int bytes) throws IOException {
     return false;
+  }
+
+  /** Whether the device was taken for a hard disk; null while that is unknown. Any thread. */
+  default @Nullable Boolean isHardDisk() {
+    return null;
   }
 
   /** False if only deleting a whole file reliably frees space. */

@@ -3,9 +3,11 @@ package dev.ashlar.chunkserver.store.log;
 import static java.util.Objects.requireNonNull;
 
 import dev.ashlar.chunkserver.store.io.DiskIo;
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.chunkserver.store.io.NoSpaceException;
 import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
@@ -33,6 +35,7 @@ public final class BlockLog {
    */
   public static final int FILE_HEADER = 64;
 
+  private static final int PAGE_BYTES = 4096;
   private static final long FILE_MAGIC = 0x4173686C61725365L;
 
   /**
@@ -42,6 +45,7 @@ public final class BlockLog {
   public record Segment(int id, SegmentFile file, boolean damaged) {}
 
   private final DiskIo io;
+  private final DiskMeter meter;
   private final long disk;
   private final int segmentBytes;
   private final ConcurrentNavigableMap<Integer, Segment> segments = new ConcurrentSkipListMap<>();
@@ -53,6 +57,11 @@ public final class BlockLog {
   private int lowestNext = 1;
 
   public BlockLog(DiskIo io, long disk, int segmentBytes) {
+    this(io, disk, segmentBytes, new DiskMeter(System::nanoTime));
+  }
+
+  public BlockLog(DiskIo io, long disk, int segmentBytes, DiskMeter meter) {
+    this.meter = meter;
     this.io = io;
     this.disk = disk;
     this.segmentBytes = segmentBytes;
@@ -63,6 +72,11 @@ public final class BlockLog {
 
   public long disk() {
     return disk;
+  }
+
+  /** Any thread. */
+  public DiskMeter meter() {
+    return meter;
   }
 
   public int segmentBytes() {
@@ -148,8 +162,10 @@ public final class BlockLog {
       all[parts.length] = padding[pad].clear();
     }
     long position = LogAddress.position(tail);
+    long start = meter.now();
     try {
       segment.file().write(position, all);
+      meter.wrote(start, 0, bytes);
     } catch (NoSpaceException e) {
       segment.file().truncate(position);
       throw full(e);
@@ -160,15 +176,42 @@ public final class BlockLog {
 
   /** Flushes the appended records to the operating system, so that they survive a process crash. */
   public void flush() throws IOException {
+    long start = meter.now();
     requireNonNull(active).file().flush();
+    meter.wrote(start, 0, 0);
   }
 
   /** Makes all appended records durable. */
   public void sync() throws IOException {
     if (dirty) {
+      long start = meter.now();
       requireNonNull(active).file().sync();
+      meter.wrote(start, 1, 0);
       dirty = false;
       synced = tail;
+    }
+  }
+
+  /**
+   * Reads as {@link SegmentFile#read} does, but past the page cache where possible. Any thread.
+   *
+   * @param block the owner of the bytes, if any
+   */
+  public int readFromDevice(
+      Segment segment, ByteBuffer into, long position, @Nullable BlockKey block)
+      throws IOException {
+    try (var _ = meter.begin()) {
+      long start = meter.now();
+      segment.file().evictFromCache(position, Math.max(into.remaining(), PAGE_BYTES));
+      int read = segment.file().read(into, position);
+      meter.read(start, 1, read);
+      return read;
+    } catch (IOException e) {
+      boolean harmless = e instanceof AshlarException || e instanceof ClosedChannelException;
+      if (!harmless && segments.containsKey(segment.id())) {
+        meter.failed(block);
+      }
+      throw e;
     }
   }
 

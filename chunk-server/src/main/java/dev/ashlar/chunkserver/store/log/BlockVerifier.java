@@ -59,13 +59,14 @@ public final class BlockVerifier {
           + ", which holds bytes of it, is missing";
     }
     try {
-      segment.file().evictFromCache(LogAddress.position(e.address()), e.length());
       for (int done = 0; done < e.length(); done += BUFFER) {
         int bytes = Math.min(BUFFER, e.length() - done);
         int read =
-            segment
-                .file()
-                .read(buffer.clear().limit(bytes), LogAddress.position(e.address()) + done);
+            log.readFromDevice(
+                segment,
+                buffer.clear().limit(bytes),
+                LogAddress.position(e.address()) + done,
+                row.key());
         if (read < bytes) {
           return "segment " + SegmentName.of(segment.id()) + " ends before its bytes";
         }

@@ -148,11 +148,11 @@ class FaultTest {
       byte[] a = random(1, 100);
       CompletableFuture<?> first = store.writeAndSeal(write(A, 1, 0, 0, 0, a), direct(a));
       Until.holds(faults::syncHeld);
-      long before = store.busyNs();
-      Until.holds(() -> store.busyNs() > before);
+      long before = store.meter().stalledNs();
+      Until.holds(() -> store.meter().stalledNs() > before);
       faults.letSyncGo();
       get(first);
-      Until.holds(() -> store.busyNs() == 0);
+      Until.holds(() -> store.meter().stalledNs() == 0);
     }
   }
 

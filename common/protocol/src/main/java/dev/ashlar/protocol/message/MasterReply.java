@@ -105,9 +105,14 @@ public sealed interface MasterReply extends Message {
    * @param lost epochs of the caller that are closed
    * @param lapsed its client leases that must be resumed; see {@link
    *     PosixCommand.ResumeClientLease}
+   * @param ailing the disks to read last
    */
   @Tag(313)
-  record Alive(long[] lost, long[] lapsed) implements MasterReply {
+  record Alive(long[] lost, long[] lapsed, long[] ailing) implements MasterReply {
+    public Alive(long[] lost, long[] lapsed) {
+      this(lost, lapsed, new long[0]);
+    }
+
     public Alive(long[] lost) {
       this(lost, new long[0]);
     }
@@ -266,6 +271,7 @@ public sealed interface MasterReply extends Message {
    * @param scrubRequest grows each time an operator starts a scrub
    * @param probes other chunk servers whose advertised address is to be tested
    * @param featureLevel that of the cluster; 0 from masters before release 0.5.0
+   * @param hung the server's disks that hang, whose writers are to be sent elsewhere
    */
   @Tag(350)
   record Orders(
@@ -279,8 +285,37 @@ public sealed interface MasterReply extends Message {
       List<DiskHold> held,
       long scrubRequest,
       List<Probe> probes,
-      int featureLevel)
+      int featureLevel,
+      long[] hung)
       implements MasterReply {
+    /** The form that a master of feature level 5 sends. */
+    public Orders(
+        long cluster,
+        List<TokenKey> keys,
+        List<Task> tasks,
+        long[] wanted,
+        List<String> masters,
+        long clockMs,
+        byte[] stamp,
+        List<DiskHold> held,
+        long scrubRequest,
+        List<Probe> probes,
+        int featureLevel) {
+      this(
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          stamp,
+          held,
+          scrubRequest,
+          probes,
+          featureLevel,
+          new long[0]);
+    }
+
     /** The form that a master of feature level 4 sends. */
     public Orders(
         long cluster,
@@ -307,9 +342,36 @@ public sealed interface MasterReply extends Message {
       this(cluster, keys, tasks, wanted, masters, clockMs, new byte[0], List.of(), 0, List.of());
     }
 
+    public Orders withHung(long[] disks) {
+      return new Orders(
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          stamp,
+          held,
+          scrubRequest,
+          probes,
+          featureLevel,
+          disks);
+    }
+
     public Orders withFeatureLevel(int level) {
       return new Orders(
-          cluster, keys, tasks, wanted, masters, clockMs, stamp, held, scrubRequest, probes, level);
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          stamp,
+          held,
+          scrubRequest,
+          probes,
+          level,
+          hung);
     }
 
     public Orders withStamp(byte[] next) {
@@ -324,7 +386,8 @@ public sealed interface MasterReply extends Message {
           held,
           scrubRequest,
           probes,
-          featureLevel);
+          featureLevel,
+          hung);
     }
 
     public Orders withProbes(List<Probe> peers) {
@@ -339,7 +402,8 @@ public sealed interface MasterReply extends Message {
           held,
           scrubRequest,
           peers,
-          featureLevel);
+          featureLevel,
+          hung);
     }
 
     public Orders withHeld(List<DiskHold> holds) {
@@ -354,7 +418,8 @@ public sealed interface MasterReply extends Message {
           holds,
           scrubRequest,
           probes,
-          featureLevel);
+          featureLevel,
+          hung);
     }
 
     public Orders withScrubRequest(long request) {
@@ -369,7 +434,8 @@ public sealed interface MasterReply extends Message {
           held,
           request,
           probes,
-          featureLevel);
+          featureLevel,
+          hung);
     }
   }
 

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.internal.DiskCondition;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -380,7 +381,7 @@ public sealed interface MasterRequest extends Message {
     FAILED,
     /** Out of space, but in service for reads and deletions. */
     FULL,
-    /** Recovering after a start, which may take hours. Its blocks are unavailable, but not lost. */
+    /** Recovering, which may take hours, or hanging. Its blocks are unavailable, but not lost. */
     OPENING
   }
 
@@ -394,6 +395,7 @@ public sealed interface MasterRequest extends Message {
    * @param fileSystem null if unknown
    * @param scrub null if unknown
    * @param ssd whether it is labelled as an SSD
+   * @param condition null unless the disk is open, and from servers before 0.6.0
    */
   record DiskReport(
       long disk,
@@ -407,7 +409,43 @@ public sealed interface MasterRequest extends Message {
       @Nullable DiskHistory history,
       @Nullable FileSystemReport fileSystem,
       @Nullable ScrubReport scrub,
-      boolean ssd) {
+      boolean ssd,
+      @Nullable DiskCondition condition) {
+    /** The form that a server of feature level 5 sends. */
+    public DiskReport(
+        long disk,
+        String path,
+        DiskState state,
+        long capacityBytes,
+        long usedBytes,
+        long freeBytes,
+        long blocks,
+        String error,
+        @Nullable DiskHistory history,
+        @Nullable FileSystemReport fileSystem,
+        @Nullable ScrubReport scrub,
+        boolean ssd) {
+      this(
+          disk,
+          path,
+          state,
+          capacityBytes,
+          usedBytes,
+          freeBytes,
+          blocks,
+          error,
+          history,
+          fileSystem,
+          scrub,
+          ssd,
+          null);
+    }
+
+    /** The condition, or {@link DiskCondition#UNKNOWN}. */
+    public DiskCondition measured() {
+      return condition == null ? DiskCondition.UNKNOWN : condition;
+    }
+
     /** Without a label. */
     public DiskReport(
         long disk,

@@ -2,6 +2,7 @@ package dev.ashlar.master.leader.liveness;
 
 import dev.ashlar.master.health.Reachability;
 import dev.ashlar.master.leader.liveness.DiskTracker.Disk;
+import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
@@ -21,6 +22,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +44,7 @@ public final class LivenessTracker implements ClusterView {
   private final ServerTracker servers;
   private final DiskTracker disks;
   private final Reachability reachability = new Reachability(this::isLive);
+  private final DiskConditions conditions;
   private Topology topology;
 
   /**
@@ -70,6 +73,7 @@ public final class LivenessTracker implements ClusterView {
     this.clock = clock;
     servers = new ServerTracker(suspectNs, clock.getAsLong());
     disks = new DiskTracker(timing, servers);
+    conditions = new DiskConditions(clock.getAsLong());
   }
 
   /** Extends all deadlines after this process was paused and could not receive heartbeats. */
@@ -112,6 +116,15 @@ public final class LivenessTracker implements ClusterView {
           new LogCommand.RegisterServer(h.server(), h.address(), h.domain(), h.startedMs()));
     }
     commands.addAll(disks.update(h, arrival, topology, now));
+    if (conditions.isDue(now)) {
+      conditions.assess(
+          topology.disks().keySet().stream()
+              .map(this::openReport)
+              .filter(Objects::nonNull)
+              .toList(),
+          topology,
+          now);
+    }
     return new HeartbeatResult(commands, arrival.restarted());
   }
 
@@ -119,6 +132,47 @@ public final class LivenessTracker implements ClusterView {
   public synchronized List<Probe> probes(String server, List<Probe.Result> results) {
     results.forEach(result -> reachability.probed(server, result));
     return reachability.due(server, clock.getAsLong());
+  }
+
+  /** The report of a disk that is open on a live server, also if it hangs. */
+  private @Nullable DiskReport openReport(long disk) {
+    Disk known = disks.get(disk);
+    return known == null
+            || known.hasFailed()
+            || known.report.condition() == null
+            || !isLive(known.server)
+            || topology.lifecycle().excluded(disk)
+        ? null
+        : known.report;
+  }
+
+  public synchronized Ailment ailment(long disk) {
+    DiskReport report = openReport(disk);
+    return report == null ? Ailment.NONE : conditions.ailment(report);
+  }
+
+  /** The disks in a heartbeat that hang. */
+  public long[] hungDisks(Heartbeat h) {
+    return h.disks().stream()
+        .mapToLong(DiskReport::disk)
+        .filter(disk -> ailment(disk) == Ailment.HUNG)
+        .toArray();
+  }
+
+  /** Whether the disk is to be read only if the others do not suffice. */
+  public boolean isReadLast(long disk) {
+    Ailment ailment = ailment(disk);
+    return ailment != Ailment.NONE && ailment != Ailment.READ_ONLY;
+  }
+
+  /** Whether the disk has been slow, erring or read-only for as long as a server may be away. */
+  public synchronized boolean staysAiling(long disk) {
+    return ailment(disk) != Ailment.NONE && conditions.ailingNs(disk) >= downNs;
+  }
+
+  /** See {@link DiskConditions#peerMicros}. */
+  public synchronized long peerMicros(long disk) {
+    return conditions.peerMicros(disk);
   }
 
   private boolean isLive(String server) {
@@ -169,6 +223,9 @@ public final class LivenessTracker implements ClusterView {
       if (row != null && row.state() == DiskState.FAILED) {
         return Health.LOST;
       }
+      if (known != null && known.report.measured().overdue()) {
+        return Health.DOWN;
+      }
       long absentNs = known == null ? servers.silentNs(server, now) : now - known.openingNs;
       return absentNs >= downNs ? Health.DOWN : Health.SUSPECT;
     }
@@ -180,7 +237,9 @@ public final class LivenessTracker implements ClusterView {
     if (Math.max(silentNs, now - unreachableSince.orElse(now)) >= downNs) {
       return Health.DOWN;
     }
-    if (silentNs >= absentAfterNs(server) || unreachableSince.isPresent()) {
+    if (silentNs >= absentAfterNs(server)
+        || unreachableSince.isPresent()
+        || conditions.ailment(known.report) == Ailment.HUNG) {
       return Health.SUSPECT;
     }
     return known.report.state() == DiskState.FULL ? Health.FULL : Health.UP;

@@ -1,0 +1,187 @@
+package dev.ashlar.chunkserver.store.io;
+
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.internal.DiskCondition;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Measures the {@link DiskCondition} of one disk. Thread-safe; never blocks.
+ *
+ * <p>A busy disk must not look slow. So the requests that are at the disk together share the time
+ * that passes, and a large request counts as several: a hard disk transfers about one MiB in the
+ * time of a seek.
+ */
+public final class DiskMeter {
+  private static final double UNIT_BYTES = 1 << 20;
+
+  /** A latency covers one or two such periods. */
+  private static final long PERIOD_NS = 5_000_000_000L;
+
+  private static final long RECENT_ERROR_NS = 300_000_000_000L;
+  private static final int MAX_RECENT_ERRORS = 1_000;
+
+  private final LongSupplier clockNs;
+  private final SequencedSet<Request> running = new LinkedHashSet<>();
+  private final Latency reads;
+  private final Latency writes;
+  private final Deque<Long> recentErrorsNs = new ArrayDeque<>();
+
+  /** A clock that runs slower by the number of running requests. */
+  private long sharedNs;
+
+  private long sharedUntilNs;
+  private long errors;
+  private @Nullable BlockKey lastUnreadable;
+
+  /** A thread's work that may wait for the disk. */
+  public final class Request implements AutoCloseable {
+    private final long startNs = clockNs.getAsLong();
+
+    private Request() {}
+
+    @Override
+    public void close() {
+      end(this);
+    }
+  }
+
+  /** The mean service time of one kind of request. */
+  private static final class Latency {
+    private long periodNs;
+    private long sampledNs;
+    private double ns;
+    private double units;
+    private double earlierNs;
+    private double earlierUnits;
+
+    Latency(long nowNs) {
+      periodNs = nowNs;
+      sampledNs = nowNs - 2 * PERIOD_NS;
+    }
+
+    void add(long costNs, double work, long nowNs) {
+      if (nowNs - periodNs >= PERIOD_NS) {
+        boolean adjacent = nowNs - periodNs < 2 * PERIOD_NS;
+        earlierNs = adjacent ? ns : 0;
+        earlierUnits = adjacent ? units : 0;
+        ns = 0;
+        units = 0;
+        periodNs = nowNs;
+      }
+      ns += costNs;
+      units += work;
+      sampledNs = nowNs;
+    }
+
+    long micros() {
+      return (long) Math.ceil((ns + earlierNs) / Math.max(1, units + earlierUnits) / 1000);
+    }
+
+    boolean isStale(long nowNs) {
+      return nowNs - sampledNs >= 2 * PERIOD_NS;
+    }
+  }
+
+  public DiskMeter(LongSupplier clockNs) {
+    this.clockNs = clockNs;
+    sharedUntilNs = clockNs.getAsLong();
+    reads = new Latency(sharedUntilNs);
+    writes = new Latency(sharedUntilNs);
+  }
+
+  public synchronized Request begin() {
+    var _ = now();
+    Request request = new Request();
+    running.add(request);
+    return request;
+  }
+
+  private synchronized void end(Request request) {
+    var _ = now();
+    running.remove(request);
+  }
+
+  /** The start of an I/O within a {@link Request}, for {@link #read} and {@link #wrote}. */
+  public synchronized long now() {
+    long nowNs = clockNs.getAsLong();
+    sharedNs += (nowNs - sharedUntilNs) / Math.max(1, running.size());
+    sharedUntilNs = nowNs;
+    return sharedNs;
+  }
+
+  public synchronized void read(long start, int count, long bytes) {
+    reads.add(now() - start, count + bytes / UNIT_BYTES, sharedUntilNs);
+  }
+
+  public synchronized void wrote(long start, int syncs, long bytes) {
+    writes.add(now() - start, syncs + bytes / UNIT_BYTES, sharedUntilNs);
+  }
+
+  /**
+   * Counts an I/O error.
+   *
+   * @param block the block that could not be read, if any
+   */
+  public synchronized void failed(@Nullable BlockKey block) {
+    errors++;
+    if (block == null || !block.equals(lastUnreadable)) {
+      recentErrorsNs.add(clockNs.getAsLong());
+      if (recentErrorsNs.size() > MAX_RECENT_ERRORS) {
+        recentErrorsNs.remove();
+      }
+    }
+    lastUnreadable = block;
+  }
+
+  /** Takes over the errors from the time before the disk was opened again. */
+  public void continueFrom(DiskMeter earlier) {
+    long count;
+    Deque<Long> recent;
+    synchronized (earlier) {
+      count = earlier.errors;
+      recent = new ArrayDeque<>(earlier.recentErrorsNs);
+    }
+    synchronized (this) {
+      errors += count;
+      recent.reversed().forEach(recentErrorsNs::addFirst);
+    }
+  }
+
+  /** Whether no read has been measured for a while. */
+  public synchronized boolean needsRead() {
+    return reads.isStale(clockNs.getAsLong());
+  }
+
+  public synchronized boolean needsWrite() {
+    return writes.isStale(clockNs.getAsLong());
+  }
+
+  /** How long the oldest request has been running. It grows without bound on a hung disk. */
+  public synchronized long stalledNs() {
+    return running.isEmpty() ? 0 : clockNs.getAsLong() - running.getFirst().startNs;
+  }
+
+  /** The server adds the stall, because only it can tell a pause of the process from one. */
+  public synchronized DiskCondition condition(boolean readOnly, @Nullable Boolean hardDisk) {
+    long nowNs = clockNs.getAsLong();
+    while (!recentErrorsNs.isEmpty() && nowNs - recentErrorsNs.getFirst() > RECENT_ERROR_NS) {
+      recentErrorsNs.remove();
+    }
+    return new DiskCondition(
+        0,
+        false,
+        readOnly,
+        reads.micros(),
+        readOnly ? 0 : writes.micros(),
+        errors,
+        recentErrorsNs.size(),
+        hardDisk == null
+            ? DiskCondition.Medium.UNKNOWN
+            : hardDisk ? DiskCondition.Medium.HARD_DISK : DiskCondition.Medium.FAST);
+  }
+}

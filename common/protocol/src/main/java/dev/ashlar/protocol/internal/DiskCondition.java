@@ -1,0 +1,41 @@
+package dev.ashlar.protocol.internal;
+
+/**
+ * How a disk behaves, as its server measures it. The leader compares the disks and judges them.
+ *
+ * <p>A latency is the disk's recent service time for one small request or one MiB. It leaves out
+ * the wait for other requests, so it does not grow with the load. It is 0 while unknown.
+ *
+ * @param stalledMs how long the oldest request has been at the disk, 0 if it is idle
+ * @param overdue whether that is longer than {@code --disk-hang}
+ * @param readOnly whether it serves reads but cannot be written
+ * @param writeMicros includes the sync
+ * @param errors the I/O errors since the server started
+ * @param recentErrors those of the last minutes; repeated reads of one block count once
+ */
+public record DiskCondition(
+    long stalledMs,
+    boolean overdue,
+    boolean readOnly,
+    long readMicros,
+    long writeMicros,
+    long errors,
+    int recentErrors,
+    Medium medium) {
+  /** For a disk that is not open, or whose server is older than 0.6.0. */
+  public static final DiskCondition UNKNOWN =
+      new DiskCondition(0, false, false, 0, 0, 0, 0, Medium.UNKNOWN);
+
+  /** What the disk was taken for. The order is the wire format: append only. */
+  public enum Medium {
+    UNKNOWN,
+    HARD_DISK,
+    /** An SSD, or a disk behind a write cache. */
+    FAST
+  }
+
+  public DiskCondition withStall(long ms, boolean isOverdue) {
+    return new DiskCondition(
+        ms, isOverdue, readOnly, readMicros, writeMicros, errors, recentErrors, medium);
+  }
+}

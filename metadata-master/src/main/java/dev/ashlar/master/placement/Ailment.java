@@ -1,0 +1,13 @@
+package dev.ashlar.master.placement;
+
+/** The leader's verdict on a disk that has not failed. The most serious one applies. */
+public enum Ailment {
+  NONE,
+  /** It is much slower than its peers. */
+  SLOW,
+  /** It keeps returning I/O errors. */
+  ERRORS,
+  READ_ONLY,
+  /** A request has been at the disk for many seconds. It counts as away until that ends. */
+  HUNG
+}
