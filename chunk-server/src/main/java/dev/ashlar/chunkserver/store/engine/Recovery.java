@@ -1,9 +1,12 @@
 package dev.ashlar.chunkserver.store.engine;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.index.IndexException;
 import dev.ashlar.chunkserver.store.index.IndexSummary;
 import dev.ashlar.chunkserver.store.io.DiskIo;
+import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockLog.Segment;
 import dev.ashlar.chunkserver.store.log.BlockRow;
@@ -37,9 +40,10 @@ import org.slf4j.LoggerFactory;
  *   <li>The seals, tombstones and fences after the index's checkpoint are replayed; with a new
  *       index, those of the whole log.
  *   <li>The log may be unsynced beyond the highest {@code synced} address found in any record,
- *       segment header or the index. Only there is an invalid end of the log treated as a torn tail
- *       and truncated. A seal in that part counts only if its block's bytes are intact; otherwise
- *       it cannot have been acknowledged.
+ *       segment header or the index. Only there does the log have a torn tail, which is truncated.
+ *       It starts at the first sector that was not written, or after the last valid record. A seal
+ *       in the unsynced part counts only if its block's bytes are intact; otherwise it cannot have
+ *       been acknowledged.
  *   <li>Invalid bytes anywhere else are damage: nothing is truncated, readable records are kept,
  *       and the affected blocks are reported.
  * </ol>
@@ -54,6 +58,9 @@ final class Recovery {
   private static final int COMMIT_EVERY = 20_000;
 
   private static final int PAGE = 4096;
+
+  /** The smallest unit that a power cut keeps or loses. */
+  private static final int SECTOR = 512;
 
   private final StoreState state;
   private final BlockLog log;
@@ -70,6 +77,15 @@ final class Recovery {
 
   /** Segments with pages that could not be read. */
   private final Set<Integer> unreadable = new HashSet<>();
+
+  /** Segments at the end of the log whose header never reached the disk. */
+  private final List<Segment> neverSynced = new ArrayList<>();
+
+  /** The end of the last segment that is to be truncated. */
+  private @Nullable Extent tornTail;
+
+  /** Whether the torn tail or a segment that was never synced has records, or parts of them. */
+  private boolean dropsRecords;
 
   /** Whether the index may name bytes that are lost. Seals after the synced part are verified. */
   private boolean suspect;
@@ -113,9 +129,10 @@ final class Recovery {
       index.damagedUpTo(state.damagedUpTo); // the next replay starts after the damage
     }
     boolean rebuilt = position == 0 && !files.isEmpty(); // the old index may have known of a tail
-    if (rebuilt || !rejected.isEmpty() || !damage.isEmpty()) {
+    if (rebuilt || dropsRecords || !rejected.isEmpty() || !damage.isEmpty()) {
       rememberDroppedTail();
     }
+    dropUnsynced();
     finishRecovery(appender);
     index.commit();
     load();
@@ -157,51 +174,102 @@ final class Recovery {
   }
 
   /**
-   * Determines how far the log was synced, from the newest segment with a valid header or record.
-   * Later segments were never synced and are deleted.
+   * Determines how far the log was synced, from the newest segment whose header was written, and
+   * finds its torn tail.
    */
   private void findSynced(NavigableMap<Integer, Segment> files, long position) throws IOException {
     while (!files.isEmpty()) {
       Segment last = files.lastEntry().getValue();
       reread(last);
-      boolean known = LogAddress.segment(log.synced()) >= last.id();
       long syncedAtCreation = log.syncedAtCreation(last);
-      if (syncedAtCreation >= 0) {
-        log.advanceSynced(syncedAtCreation);
-        known = true;
-      }
+      log.advanceSynced(syncedAtCreation);
+      boolean hasRecords = false;
       // Includes the page in which the checkpoint ends: appending needs it to be readable.
       long from =
           last.id() == LogAddress.segment(position)
               ? (LogAddress.position(position) - 1) / PAGE * PAGE
               : 0;
-      SegmentScanner scan = scan(last, Math.max(from, BlockLog.FILE_HEADER));
+      SegmentScanner scan = scan(last, Math.max(from, BlockLog.FILE_HEADER), last.file().size());
       for (LogRecord r = scan.next(); r != null; r = scan.next()) {
         log.advanceSynced(r.synced());
-        known = true;
+        hasRecords = true;
       }
       unreadablePagesAllowed -= scan.unreadable();
       if (scan.unreadable() > 0) {
         unreadable.add(last.id());
       }
-      if (!known && !log.blank(last)) {
-        // The header is damaged, but all earlier segments were synced before this one was created.
-        log.advanceSynced(LogAddress.of(last.id(), 0));
-        known = true;
-      }
-      if (known) {
+      if (LogAddress.segment(log.synced()) >= last.id()
+          || !log.blank(last)
+          || hasRecords && scan.unreadable() > 0) {
+        if (syncedAtCreation < 0 && !hasRecords) {
+          // The header is damaged, but all earlier segments were synced before this one was
+          // created.
+          log.advanceSynced(LogAddress.of(last.id(), 0));
+        }
+        if (scan.unreadable() == 0) { // an unreadable page may hide acknowledged records
+          findTornTail(last, scan.damage(), position);
+        }
         break;
       }
-      LOG.info(
-          "Disk {}: dropping {}, which was created but never synced",
-          DiskName.id(log.disk()),
-          SegmentName.of(last.id()));
-      log.drop(last);
+      dropsRecords |= hasRecords;
+      neverSynced.add(last);
       log.skipIdsBelow(last.id() + 1);
       files.remove(last.id());
     }
     for (Segment segment : files.tailMap(LogAddress.segment(log.synced())).values()) {
       reread(segment);
+    }
+  }
+
+  /**
+   * A power cut may lose a sector and keep later ones. None of their records was acknowledged,
+   * because a sync covers all earlier writes. Other gaps between records are damage.
+   */
+  private void findTornTail(Segment last, List<Extent> gaps, long position) throws IOException {
+    long end = LogAddress.of(last.id(), last.file().size());
+    for (Extent gap : gaps) {
+      long start = Math.max(gap.address(), position); // the scan may have begun within a record
+      if (start >= log.synced() && start < gap.end()) {
+        Extent tail = new Extent(start, (int) (end - start));
+        if (gap.end() == end || hasLostSector(last, start, gap.end())) {
+          tornTail = tail;
+          dropsRecords |= gap.end() < end || !startsWithZeros(last, tail);
+          return;
+        }
+      }
+    }
+  }
+
+  /** Whether the header at the start of a gap ends in a sector that still has its zeros. */
+  private static boolean hasLostSector(Segment segment, long start, long end) throws IOException {
+    for (long at = start, next; at < Math.min(end, start + LogRecord.MAX_HEADER); at = next) {
+      next = Math.min(end, (at / SECTOR + 1) * SECTOR);
+      if (startsWithZeros(segment, new Extent(at, (int) (next - at)))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Removes the torn tail and the segments that were never synced. */
+  private void dropUnsynced() throws IOException {
+    Extent tail = tornTail;
+    if (tail != null) {
+      LOG.info(
+          "Disk {}: truncating {} bytes at {} that were never synced",
+          DiskName.id(log.disk()),
+          tail.length(),
+          LogAddress.text(tail.address()));
+      SegmentFile file = requireNonNull(log.segment(LogAddress.segment(tail.address()))).file();
+      file.truncate(LogAddress.position(tail.address()));
+      file.sync(); // or another power cut could mix the old records with new ones
+    }
+    for (Segment segment : neverSynced) {
+      LOG.info(
+          "Disk {}: dropping {}, which was created but never synced",
+          DiskName.id(log.disk()),
+          SegmentName.of(segment.id()));
+      log.drop(segment);
     }
   }
 
@@ -213,22 +281,19 @@ final class Recovery {
     segment.file().evictFromCache(0, segment.file().size());
   }
 
-  private SegmentScanner scan(Segment segment, long from) throws IOException {
+  private SegmentScanner scan(Segment segment, long from, long end) {
     return new SegmentScanner(
-        segment.file(),
-        log.disk(),
-        segment.id(),
-        from,
-        segment.file().size(),
-        unreadablePagesAllowed);
+        segment.file(), log.disk(), segment.id(), from, end, unreadablePagesAllowed);
   }
 
   /** Reports damage if the log is shorter than its synced address. */
   private void checkEnd(NavigableMap<Integer, Segment> files) throws IOException {
     long synced = log.synced();
-    Segment at = files.get(LogAddress.segment(synced));
-    if (synced > 0
-        && (at == null || LogRecord.align(at.file().size()) < LogAddress.position(synced))) {
+    int id = LogAddress.segment(synced);
+    Segment at = files.get(id);
+    if (at == null
+        ? synced > 0 && files.higherKey(id) == null // otherwise it may have been compacted
+        : LogRecord.align(at.file().size()) < LogAddress.position(synced)) {
       damaged(new Extent(synced, 0), "the log was synced up to here, but is now shorter");
     }
   }
@@ -250,7 +315,7 @@ final class Recovery {
   }
 
   /**
-   * Applies a segment's records to the index, truncates a torn tail, and marks the segment if it is
+   * Applies a segment's records before the torn tail to the index, and marks the segment if it is
    * damaged.
    */
   private void replay(Segment segment, long from, boolean last) throws IOException {
@@ -261,12 +326,12 @@ final class Recovery {
           "the header of the segment is damaged");
       whole = false;
     }
-    long size = segment.file().size();
-    long end = size;
+    Extent tail = last ? tornTail : null;
+    long end = tail == null ? segment.file().size() : LogAddress.position(tail.address());
     if (unreadable.contains(segment.id())) {
       whole = false; // appending might have to read the unreadable last page
     }
-    SegmentScanner scan = scan(segment, from);
+    SegmentScanner scan = scan(segment, from, end);
     for (LogRecord r = scan.next(); r != null; r = scan.next()) {
       apply(r);
       if (++uncommitted >= COMMIT_EVERY) {
@@ -278,35 +343,12 @@ final class Recovery {
     }
     unreadablePagesAllowed -= scan.unreadable();
     for (Extent bad : scan.damage()) {
-      // An unreadable page may hide acknowledged records, so nothing is truncated then.
-      if (last
-          && scan.unreadable() == 0
-          && LogAddress.position(bad.end()) == size
-          && bad.address() >= log.synced()) {
-        LOG.info(
-            "Disk {}: truncating {} bytes at {} that were never synced",
-            DiskName.id(log.disk()),
-            bad.length(),
-            LogAddress.text(bad.address()));
-        end = LogAddress.position(bad.address());
-        if (!startsWithZeros(segment, bad)) {
-          rememberDroppedTail();
-        }
-      } else {
-        damaged(bad, "no valid records");
-        whole = false;
-      }
+      damaged(bad, "no valid records");
+      whole = false;
     }
     if (!whole) {
-      if (end < size && !suspect) {
-        segment.file().truncate(end); // or the zeros of a spare would stay for good
-        segment.file().sync(); // the log syncs only its active segment
-      }
       log.adopt(new Segment(segment.id(), segment.file(), true));
     } else if (last && log.synced() <= LogRecord.align(LogAddress.of(segment.id(), end))) {
-      if (end < size) {
-        segment.file().truncate(end);
-      }
       log.resume(segment, end);
     }
   }
@@ -320,7 +362,7 @@ final class Recovery {
     state.checkpointer.checkpoint();
   }
 
-  /** Tells the unused part of a segment from a torn record. */
+  /** Tells an unwritten part of a segment from a torn or damaged record. */
   private static boolean startsWithZeros(Segment segment, Extent range) throws IOException {
     ByteBuffer start = ByteBuffer.allocateDirect(Math.min(range.length(), 2 * PAGE));
     var _ = segment.file().read(start, LogAddress.position(range.address()));

@@ -7,10 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.store.engine.CrashModel.Allowed;
-import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockRow;
-import dev.ashlar.chunkserver.store.log.LogAddress;
-import dev.ashlar.chunkserver.store.log.SegmentScanner;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
@@ -112,26 +109,8 @@ final class CrashCheck {
     assertEquals(DiskState.UP, store.report().state(), () -> store.report().error());
     assertEquals(life.home.io().allocated(), store.report().usedBytes(), "Bytes in use");
     assertEquals(found.size(), store.report().blocks());
-    if (kind.spares()) {
-      assertNoZerosAreLeft(store.state().log);
-    }
+    StoreChecks.noDamage(store.state());
     return found;
-  }
-
-  /** Only the segment that is being written may end in the zeros of a spare. */
-  private static void assertNoZerosAreLeft(BlockLog log) throws IOException {
-    for (BlockLog.Segment segment : log.segments()) {
-      long size = segment.file().size();
-      if (!log.isActive(segment.id())) {
-        SegmentScanner scan =
-            new SegmentScanner(
-                segment.file(), log.disk(), segment.id(), BlockLog.FILE_HEADER, size, 0);
-        while (scan.next() != null) {}
-        assertTrue(
-            scan.damage().stream().noneMatch(bad -> LogAddress.position(bad.end()) == size),
-            () -> "Segment " + segment.id() + " ends without a record: " + scan.damage());
-      }
-    }
   }
 
   private void work(CrashLife life, CrashDisk.Image start, Map<BlockKey, Integer> found)

@@ -105,6 +105,7 @@ class CrashTest {
       life = restart(life.disk, life.index, power, random);
       StoreChecks.blocks(life.state, load);
       StoreChecks.counters(life.state);
+      StoreChecks.noDamage(life.state);
       load.restarted(life.state);
       // A second run, which ends with the other kind of crash.
       life.disk.stopAt = life.disk.changes + 1 + random.nextInt(60);
@@ -112,6 +113,7 @@ class CrashTest {
       life = restart(life.disk, life.index, !power, random);
       StoreChecks.blocks(life.state, load);
       StoreChecks.counters(life.state);
+      StoreChecks.noDamage(life.state);
       load.restarted(life.state);
       run(load, life, 20);
       StoreChecks.blocks(life.state, load);

@@ -100,6 +100,7 @@ final class SimDisk implements DiskIo {
         throw new IOException("simulated: medium error");
       }
       int n = (int) Math.max(0, Math.min(into.remaining(), current.length - position));
+      readBytes += n;
       into.put(current, (int) Math.min(position, current.length), n);
       return n;
     }
@@ -208,6 +209,7 @@ final class SimDisk implements DiskIo {
   String badFile = "";
 
   long badPage;
+  long readBytes;
   int changes;
   int stopAt = Integer.MAX_VALUE;
 

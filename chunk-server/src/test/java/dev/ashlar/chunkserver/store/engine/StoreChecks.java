@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.store.engine;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -12,6 +13,7 @@ import dev.ashlar.chunkserver.store.log.BlockVerifier;
 import dev.ashlar.chunkserver.store.log.Extent;
 import dev.ashlar.chunkserver.store.log.ExtentLists;
 import dev.ashlar.chunkserver.store.log.LogAddress;
+import dev.ashlar.chunkserver.store.log.SegmentScanner;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.Checksums;
 import java.io.IOException;
@@ -70,6 +72,24 @@ final class StoreChecks {
           () -> key + " was promised and is lost");
     }
     assertEquals(List.of(), state.takeBad());
+  }
+
+  /** Asserts that every segment holds nothing but valid records, so that it can be compacted. */
+  static void noDamage(StoreState state) throws IOException {
+    BlockLog log = state.log;
+    assertEquals(0, state.damagedUpTo);
+    for (BlockLog.Segment segment : log.segments()) {
+      long end = segment.file().size();
+      if (log.isActive(segment.id())) {
+        end = Math.min(end, LogAddress.position(log.synced()));
+      }
+      SegmentScanner scan =
+          new SegmentScanner(
+              segment.file(), log.disk(), segment.id(), BlockLog.FILE_HEADER, end, 0);
+      while (scan.next() != null) {}
+      assertEquals(List.of(), scan.damage(), () -> "gaps in segment " + segment.id());
+      assertFalse(segment.damaged(), () -> "segment " + segment.id() + " counts as damaged");
+    }
   }
 
   /** Counters agree with the rows and the staged blocks. */

@@ -99,7 +99,7 @@ final class SpareSegmentsTest {
   }
 
   @Test
-  void zerosAreRemovedAfterACrashThatLeftAGap() throws IOException {
+  void logEndsAtAGapThatACrashLeftInASpare() throws IOException {
     DiskOptions options = DiskOptions.DEFAULTS.withSegment(SEGMENT);
     Path segment = dir.resolve("log").resolve(SegmentName.of(1));
     byte[] block = Bytes.random(1, (1 << 20) + 100_000);
@@ -120,7 +120,7 @@ final class SpareSegmentsTest {
     Files.move(dir.resolve("other/disk.identity"), dir.resolve("disk.identity"));
 
     DiskStore.open(dir, options).close();
-    assertEquals(end, Files.size(segment));
+    assertTrue(Files.size(segment) <= 500, Files.size(segment) + " bytes are left");
   }
 
   /** Recovery takes zeros at the end of an earlier segment for damage. */
