@@ -204,3 +204,36 @@ tests:
           - exp_labels: {severity: warning, source: /a}
             exp_annotations:
               summary: "The copy of /a is over an hour behind. Check the output of 'ashlar replicate'."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_disk_condition{server="s1", path="/d1", condition="slow"}', values: _x30 1x30}
+    alert_rule_test:
+      - {alertname: AshlarDiskAiling, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarDiskAiling
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, server: s1, path: /d1, condition: slow}
+            exp_annotations:
+              summary: "The disk s1 /d1 is ailing: slow. Run 'ashlar health'."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_disk_errors_total{server="s1", path="/d1"}', values: 7x30 8x30}
+    alert_rule_test:
+      - {alertname: AshlarDiskErrors, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarDiskErrors
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, server: s1, path: /d1}
+            exp_annotations:
+              summary: "The disk s1 /d1 has returned I/O errors. Check the drive."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_drive_failing{server="s1", serial="A-17"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: AshlarDriveFailing, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarDriveFailing
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: warning, server: s1, serial: A-17}
+            exp_annotations:
+              summary: "The drive A-17 in s1 reports that it is failing. Run 'ashlar health'."

@@ -91,6 +91,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The scrub found damage on {{ $labels.server }} {{ $labels.path }}. Check the drive."
+      - alert: AshlarDiskAiling
+        expr: max without (instance, pod) (ashlar_disk_condition{condition=~"slow|errors|read-only|hung"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk {{ $labels.server }} {{ $labels.path }} is ailing: {{ $labels.condition }}. Run 'ashlar health'."
+      - alert: AshlarDiskErrors
+        expr: max without (instance, pod) (increase(ashlar_disk_errors_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk {{ $labels.server }} {{ $labels.path }} has returned I/O errors. Check the drive."
+      - alert: AshlarDriveFailing
+        expr: max without (instance, pod) (ashlar_drive_failing) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The drive {{ $labels.serial }} in {{ $labels.server }} reports that it is failing. Run 'ashlar health'."
       - alert: AshlarVolumeErrors
         expr: increase(ashlar_volume_errors_total[10m]) > 0
         labels: {severity: critical}

@@ -69,6 +69,7 @@ public final class ChunkServer implements AutoCloseable {
   private final TrafficMeter traffic;
   private final TaskRunner tasks;
   private final BlockReporter reporter;
+  private final DriveCache drives;
 
   private final Map<ServedDisk, DiskMonitor> monitors =
       Collections.synchronizedMap(new LinkedHashMap<>());
@@ -181,6 +182,7 @@ public final class ChunkServer implements AutoCloseable {
       tasks =
           new TaskRunner(
               config.name(), config.rebuild().slots(), config.disks().size(), work, outbox, world);
+      drives = new DriveCache(environment::drives, tasks::submitMaintenance, world::nanoTime);
       ChunkHandler requests =
           new ChunkHandler(config.name(), gate, disks, load, window, this::suspect, others, world);
       MasterLink l =
@@ -365,7 +367,7 @@ public final class ChunkServer implements AutoCloseable {
     startDiskMonitors();
     List.copyOf(monitors.values()).forEach(DiskMonitor::detectHang);
     reportedBlank = disks.blank();
-    reported = disks.reports();
+    reported = drives.addTo(disks.reports());
     return new MasterRequest.Heartbeat(
         config.name(),
         advertised(),

@@ -5,11 +5,14 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.directory.BlankPath;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -57,5 +60,10 @@ public interface ChunkServerEnvironment {
   /** Null unless the path is blank, so that opening it needs the consent of the leader. */
   default @Nullable BlankPath inspect(DiskDir dir) throws IOException {
     return null;
+  }
+
+  /** The drives below the directory of an open disk; empty if unknown. Can hang with the disk. */
+  default List<Drive> drives(Path directory) throws IOException {
+    return List.of();
   }
 }

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.drive.DriveFinder;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.DiskOptions;
@@ -10,6 +11,7 @@ import dev.ashlar.linux.Encryption;
 import dev.ashlar.lmdb.LmdbLibrary;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.rpc.EventLoops;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -20,6 +22,8 @@ import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -69,5 +73,11 @@ record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean req
   public @Nullable BlankPath inspect(DiskDir dir) throws IOException {
     LmdbLibrary.load(); // fails the start now, not when the leader has answered
     return BlankPath.inspect(dir.path());
+  }
+
+  @Override
+  public List<Drive> drives(Path directory) throws IOException {
+    List<Drive> found = new DriveFinder(Path.of("/")).find(directory.toRealPath());
+    return DiskHome.exists(directory) ? found : List.of(); // it may have been unmounted
   }
 }

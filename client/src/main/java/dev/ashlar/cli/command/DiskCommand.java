@@ -1,13 +1,18 @@
 package dev.ashlar.cli.command;
 
+import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.internal.Action;
+import dev.ashlar.cli.internal.DiskDetailsQuery;
+import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MonitorReply.Ssds;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -57,24 +62,36 @@ public final class DiskCommand extends LifecycleCommand {
   }
 
   @Override
-  List<?> entries(Inventory inventory, Ssds ssds) {
+  List<?> entries(Inventory inventory, ClusterAdmin admin) throws AshlarException {
+    Ssds ssds = admin.ssds();
+    Map<String, DiskDetails> details = DiskDetailsQuery.fetch(admin);
     return inventory.disks().stream()
         .map(disk -> {
           var fields = Json.fields(disk);
           fields.put("ssd", ssds.contains(disk.id()));
+          Optional.ofNullable(details.get(disk.id())).map(Json::fields).ifPresent(fields::putAll);
           return fields;
         })
         .toList();
   }
 
   @Override
-  List<String> columns() {
-    return List.of("disk", "server", "path", "state", "mode", "used", "size", "blocks", "notes");
-  }
-
-  @Override
-  List<List<String>> rows(Inventory inventory, Ssds ssds) {
-    return inventory.disks().stream().map(disk -> row(disk, ssds.contains(disk.id()))).toList();
+  void printTables(Invocation in, Inventory inventory, ClusterAdmin admin) throws AshlarException {
+    Ssds ssds = admin.ssds();
+    Map<String, DiskDetails> details = DiskDetailsQuery.fetch(admin);
+    printTable(
+        in,
+        List.of("disk", "server", "path", "state", "mode", "used", "size", "blocks", "notes"),
+        inventory.disks().stream().map(disk -> row(disk, ssds.contains(disk.id()))));
+    if (!details.isEmpty()) {
+      in.terminal().out().println();
+      printTable(
+          in,
+          DriveTable.COLUMNS,
+          inventory.disks().stream()
+              .flatMap(disk -> Stream.ofNullable(details.get(disk.id())))
+              .flatMap(disk -> DriveTable.rows(disk).stream()));
+    }
   }
 
   private static List<String> row(Inventory.Disk d, boolean ssd) {

@@ -10,9 +10,9 @@ import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Inventory;
-import dev.ashlar.protocol.message.MonitorReply.Ssds;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -22,6 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
@@ -37,11 +38,10 @@ abstract class LifecycleCommand extends CompoundCommand {
     super(name, summary, details, examples);
   }
 
-  abstract List<?> entries(Inventory inventory, Ssds ssds);
+  abstract List<?> entries(Inventory inventory, ClusterAdmin admin) throws AshlarException;
 
-  abstract List<String> columns();
-
-  abstract List<List<String>> rows(Inventory inventory, Ssds ssds);
+  abstract void printTables(Invocation in, Inventory inventory, ClusterAdmin admin)
+      throws AshlarException;
 
   /** The drain of the server or disk that the operator named, if there is one. */
   abstract Optional<Inventory.Drain> drainOf(Inventory inventory, String target)
@@ -53,7 +53,7 @@ abstract class LifecycleCommand extends CompoundCommand {
         "show each " + name() + "'s state and the progress of drains",
         in -> {
           try (Connection connection = Connection.open(in)) {
-            list(in, connection.fs().admin().inventory(), connection.fs().admin().ssds());
+            list(in, connection.fs().admin());
           }
         },
         JsonOutput.option());
@@ -110,18 +110,21 @@ abstract class LifecycleCommand extends CompoundCommand {
         .sum();
   }
 
-  private void list(Invocation in, Inventory inventory, Ssds ssds) {
+  static void printTable(Invocation in, List<String> columns, Stream<List<String>> rows) {
+    TextTable.print(
+        in.terminal().out(),
+        columns,
+        rows.map(row -> row.stream().map(in.terminal()::printable).toList()).toList());
+  }
+
+  private void list(Invocation in, ClusterAdmin admin) throws AshlarException {
+    Inventory inventory = admin.inventory();
     PrintStream out = in.terminal().out();
     if (in.has("json")) {
-      out.println(Json.pretty(entries(inventory, ssds)));
+      out.println(Json.pretty(entries(inventory, admin)));
       return;
     }
-    TextTable.print(
-        out,
-        columns(),
-        rows(inventory, ssds).stream()
-            .map(row -> row.stream().map(in.terminal()::printable).toList())
-            .toList());
+    printTables(in, inventory, admin);
     if (inventory.movement().pendingBlocks() > 0) {
       out.println(
           "Moving "

@@ -1,11 +1,12 @@
 package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.Durations;
+import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.message.Inventory;
-import dev.ashlar.protocol.message.MonitorReply.Ssds;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -45,19 +46,16 @@ final class ServerCommand extends LifecycleCommand {
   }
 
   @Override
-  List<?> entries(Inventory inventory, Ssds ssds) {
+  List<?> entries(Inventory inventory, ClusterAdmin admin) {
     return inventory.servers();
   }
 
   @Override
-  List<String> columns() {
-    return List.of(
-        "server", "address", "domain", "state", "mode", "disks", "used", "size", "notes");
-  }
-
-  @Override
-  List<List<String>> rows(Inventory inventory, Ssds ssds) {
-    return inventory.servers().stream().map(ServerCommand::row).toList();
+  void printTables(Invocation in, Inventory inventory, ClusterAdmin admin) {
+    printTable(
+        in,
+        List.of("server", "address", "domain", "state", "mode", "disks", "used", "size", "notes"),
+        inventory.servers().stream().map(ServerCommand::row));
   }
 
   private static List<String> row(Inventory.Server s) {

@@ -1,8 +1,10 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.DiskName;
+import java.util.List;
 
 /** Tells the operator how to replace the drive of a disk. */
 public final class DriveRemedy {
@@ -14,9 +16,19 @@ public final class DriveRemedy {
     if (row == null) {
       return "See 'ashlar disk list'";
     }
+    List<String> drives =
+        DiskLedgerRow.of(tables, disk).drives().stream()
+            .map(each -> each.drive().describe())
+            .toList();
+    String drive =
+        switch (drives.size()) {
+          case 0 -> "its drive";
+          case 1 -> "the drive last seen as " + drives.getFirst();
+          default -> "the faulty one of the drives last seen as " + String.join(" and ", drives);
+        };
     return ("Replace %s: add a new one to %s, and run 'ashlar disk replace %s /dev/NEW' there. "
             + "Without the packaged service, drain the disk if it still works, mount the new one at "
             + "%s and restart the server")
-        .formatted("its drive", row.server(), DiskName.id(disk), row.path());
+        .formatted(drive, row.server(), DiskName.id(disk), row.path());
   }
 }

@@ -67,6 +67,7 @@ public final class HeartbeatHandler {
     if (!DiskAdmission.isFormatting(h, topology)) {
       heard.commands().stream().filter(topology.lifecycle()::admits).forEach(this::proposeOnce);
     }
+    leader.ledger().record(h, topology);
     leader.content().heard(h);
     leader.reports().invalidateVerifications(h.bad());
     h.results().forEach(dispatcher::result);

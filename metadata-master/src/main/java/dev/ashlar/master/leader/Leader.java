@@ -70,6 +70,7 @@ public final class Leader {
   private final Runnable wakeUp;
   private final LockService locks;
   private final DiskAdmission admission;
+  private final DiskLedgerService ledger;
   private final ScrubCoordinator scrubs;
   private final LeaseMonitor leases;
   private final ContentService content;
@@ -174,6 +175,8 @@ public final class Leader {
     heartbeats = new HeartbeatHandler(this, metadata, dispatcher, stopped, tokenIssuer);
     admission = new DiskAdmission(new ReplicatedSites(metadata, heartbeats::proposeOnce), liveness);
     health.register(admission::healthReasons);
+    ledger = new DiskLedgerService(metadata, liveness);
+    health.register(ledger::healthReasons);
     health.register(_ ->
         SecurityChecks.reasons(
             config.credentials(),
@@ -298,6 +301,10 @@ public final class Leader {
 
   public ScrubCoordinator scrubs() {
     return scrubs;
+  }
+
+  public DiskLedgerService ledger() {
+    return ledger;
   }
 
   public DiskAdmission admission() {

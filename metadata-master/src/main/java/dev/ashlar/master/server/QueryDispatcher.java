@@ -46,6 +46,7 @@ record QueryDispatcher(IdentityService identities) {
       case JournalRequest j -> leader.journals().answer(j);
       case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
       case MonitorRequest.GetActivity _ -> leader.health().activity();
+      case MonitorRequest.GetDiskDetails _ -> leader.ledger().details();
       case MonitorRequest.CheckIn worker -> new JobService(node.metadata(), leader).checkIn(worker);
       case MonitorRequest.ListJobs _ -> new JobService(node.metadata(), leader).list();
       case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));

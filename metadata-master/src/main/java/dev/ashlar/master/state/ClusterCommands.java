@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.master.state.table.Rows.TokenKeyRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -83,6 +84,15 @@ record ClusterCommands(Changes c) {
         Table.DISKS.key(m.disk()),
         new DiskRow(
             d.id(), d.server(), d.path(), d.domain(), d.capacityBytes(), m.state(), d.ssd()));
+  }
+
+  void updateLedger(LogCommand.UpdateLedger m) {
+    c.requireLevel(FeatureLevel.DISK_LEDGER, "Recording drives");
+    m.rows().forEach(row -> c.put(Table.DISK_LEDGER.key(row.disk()), row));
+    for (long disk : m.removed()) {
+      c.delete(Table.DISK_LEDGER.key(disk));
+      c.delete(Table.DISK_REPAIRS.key(disk));
+    }
   }
 
   void addTokenKey(LogCommand.AddTokenKey m) {

@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.Lifecycle.DiskModeRow;
 import dev.ashlar.master.state.Lifecycle.ServerModeRow;
+import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.DiskSite;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.Command;
@@ -84,6 +85,10 @@ public sealed interface LogCommand {
   /** Replaces the record of a disk path. */
   @Tag(1300)
   record SetDiskSite(DiskSite site) implements LogCommand {}
+
+  /** Replaces rows of the disk ledger, and deletes the rows and repair counts of removed disks. */
+  @Tag(5100)
+  record UpdateLedger(List<DiskLedgerRow> rows, long[] removed) implements LogCommand {}
 
   /** Creates a placement group with the next free id. */
   @Tag(6)

@@ -240,6 +240,7 @@ public final class MetadataState {
         c.requireLevel(FeatureLevel.EXTENTS, "Recording a mount point");
         c.put(m.site().key(), m.site());
       }
+      case LogCommand.UpdateLedger m -> cluster.updateLedger(m);
       case LogCommand.AddTokenKey m -> cluster.addTokenKey(m);
       case AccessCommand.Revoke m -> {
         return RevocationTable.revoke(c, m.name(), m.issuedUntilMs());

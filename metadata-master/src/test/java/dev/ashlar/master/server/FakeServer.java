@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.message.MasterReply.Orders;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
@@ -29,6 +30,7 @@ public final class FakeServer {
   public long boot = 1;
   long freeBytes = CAPACITY;
   long beats;
+  List<Drive> drives = List.of();
   public boolean lists = true;
   public DiskState state = DiskState.UP;
 
@@ -41,7 +43,9 @@ public final class FakeServer {
   public Heartbeat heartbeat() {
     List<DiskReport> disks =
         lists
-            ? List.of(new DiskReport(disk, "/" + name, state, CAPACITY, 0, freeBytes, 0, ""))
+            ? List.of(
+                new DiskReport(disk, "/" + name, state, CAPACITY, 0, freeBytes, 0, "")
+                    .withDrives(drives))
             : List.of();
     Heartbeat h =
         new Heartbeat(

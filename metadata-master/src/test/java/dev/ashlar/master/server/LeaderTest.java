@@ -10,16 +10,21 @@ import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.DiskDetails;
+import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
+import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Orders;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -115,6 +120,37 @@ final class LeaderTest {
 
   private static <T extends Task> Stream<T> tasks(FakeServer s, Class<T> type) {
     return s.tasks.stream().filter(type::isInstance).map(type::cast);
+  }
+
+  /** The remedy of the first health reason with this code, or "". */
+  private String remedy(String code) throws AshlarException {
+    return ((MasterReply.HealthReply) c.call(new MasterRequest.GetHealth()))
+        .report().reasons().stream()
+            .filter(reason -> reason.code().equals(code))
+            .map(HealthReason::remedy)
+            .findFirst()
+            .orElse("");
+  }
+
+  @Test
+  void driveIsStillNamedAfterItsDeathAndARestartOfTheMaster() throws Exception {
+    FakeServer server = servers.getFirst();
+    List<Drive> drives =
+        List.of(new Drive("/dev/sdb", "M", "A-17", new Drive.Smart(true, 0, 0, 0)));
+    server.drives = drives;
+    await("the drive to be stored", () -> remedy("SMART_FAILING").contains("A-17"));
+    server.drives = List.of();
+    server.lists = false;
+    server.boot++;
+    String master = c.leader();
+    c.stop(master);
+    c.start(master);
+    c.awaitStarted();
+    await("the failure to name the drive", () -> remedy("DISK_FAILED").contains("A-17"));
+    assertEquals("", remedy("SMART_FAILING"));
+    DiskDetails disk =
+        ((MonitorReply.Disks) c.call(new MonitorRequest.GetDiskDetails())).disks().getFirst();
+    assertEquals(List.of("failed", drives), List.of(disk.condition(), disk.drives()));
   }
 
   /** The file is replaced continually, even between the lookups of a single request. */

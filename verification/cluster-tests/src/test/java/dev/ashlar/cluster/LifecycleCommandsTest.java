@@ -54,7 +54,7 @@ class LifecycleCommandsTest {
           "maintenance expires",
           LIMIT,
           () -> !cluster.run("server", "list").mustSucceed().out().contains("maintenance"));
-      assertEquals(3, cluster.run("disk", "list").out().lines().count(), "a heading and two disks");
+      assertEquals(7, cluster.run("disk", "list").out().lines().count(), "two tables of two disks");
 
       List.of("server-1", "server-2", "server-3").forEach(cluster::kill);
       cluster.run("get", "-r", "/in", dir.resolve("out").toString()).mustSucceed();

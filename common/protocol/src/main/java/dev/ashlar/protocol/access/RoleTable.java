@@ -166,6 +166,7 @@ public final class RoleTable {
         MasterRequest.GetRisk.class,
         MonitorRequest.GetActivity.class,
         MonitorRequest.ListJobs.class,
+        MonitorRequest.GetDiskDetails.class,
         MasterRequest.GetInventory.class,
         ExtentRequest.ListFileCandidates.class,
         ExtentRequest.ListChunkCandidates.class,

@@ -2,6 +2,7 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.Drive;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -396,6 +397,7 @@ public sealed interface MasterRequest extends Message {
    * @param scrub null if unknown
    * @param ssd whether it is labelled as an SSD
    * @param condition null unless the disk is open, and from servers before 0.6.0
+   * @param drives those below it; empty if unknown
    */
   record DiskReport(
       long disk,
@@ -410,7 +412,58 @@ public sealed interface MasterRequest extends Message {
       @Nullable FileSystemReport fileSystem,
       @Nullable ScrubReport scrub,
       boolean ssd,
-      @Nullable DiskCondition condition) {
+      @Nullable DiskCondition condition,
+      List<Drive> drives) {
+    /** Without drives. */
+    public DiskReport(
+        long disk,
+        String path,
+        DiskState state,
+        long capacityBytes,
+        long usedBytes,
+        long freeBytes,
+        long blocks,
+        String error,
+        @Nullable DiskHistory history,
+        @Nullable FileSystemReport fileSystem,
+        @Nullable ScrubReport scrub,
+        boolean ssd,
+        @Nullable DiskCondition condition) {
+      this(
+          disk,
+          path,
+          state,
+          capacityBytes,
+          usedBytes,
+          freeBytes,
+          blocks,
+          error,
+          history,
+          fileSystem,
+          scrub,
+          ssd,
+          condition,
+          List.of());
+    }
+
+    public DiskReport withDrives(List<Drive> found) {
+      return new DiskReport(
+          disk,
+          path,
+          state,
+          capacityBytes,
+          usedBytes,
+          freeBytes,
+          blocks,
+          error,
+          history,
+          fileSystem,
+          scrub,
+          ssd,
+          condition,
+          found);
+    }
+
     /** The form that a server of feature level 5 sends. */
     public DiskReport(
         long disk,

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.internal.DiskDetails;
 import java.util.Arrays;
 import java.util.List;
 
@@ -65,4 +66,8 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
       return !disk.isEmpty() && contains(Long.parseUnsignedLong(disk, 16));
     }
   }
+
+  /** For Ashlar's own commands; the entries may change with any release. */
+  @Tag(5101)
+  record Disks(List<DiskDetails> disks) implements MonitorReply {}
 }

@@ -72,4 +72,8 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   /** Answered by {@link MonitorReply.Ssds}. */
   @Tag(4250)
   record GetSsds() implements MonitorRequest {}
+
+  /** Answered by {@link MonitorReply.Disks}. */
+  @Tag(5100)
+  record GetDiskDetails() implements MonitorRequest {}
 }

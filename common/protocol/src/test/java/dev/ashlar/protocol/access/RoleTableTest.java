@@ -54,7 +54,7 @@ class RoleTableTest {
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
-      ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption
+      ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption GetDiskDetails
       """;
 
   private static final String OBJECTS =

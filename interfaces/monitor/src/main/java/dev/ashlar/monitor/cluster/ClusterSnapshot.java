@@ -1,9 +1,11 @@
 package dev.ashlar.monitor.cluster;
 
+import dev.ashlar.cli.internal.DiskDetailsQuery;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
@@ -12,6 +14,7 @@ import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.ScrubReply;
 import java.util.List;
+import java.util.Map;
 
 /** The leader's answers about the cluster, fetched together. */
 public record ClusterSnapshot(
@@ -20,6 +23,7 @@ public record ClusterSnapshot(
     MasterReply.Space space,
     MonitorReply.Ssds ssds,
     Inventory inventory,
+    Map<String, DiskDetails> diskDetails,
     ScrubReply.Status scrub,
     MonitorReply.Activity activity,
     RecoveryReply.Protection protection) {
@@ -35,6 +39,7 @@ public record ClusterSnapshot(
         fs.statfs(),
         fs.admin().ssds(),
         fs.admin().inventory(),
+        DiskDetailsQuery.fetch(fs.admin()),
         fs.admin().scrubStatus(),
         fetchActivity(fs),
         fs.admin().protection());

@@ -6,6 +6,7 @@ import dev.ashlar.monitor.cluster.ClusterSnapshot;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
@@ -93,7 +94,8 @@ record StatusView(
       long freeBytes,
       long blocks,
       long scrubbedMs,
-      boolean ssd) {}
+      boolean ssd,
+      @Nullable DiskDetails details) {}
 
   static StatusView read(MasterServer master, ClusterReader reader, boolean secure)
       throws AshlarException {
@@ -223,7 +225,8 @@ record StatusView(
                 free.getOrDefault(disk.id(), 0L),
                 disk.blocks(),
                 scrubbed.getOrDefault(disk.id(), 0L),
-                now.ssds().contains(disk.id())))
+                now.ssds().contains(disk.id()),
+                now.diskDetails().get(disk.id())))
         .collect(Collectors.groupingBy(Disk::server));
   }
 }

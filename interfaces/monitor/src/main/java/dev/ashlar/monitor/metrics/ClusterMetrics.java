@@ -5,6 +5,7 @@ import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.cluster.ClusterSnapshot;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
@@ -212,6 +213,10 @@ public final class ClusterMetrics {
           "disk_ssd", "1 if the disk is labelled as an SSD.", cluster.ssds().contains(disk.id()));
       each.gauge("disk_used_bytes", "Space that Ashlar uses on the disk.", disk.usedBytes());
       each.gauge("disk_free_bytes", "Space that Ashlar can still use.", disk.freeBytes());
+      DiskDetails details = cluster.diskDetails().get(DiskName.id(disk.id()));
+      if (details != null) {
+        DiskMetrics.collect(each, details);
+      }
     }
   }
 

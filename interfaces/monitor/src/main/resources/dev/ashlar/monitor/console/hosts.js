@@ -20,8 +20,13 @@ function labeled(disks) {
   return disks.map((disk, i) => ({ ...disk, label: parts[i][index] ?? disk.path }));
 }
 
-/** The state of a server or disk, or the mode that an operator has put it in. */
-export const stateOf = item => item.mode === 'active' || item.state === 'failed' ? item.state : item.mode;
+const AILMENTS = ['slow', 'errors', 'read-only', 'hung'];
+
+/** The state of a server or disk, the mode that an operator has put it in, or a disk's ailment. */
+export function stateOf({ state, mode, details }) {
+  if (mode !== 'active' && state !== 'failed') return mode;
+  return AILMENTS.includes(details?.condition) ? details.condition : state;
+}
 
 export const fillOf = disk => share(disk.usedBytes, disk.usedBytes + disk.freeBytes);
 

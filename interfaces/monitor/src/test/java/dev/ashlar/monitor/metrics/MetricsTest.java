@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.internal.DiskDetails;
+import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.message.TreeReply;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,6 +63,30 @@ class MetricsTest {
             "ashlar_quota_used_bytes" + labels + "50.0",
             "ashlar_quota_used_files" + labels + "4.0"),
         scrape("ashlar_quota_"));
+  }
+
+  @Test
+  void diskExportsItsCountsAndEachDrive() {
+    List<Drive> drives =
+        List.of(
+            new Drive("/dev/sdb", "A\"4", "1", new Drive.Smart(true, 2, 3, 50)),
+            new Drive("/dev/sdc", "", "2", null));
+    metrics.add(out ->
+        DiskMetrics.collect(out, new DiskDetails("7", "slow", 250_000, 0, 5, 4, "hdd", drives)));
+    assertEquals(
+        List.of(
+            "ashlar_disk_condition{condition=\"slow\"} 1.0",
+            "ashlar_disk_errors_total 5.0",
+            "ashlar_disk_hard_disk 1.0",
+            "ashlar_disk_latency_seconds{operation=\"read\"} 0.25",
+            "ashlar_disk_latency_seconds{operation=\"write\"} NaN",
+            "ashlar_disk_repairs_total 4.0"),
+        scrape("ashlar_disk_"));
+    assertEquals(
+        List.of(
+            "ashlar_drive_failing{device=\"/dev/sdb\",model=\"A\\\"4\",serial=\"1\"} 1.0",
+            "ashlar_drive_failing{device=\"/dev/sdc\",model=\"\",serial=\"2\"} NaN"),
+        scrape("ashlar_drive_failing"));
   }
 
   @Test

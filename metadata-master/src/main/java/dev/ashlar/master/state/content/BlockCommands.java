@@ -5,6 +5,7 @@ import dev.ashlar.master.state.LogCommand.DeletionKey;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
+import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
@@ -17,6 +18,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ScrubRequest;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,8 +31,18 @@ public record BlockCommands(Changes c) {
     m.blocks().forEach(b -> change(b, true));
   }
 
+  /** Also counts a repair for each block that was believed to be intact. */
   public void missing(LogCommand.BlocksMissing m) {
-    m.blocks().forEach(b -> change(b, false));
+    Map<Long, Long> repairs = new TreeMap<>();
+    for (DiskBlock block : m.blocks()) {
+      if (change(block, false) && c.has(FeatureLevel.DISK_LEDGER)) {
+        repairs.merge(block.disk(), 1L, Long::sum);
+      }
+    }
+    repairs.forEach((disk, added) ->
+        c.put(
+            Table.DISK_REPAIRS.key(disk),
+            new DiskLedgerRow.Repairs(DiskLedgerRow.repairs(c, disk) + added)));
   }
 
   /** Records the correct parity roots. Healing then rebuilds the wrong blocks to match them. */
@@ -56,10 +69,11 @@ public record BlockCommands(Changes c) {
     }
   }
 
-  private void change(DiskBlock b, boolean present) {
+  /** Returns whether the chunk's row has changed. */
+  private boolean change(DiskBlock b, boolean present) {
     ChunkRow row = c.chunkById(b.group(), b.block().chunk());
     if (row == null) {
-      return;
+      return false;
     }
     GroupRow group = c.groupOf(row);
     int index = b.block().index();
@@ -67,7 +81,7 @@ public record BlockCommands(Changes c) {
         || index < 0
         || index >= group.members().length
         || !Chunks.has(Chunks.stored(row, Inodes.policy(group.policy())), index)) {
-      return;
+      return false;
     }
     ChunkOwner owner = c.stagedOwner(row.chunk());
     if (!present && owner != null) {
@@ -77,7 +91,9 @@ public record BlockCommands(Changes c) {
     if (changed != null
         && (changed.missing() != row.missing() || changed.onReplacement() != row.onReplacement())) {
       c.chunkChanges().updateChunk(row, changed);
+      return true;
     }
+    return false;
   }
 
   /**

@@ -34,6 +34,10 @@ public final class Keys {
     DISKS(12),
     /** (hash of server and path). */
     DISK_SITES(75),
+    /** (disk), to its {@link DiskLedgerRow}. */
+    DISK_LEDGER(76),
+    /** (disk), to its {@link DiskLedgerRow.Repairs}. */
+    DISK_REPAIRS(77),
     SERVERS(13),
     LEASES(14),
     LEASE_EPOCHS(15),

@@ -16,12 +16,15 @@ export function render({ status, parameters }) {
   const start = Number(parameters.get('start')) || 0;
   const end = start + SERVERS_PER_PAGE;
   const servers = all.slice(start, end);
+  const disks = servers.flatMap(server => sorted(server.disks, 'path'));
+  const known = disks.filter(disk => disk.details);
   return [
     !only && mastersCard(status),
     card('Chunk servers', only && link('servers', {}, 'Show all'),
       servers.length > 0 ? serverTable(servers) : empty('No chunk servers'),
       pager('servers', parameters, 'start', end < all.length ? end : null)),
-    servers.length > 0 && card('Disks', '', diskTable(servers.flatMap(server => sorted(server.disks, 'path')))),
+    servers.length > 0 && card('Disks', '', diskTable(disks)),
+    known.length > 0 && card('Drives', 'Errors and repairs count since the disk was added', driveTable(known)),
   ];
 }
 
@@ -64,5 +67,24 @@ function diskTable(disks) {
     ['Free', disk => bytes(disk.freeBytes), 'number'],
     ['Blocks', disk => number(disk.blocks), 'number'],
     ['Last scrub', disk => disk.scrubbedMs > 0 ? date(disk.scrubbedMs) : '–'],
+  ]);
+}
+
+function driveTable(disks) {
+  const latency = micros => micros > 0 ? `${number(Number((micros / 1000).toPrecision(3)))} ms` : '–';
+  const perDrive = text => ({ details }) => details.drives.map(drive => html('div', name(text(drive) || '–')));
+  const smart = ({ smart }) => smart ? (smart.failing ? 'failing' : 'passed') : 'not read';
+  return table('Drives', disks, [
+    ['Disk', disk => name(`${disk.server} ${disk.path}`), 'wrap'],
+    ['Condition', ({ details }) => badge(details.condition === 'ok' ? 'OK' : details.condition)],
+    ['Medium', ({ details }) => ({ hdd: 'Hard disk', fast: 'Fast' })[details.medium] ?? '–'],
+    ['Read', ({ details }) => latency(details.readMicros), 'number'],
+    ['Write', ({ details }) => latency(details.writeMicros), 'number'],
+    ['Errors', ({ details }) => number(details.errors), 'number'],
+    ['Repairs', ({ details }) => number(details.repairs), 'number'],
+    ['Device', perDrive(drive => drive.device)],
+    ['Model', perDrive(drive => drive.model)],
+    ['Serial number', perDrive(drive => drive.serial)],
+    ['SMART', perDrive(smart)],
   ]);
 }

@@ -1,0 +1,119 @@
+package dev.ashlar.chunkserver.drive;
+
+import dev.ashlar.linux.MountEntry;
+import dev.ashlar.linux.ProcFs;
+import dev.ashlar.protocol.internal.Drive;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+
+/**
+ * Finds the drives below a directory in sysfs and udev's database, which any user may read.
+ *
+ * @param root the directory that holds proc, sys and run
+ */
+public record DriveFinder(Path root) {
+  private static final int MAX_TEXT_LENGTH = 64;
+
+  /**
+   * Returns the drives, or none for a file system that names no block device, such as ZFS or NFS.
+   * Without udev, this asks a virtio drive itself, and so can hang with it.
+   *
+   * @param directory a real path
+   */
+  public List<Drive> find(Path directory) throws IOException {
+    Set<Path> drives = new TreeSet<>();
+    for (MountEntry mount :
+        MountEntry.parse(ProcFs.read(root.resolve("proc/self/mountinfo"))).reversed()) {
+      if (directory.startsWith(mount.point())) {
+        collect(devices(mount), drives);
+        break;
+      }
+    }
+    return drives.stream().limit(Drive.MAX_PER_DISK).map(this::describe).toList();
+  }
+
+  /** The directories in sysfs of a file system's block devices. */
+  private List<Path> devices(MountEntry mount) {
+    // btrfs reports no real device number, and may span several devices.
+    if (mount.type().equals("btrfs")) {
+      for (Path fileSystem : ProcFs.paths(root.resolve("sys/fs/btrfs"))) {
+        List<Path> members = ProcFs.paths(fileSystem.resolve("devices"));
+        if (members.stream().anyMatch(member -> hasName(member, mount.source()))) {
+          return members;
+        }
+      }
+    }
+    Path device = root.resolve("sys/dev/block").resolve(mount.device());
+    return Files.exists(device) ? List.of(device) : List.of();
+  }
+
+  private static boolean hasName(Path device, String name) {
+    return name.equals("/dev/" + device.getFileName())
+        || name.equals("/dev/mapper/" + ProcFs.read(device.resolve("dm/name")));
+  }
+
+  /** Follows devices down through partitions, dm-crypt, LVM and software RAID. */
+  private static void collect(List<Path> devices, Set<Path> drives) throws IOException {
+    for (Path link : devices) {
+      Path device = link.toRealPath();
+      List<Path> lower = new ArrayList<>(ProcFs.paths(device.resolve("slaves")));
+      if (Files.exists(device.resolve("partition"))) {
+        lower.add(device.resolve(".."));
+      }
+      if (lower.isEmpty()) {
+        drives.add(device);
+      }
+      collect(lower, drives);
+    }
+  }
+
+  private Drive describe(Path device) {
+    String udev = ProcFs.read(root.resolve("run/udev/data/b" + ProcFs.read(device.resolve("dev"))));
+    String model =
+        firstOf(
+            () -> property(udev, "ID_MODEL_ENC").replace("\\x20", " "),
+            () -> ProcFs.read(device.resolve("device/model")));
+    String serial =
+        firstOf(
+            () -> property(udev, "ID_SCSI_SERIAL"), // ID_SERIAL_SHORT of a SAS drive is its WWN
+            () -> property(udev, "ID_SERIAL_SHORT"),
+            () -> ProcFs.read(device.resolve("device/serial")), // NVMe
+            () -> ProcFs.read(device.resolve("device/vpd_pg80")).replaceFirst("(?s)^.{4}", ""),
+            () -> ProcFs.read(device.resolve("serial"))); // virtio
+    // The kernel never reuses a sequence number, so a new drive does not get its predecessor's
+    // file.
+    String file = device.getFileName() + "-" + ProcFs.read(device.resolve("diskseq")) + ".json";
+    return new Drive(
+        "/dev/" + device.getFileName(),
+        model,
+        serial,
+        SmartReport.parse(ProcFs.read(root.resolve("run/ashlar-smart").resolve(file))));
+  }
+
+  private static String property(String udev, String key) {
+    String prefix = "E:" + key + "=";
+    return udev.lines()
+        .filter(line -> line.startsWith(prefix))
+        .map(line -> line.substring(prefix.length()))
+        .findFirst()
+        .orElse("");
+  }
+
+  /** The first text that is not empty. It comes from firmware, so only printable ASCII is kept. */
+  @SafeVarargs
+  private static String firstOf(Supplier<String>... sources) {
+    for (Supplier<String> source : sources) {
+      String text = source.get().replaceAll("[^ -~]", "").strip();
+      if (!text.isEmpty()) {
+        return text.substring(0, Math.min(text.length(), MAX_TEXT_LENGTH));
+      }
+    }
+    return "";
+  }
+}

@@ -1,0 +1,164 @@
+package dev.ashlar.chunkserver.drive;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+
+import dev.ashlar.linux.ProcFs;
+import dev.ashlar.linux.Programs;
+import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.testing.SourceTree;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Drives in a directory tree that imitates proc, sysfs and udev's database. */
+final class DriveFinderTest {
+  private static final Drive SATA = new Drive("/dev/sda", "ACME HD_4000 NAS", "A-17", null);
+  private static final Drive NVME = new Drive("/dev/nvme0n1", "Fast 2TB", "N42", null);
+
+  @TempDir Path root;
+  private String mounts = "";
+
+  @BeforeEach
+  void createDrives() throws IOException {
+    device("sda", "8:0");
+    write(
+        "run/udev/data/b8:0",
+        "E:ID_MODEL_ENC=ACME\\x20HD_4000\\x20NAS\\x20\nE:ID_SERIAL_SHORT=A-17");
+    write("sys/block/sda/device/model", "ACME HD_4000 N");
+    partition("sda/sda1", "8:1");
+    partition("sda/sda2", "8:2");
+    device("nvme0n1", "259:0");
+    write("sys/block/nvme0n1/device/model", "Fast 2TB      \n");
+    write("sys/block/nvme0n1/device/serial", "   N42 \n");
+    partition("nvme0n1/nvme0n1p1", "259:1");
+    mount("/", "259:1", "ext4", "/dev/root");
+  }
+
+  private void write(String file, String text) throws IOException {
+    Files.createDirectories(root.resolve(file).getParent());
+    Files.writeString(root.resolve(file), text, ISO_8859_1);
+  }
+
+  private void link(String link, String device) throws IOException {
+    Files.createDirectories(root.resolve(link).getParent());
+    Files.createSymbolicLink(root.resolve(link), root.resolve("sys/block/" + device));
+  }
+
+  private void device(String name, String number, String... lower) throws IOException {
+    write("sys/block/" + name + "/dev", number + "\n");
+    link("sys/dev/block/" + number, name);
+    for (String each : lower) {
+      link("sys/block/" + name + "/slaves/" + Path.of(each).getFileName(), each);
+    }
+  }
+
+  private void partition(String name, String number) throws IOException {
+    device(name, number);
+    write("sys/block/" + name + "/partition", "1\n");
+  }
+
+  private void mount(String point, String number, String type, String source) throws IOException {
+    mounts += "1 1 %s / %s rw - %s %s rw\n".formatted(number, point, type, source);
+    write("proc/self/mountinfo", mounts);
+  }
+
+  private List<Drive> find(String directory) throws IOException {
+    return new DriveFinder(root).find(Path.of(directory));
+  }
+
+  @Test
+  void findsTheDriveOfTheTopmostMount() throws IOException {
+    mount("/my\\040data", "8:1", "ext4", "/dev/sda1");
+    assertEquals(List.of(SATA), find("/my data/1"));
+    assertEquals(List.of(NVME), find("/my database"));
+  }
+
+  @Test
+  void followsEncryptionLvmAndRaidToEachDriveOnce() throws IOException {
+    device("md0", "9:0", "sda/sda1", "nvme0n1/nvme0n1p1");
+    partition("md0/md0p1", "259:7");
+    device("dm-0", "253:0", "md0/md0p1", "sda/sda2");
+    device("dm-1", "253:1", "dm-0");
+    mount("/d", "253:1", "xfs", "/dev/mapper/secret");
+    assertEquals(List.of(NVME, SATA), find("/d"));
+  }
+
+  @Test
+  void findsAllMembersOfBtrfs() throws IOException {
+    device("dm-0", "253:0", "sda/sda2");
+    write("sys/block/dm-0/dm/name", "secret\n");
+    link("sys/fs/btrfs/one/devices/sda1", "sda/sda1");
+    link("sys/fs/btrfs/two/devices/dm-0", "dm-0");
+    link("sys/fs/btrfs/two/devices/nvme0n1p1", "nvme0n1/nvme0n1p1");
+    mount("/one", "0:41", "btrfs", "/dev/sda1");
+    mount("/two", "0:42", "btrfs", "/dev/mapper/secret");
+    assertEquals(List.of(SATA), find("/one"));
+    assertEquals(List.of(NVME, SATA), find("/two"));
+  }
+
+  @Test
+  void readsSerialNumbersOfSasAndVirtio() throws IOException {
+    device("sdb", "8:16");
+    write("sys/block/sdb/device/vpd_pg80", "\0\u0080\0\n  S\u001b[2J9");
+    mount("/sas", "8:16", "ext4", "/dev/sdb");
+    assertEquals(List.of(new Drive("/dev/sdb", "", "S[2J9", null)), find("/sas"));
+    write("run/udev/data/b8:16", "E:ID_SERIAL_SHORT=5000c500\nE:ID_SCSI_SERIAL=S9");
+    assertEquals("S9", find("/sas").getFirst().serial());
+
+    device("vdb", "254:16");
+    write("sys/block/vdb/serial", "v".repeat(500));
+    mount("/vm", "254:16", "ext4", "/dev/vdb");
+    assertEquals(List.of(new Drive("/dev/vdb", "", "v".repeat(64), null)), find("/vm"));
+  }
+
+  @Test
+  void unknownDriveIsNotTakenForThatOfTheParentMount() throws IOException {
+    mount("/pool", "0:50", "zfs", "tank/a");
+    mount("/pulled", "8:32", "ext4", "/dev/sdc");
+    assertEquals(List.of(), find("/pool/1"));
+    assertEquals(List.of(), find("/pulled"));
+  }
+
+  @Test
+  void readsTheScriptsFileUntilTheDriveIsSwapped() throws Exception {
+    write("sys/block/sda/diskseq", "9\n");
+    device("nvme0c0n1", "0:0");
+    mount("/d", "8:1", "ext4", "/dev/sda1");
+    write(
+        "bin/smartctl",
+        """
+        #!/bin/sh
+        case "$*" in
+        *--json*--nocheck=standby*/dev/sda) echo '{"smart_status": {"passed": false}}'; exit 8 ;;
+        *) echo '{"smart_status": {"passed": true}}' ;;
+        esac
+        """);
+    Files.setPosixFilePermissions(
+        root.resolve("bin/smartctl"), PosixFilePermissions.fromString("rwx------"));
+    Path output = root.resolve("run/ashlar-smart");
+    Programs.run(
+            List.of(
+                "env",
+                "PATH=" + root.resolve("bin") + ":" + System.getenv("PATH"),
+                SourceTree.ROOT.resolve("bin/ashlar-smart").toString(),
+                output.toString(),
+                root.resolve("sys/block").toString()),
+            Duration.ofMinutes(1))
+        .checked("ashlar-smart");
+
+    assertEquals(Set.of("sda-9.json", "nvme0n1-.json"), Set.copyOf(ProcFs.entries(output)));
+    assertEquals(new Drive.Smart(true, 0, 0, 0), find("/d").getFirst().smart());
+    assertEquals(new Drive.Smart(false, 0, 0, 0), find("/").getFirst().smart());
+    write("sys/block/sda/diskseq", "10\n");
+    assertNull(find("/d").getFirst().smart());
+  }
+}

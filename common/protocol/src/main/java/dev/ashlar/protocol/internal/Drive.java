@@ -1,0 +1,41 @@
+package dev.ashlar.protocol.internal;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A physical drive below a disk. A disk on RAID, LVM or btrfs can have several.
+ *
+ * @param device such as /dev/sdb; it can change with a reboot
+ * @param model empty if unknown
+ * @param serial empty if unknown
+ * @param smart null if unknown
+ */
+public record Drive(String device, String model, String serial, @Nullable Smart smart) {
+  /** The most drives that are reported for one disk. */
+  public static final int MAX_PER_DISK = 32;
+
+  /**
+   * The drive's own account of its health. A figure that it does not report is 0.
+   *
+   * @param failing its overall verdict
+   * @param wornPercent the used part of an SSD's rated endurance, which can exceed 100
+   */
+  public record Smart(
+      boolean failing, long pendingSectors, long reallocatedSectors, long wornPercent) {}
+
+  /** Whether both are the same drive, as far as that can be told. */
+  public boolean isSameAs(Drive other) {
+    return model.equals(other.model)
+        && serial.equals(other.serial)
+        && (!serial.isEmpty() || device.equals(other.device));
+  }
+
+  /** Returns text such as {@code /dev/sdb (ST4000NM0035, serial number ZC11AB2X)}. */
+  public String describe() {
+    String label =
+        serial.isEmpty()
+            ? model
+            : (model.isEmpty() ? "" : model + ", ") + "serial number " + serial;
+    return label.isEmpty() ? device : device + " (" + label + ")";
+  }
+}
