@@ -160,6 +160,7 @@ public final class AshlarFileSystem implements AutoCloseable {
             host,
             Compatibility.queries());
     ClusterLevel level = new ClusterLevel(masters);
+    ServerHealth readHealth = new ServerHealth(world::nanoTime);
     return new ClientServices(
         config.settings(),
         world,
@@ -171,10 +172,10 @@ public final class AshlarFileSystem implements AutoCloseable {
         new WriteBackMemory(config.memoryBytes()),
         new MemoryBudget(config.memoryBytes()),
         new CodeCache(),
-        new ServerHealth(world::nanoTime),
+        readHealth,
         new ServerHealth(world::nanoTime),
         new HedgeBudget(config.hedgeShare()),
-        new KeepAlive(world, masters, KEEP_ALIVE),
+        new KeepAlive(world, masters, KEEP_ALIVE, readHealth),
         new Counters());
   }
 

@@ -129,6 +129,9 @@ public final class FeatureLevel {
   /** The masters keep each disk's drives, and count its errors and repairs. */
   public static final int DISK_LEDGER = 6;
 
+  /** The leader drains a disk that stays slow, erring or read-only. */
+  public static final int EVACUATION = 6;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 6;
 

@@ -93,8 +93,8 @@ public final class RecoveryNotesService {
     long cluster = topology.cluster().cluster();
     List<Long> disks =
         topology.disks().keySet().stream()
-            .filter(
-                disk -> view.disk(disk).health().readable() && !view.disk(disk).address().isEmpty())
+            .filter(disk ->
+                view.disk(disk).health().inService() && !view.disk(disk).address().isEmpty())
             .toList();
     copies.keySet().retainAll(topology.disks().keySet());
     for (long disk : disks) {

@@ -1,7 +1,6 @@
 package dev.ashlar.master.healing;
 
 import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ReplacementState;
@@ -89,8 +88,12 @@ public final class GroupHealth {
 
   /** Whether the target disk of this slot can accept a rebuilt block now. */
   boolean targetWritable(int index) {
-    DiskView v = view.disk(group.target(index));
-    return v.writable();
+    return view.disk(group.target(index)).writableAtNeed();
+  }
+
+  /** Whether the member could take its blocks, although another disk should. */
+  boolean memberWritableAtNeed(int index) {
+    return view.disk(group.members()[index]).writableAtNeed();
   }
 
   boolean memberWritable(int index) {

@@ -94,14 +94,14 @@ final class GroupPlan {
         finish(slot);
       }
     } else if (voluntary
-        && (replacementFull(slot) || hasBetterReplacement(slot))
+        && (replacementUnfit(slot) || hasBetterReplacement(slot))
         && (memberComplete(slot) || health.memberWritable(slot))) {
       enter(slot, ReplacementState.STAND_IN, row.replacements()[slot]);
     } else if (hasBetterReplacement(slot) && mayDrop(slot)) {
       drop(slot);
       start(slot, ReplacementState.MOVING); // at once, or a failed member would regain its place
     } else if (health.memberWritable(slot)
-        && replacementFull(slot)
+        && replacementUnfit(slot)
         && !hasBetterReplacement(slot)) {
       enter(
           slot, ReplacementState.STAND_IN, row.replacements()[slot]); // no disk can take everything
@@ -140,7 +140,7 @@ final class GroupPlan {
     return settled && Chunks.has(scan.urgent(), slot);
   }
 
-  /** Whether the member lacks blocks and has no space for them. */
+  /** Whether the member lacks blocks, and is full or ailing. */
   private boolean mustMove(int slot) {
     return health.member(slot).readable() && !health.memberWritable(slot) && !memberComplete(slot);
   }
@@ -159,8 +159,10 @@ final class GroupPlan {
         || placement.crowdingChange(row, slot) > 0;
   }
 
-  private boolean replacementFull(int slot) {
-    return health.replacement(slot).readable() && !health.targetWritable(slot);
+  /** Whether the replacement is full or ailing. */
+  private boolean replacementUnfit(int slot) {
+    return health.replacement(slot).readable()
+        && (!health.targetWritable(slot) || health.replacement(slot) == Health.AILING);
   }
 
   /**
@@ -176,7 +178,7 @@ final class GroupPlan {
       boolean hasMostBlocks = 2 * health.counts.replaced()[slot] >= health.counts.stored()[slot];
       return isUrgent(slot) && !hasMostBlocks && placement.replacement(row, slot, 0).isPresent();
     }
-    return replacementFull(slot) && diskWithSpace(slot).isPresent();
+    return replacementUnfit(slot) && diskWithSpace(slot).isPresent();
   }
 
   /**
@@ -211,7 +213,11 @@ final class GroupPlan {
         withSpace.isPresent() || !mustReplace(slot)
             ? withSpace
             : placement.replacement(row, slot, 0);
-    if (disk.isPresent()) {
+    // A slow member is better than losing the tolerance of a host loss for all of the group's data.
+    if (disk.isPresent()
+        && !(health.member(slot) == Health.AILING
+            && health.memberWritableAtNeed(slot)
+            && placement.crowdingChange(row, slot, disk.getAsLong()) > 0)) {
       placement.reserve(row, slot, disk.getAsLong());
       enter(slot, state, disk.getAsLong());
     }

@@ -9,12 +9,14 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
+import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -78,7 +80,22 @@ public final class HealingPlanner {
       int[] roots,
       int left,
       long bytes,
-      Purpose purpose) {}
+      Purpose purpose) {
+    /** The sources without the disks that are read last, if the others suffice. */
+    public long[] healthySources(ClusterView view) {
+      long[] healthy =
+          Arrays.stream(sources)
+              .map(d -> d != 0 && view.disk(d).ailment().isReadLast() ? 0 : d)
+              .toArray();
+      // The block itself may be counted in left, and is no source for decoding it.
+      long others =
+          left
+              - IntStream.range(0, sources.length)
+                  .filter(i -> sources[i] != 0 && (healthy[i] == 0 || i == block.index()))
+                  .count();
+      return others >= Policies.of(policy).k() ? healthy : sources;
+    }
+  }
 
   /**
    * Chunk and block counts for status reports. A group that has not been scanned counts as healthy.

@@ -39,10 +39,10 @@ final class StallFinder {
 
   private Stall.Reason reason(GroupHealth g, ScanTotals tally, int index) {
     Health target = view.disk(g.group.target(index)).health();
-    if (target.readable()) {
+    if (target.inService()) {
       return Stall.Reason.NO_SPACE;
     }
-    if (g.replacing(index) || !target.gone() && !Chunks.has(tally.urgent, index)) {
+    if (g.replacing(index) || target == Health.SUSPECT && !Chunks.has(tally.urgent, index)) {
       return Stall.Reason.TARGET_UNAVAILABLE;
     }
     return placement.of(g.policy).hasReplacementDisk(g.group)

@@ -1,5 +1,6 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
@@ -152,7 +153,7 @@ public final class StatusChecks {
       error(
           "DATA_UNAVAILABLE",
           Plural.of(data.away(), "chunk") + " cannot be read until servers or disks return",
-          "Bring the missing servers back, and do not erase their disks");
+          "Bring the missing servers or disks back, and do not erase any disk");
     }
     // Missing blocks are counted at once, their chunks only after the next scan.
     if (data.degraded() > 0 || data.missingBlocks() > 0 && data.lost() + data.away() == 0) {
@@ -180,9 +181,9 @@ public final class StatusChecks {
     if (canWrite(status, disk -> view.disk(disk).writable())) {
       return;
     }
-    LongPredicate inService = disk -> view.disk(disk).health().readable();
+    LongPredicate inService = disk -> view.disk(disk).health().inService();
     long writable = count(status, disk -> view.disk(disk).writable());
-    long silent = count(status, disk -> view.disk(disk).health().isSilent());
+    long silent = count(status, disk -> view.disk(disk).health().isAbsent());
     if (Narrowing.isPossible(
         level, policy, status.disks().size(), count(status, inService), silent, writable)) {
       reasons.add(writesNarrow(status, view, "; clients of 0.3.0 cannot write"));
@@ -213,7 +214,7 @@ public final class StatusChecks {
                 Plural.of(policy.width(), "disk"),
                 count(status, disk -> view.disk(disk).writable()),
                 suffix),
-        "Start the missing servers or add disks");
+        "Start the missing servers, replace failing disks, or add disks");
   }
 
   /** Whether these disks suffice for a new placement group, or for a write to an existing one. */
@@ -298,8 +299,9 @@ public final class StatusChecks {
   }
 
   private void checkAttachedDisk(Disk disk) {
-    if (disk.error().startsWith(DiskHold.PREFIX)) {
-      return; // reported as DISK_HELD_BACK
+    if (disk.error().startsWith(DiskHold.PREFIX)
+        || view.disk(disk.id()).ailment() != Ailment.NONE) {
+      return; // reported as DISK_HELD_BACK, or by DiskChecks
     }
     if (!view.disk(disk.id()).health().readable()) {
       warn(

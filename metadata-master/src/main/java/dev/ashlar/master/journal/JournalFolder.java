@@ -184,14 +184,14 @@ record JournalFolder(Metadata metadata, DiskCalls calls, JournalPlacement placem
   }
 
   /** Deletes the records of an ended journal. Returns the disks that may still have some. */
-  CompletableFuture<List<Long>> delete(JournalRow journal, JournalDeletions deletions) {
+  CompletableFuture<List<Long>> delete(JournalRow journal) {
     List<Long> left = new CopyOnWriteArrayList<>(Arrays.stream(journal.disks()).boxed().toList());
     CompletableFuture<?>[] replies =
         Arrays.stream(journal.disks())
             .boxed()
             .map(disk ->
-                deletions
-                    .delete(disk, journal.id())
+                calls
+                    .deleteJournal(disk, journal.id())
                     .thenApply(deleted -> deleted && left.remove(disk)))
             .toArray(CompletableFuture<?>[]::new);
     return CompletableFuture.allOf(replies)

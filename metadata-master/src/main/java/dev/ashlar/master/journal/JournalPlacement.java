@@ -31,7 +31,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.LongFunction;
-import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -45,10 +44,9 @@ record JournalPlacement(
 
   /**
    * Picks m+1 disks of one placement group, so any failure that loses the journal would lose a
-   * chunk too. Prefers SSDs, if they are spread well enough without the {@code late} ones.
+   * chunk too. Prefers SSDs, if they are spread well enough.
    */
-  JournalCommand.OpenJournal place(JournalCommand.OpenJournal m, LongPredicate late)
-      throws AshlarException {
+  JournalCommand.OpenJournal place(JournalCommand.OpenJournal m) throws AshlarException {
     Attr file = Refusal.checked(() -> metadata.read(t -> new NamespaceQueries(t).attr(m.inode())));
     if (file.type() != FileType.FILE) {
       throw new AshlarException(
@@ -69,7 +67,6 @@ record JournalPlacement(
     List<Long> ssds =
         topology.disks().keySet().stream()
             .filter(disk -> view.takesJournals(disk) && !topology.lifecycle().draining(disk))
-            .filter(disk -> !late.test(disk))
             .collect(Collectors.toCollection(ArrayList::new));
     Collections.shuffle(ssds, metadata.world().random());
     long usableSsds = disks.stream().filter(topology::isSsd).count();

@@ -54,8 +54,10 @@ public final class JournalService {
   private static final long MIN_RETRY_NS = 100_000_000L;
   private static final long MAX_RETRY_NS = 2_000_000_000L;
 
+  private static final String AWAY_REMEDY =
+      "Bring back its disks that are away; 'ashlar health' names them";
   private static final String REMEDY =
-      "Bring back its disks that are away, or add disks if none has space. If its disks or records are lost for good, 'ashlar journal salvage PATH' gives up the unreadable writes";
+      "Add disks if none has space. If its disks or records are lost for good, 'ashlar journal salvage PATH' gives up the unreadable writes";
 
   /** The soft state of one journal, guarded by the service. */
   private static final class Progress {
@@ -77,7 +79,7 @@ public final class JournalService {
   private final long stuckAfterNs;
   private final JournalPlacement placement;
   private final JournalFolder folder;
-  private final JournalDeletions deletions;
+
   private final BooleanSupplier readOnly;
   private final LongConsumer compareDisk;
 
@@ -107,7 +109,7 @@ public final class JournalService {
     this.compareDisk = compareDisk;
     world = calls.world();
     placement = new JournalPlacement(metadata, calls.view(), chooser, narrower);
-    deletions = new JournalDeletions(calls::deleteJournal, world::nanoTime);
+
     folder = new JournalFolder(metadata, calls, placement);
     pool = world.pool("master-journal", FOLD_THREADS, MAX_JOURNALS);
   }
@@ -132,7 +134,7 @@ public final class JournalService {
           ErrorCode.NO_SPACE, "The cluster has " + MAX_JOURNALS + " journals already");
     }
     try {
-      return placement.place(command, deletions::isLate);
+      return placement.place(command);
     } catch (AshlarException e) {
       throw new AshlarException(ErrorCode.NO_SPACE, String.valueOf(e.getMessage()), e);
     }
@@ -148,7 +150,7 @@ public final class JournalService {
           .retainAll(journals.stream().map(JournalRow::id).collect(Collectors.toSet()));
     }
     count = journals.size();
-    deletions.retry(placement.view()::takesJournals);
+
     for (JournalRow journal : journals) {
       if (!isOpen(journal)) {
         delete(journal);
@@ -187,7 +189,7 @@ public final class JournalService {
     }
     var _ =
         folder
-            .delete(journal, deletions)
+            .delete(journal)
             .thenAccept(left -> left.forEach(compareDisk::accept))
             .whenComplete((_, _) -> done.complete(true));
   }
@@ -286,28 +288,26 @@ public final class JournalService {
   /** The error for readers of a stuck journal's file. */
   synchronized Optional<AshlarException> stuck(JournalRow journal) {
     return Optional.ofNullable(progressOf(journal).stuck)
-        .map(e -> new AshlarException(e.code(), e.getMessage() + ". " + REMEDY));
+        .map(e -> new AshlarException(e.code(), e.getMessage() + ". " + remedy(journal.disks())));
   }
 
   public synchronized List<HealthReason> healthReasons() {
-    return progress.values().stream()
-        .flatMap(state -> Optional.ofNullable(state.stuck).stream())
+    return read(Journals::all).stream()
+        .flatMap(journal ->
+            Optional.ofNullable(progress.get(journal.id()))
+                .map(state -> state.stuck)
+                .map(e ->
+                    HealthReason.error("JOURNAL_STUCK", e.getMessage(), remedy(journal.disks())))
+                .stream())
         .limit(MAX_HEALTH_REASONS)
-        .map(e -> HealthReason.error("JOURNAL_STUCK", String.valueOf(e.getMessage()), REMEDY))
         .toList();
   }
 
-  /** Names the SSDs that have hung for so long that their server would be suspect. */
-  public List<HealthReason> hungSsds(Topology topology) {
-    return topology.disks().keySet().stream()
-        .filter(
-            disk -> deletions.waitNs(disk) > stuckAfterNs && placement.view().takesJournals(disk))
-        .map(disk ->
-            HealthReason.warn(
-                "SSD_UNRESPONSIVE",
-                "SSD " + topology.diskName(disk) + " does not respond, and gets no journals",
-                "Check the device and the kernel's log on its host"))
-        .toList();
+  /** Silence is not loss, so giving up is advised only when no replica is still awaited. */
+  private String remedy(long[] disks) {
+    return Arrays.stream(disks).anyMatch(disk -> placement.view().disk(disk).health().isSilent())
+        ? AWAY_REMEDY
+        : REMEDY;
   }
 
   /** To be called after the read barrier. */

@@ -127,7 +127,12 @@ public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
     for (DiskRow d : t.disks().values()) {
       DiskReport r = liveness.report(d.id());
       Health health = liveness.disk(d.id()).health();
-      String state = health == Health.LOST ? "failed" : health.name().toLowerCase(Locale.ROOT);
+      String state =
+          switch (health) {
+            case LOST -> "failed";
+            case AILING -> "up";
+            default -> health.name().toLowerCase(Locale.ROOT);
+          };
       rows.add(
           r == null
               ? new ClusterStatus.Disk(

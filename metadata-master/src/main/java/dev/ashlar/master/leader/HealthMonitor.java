@@ -3,6 +3,7 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.health.AbandonedReceives;
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
+import dev.ashlar.master.health.DiskChecks;
 import dev.ashlar.master.health.DriveRemedy;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
@@ -13,6 +14,7 @@ import dev.ashlar.master.health.TrafficHistory;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
@@ -92,8 +94,16 @@ public final class HealthMonitor {
         metadata.read(
             t -> overdue.reasons(t, metadata.world().wallMs(), metadata.world().nanoTime())));
     checks.add(_ -> liveness.healthReasons());
+    checks.add(topology ->
+        new DiskChecks(
+                topology, liveness, liveness::condition, liveness::peerMicros, this::replacement)
+            .reasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
     checks.add(_ -> metadata.read(AbandonedReceives::reasons));
+  }
+
+  private String replacement(long disk) {
+    return metadata.read(t -> DriveRemedy.replace(t, disk));
   }
 
   static List<HealthReason> pendingUpgrade(int level) {
@@ -129,7 +139,13 @@ public final class HealthMonitor {
             .toList();
     warm = allReported; // one run later, when healing has counted with those heartbeats
     allReported |= known.size() == topology.servers().size();
-    events.observe(topology, known, ClusterStatusBuilder.disks(topology, liveness));
+    // A read-only disk has no free space, but is not full.
+    events.observe(
+        topology,
+        known,
+        ClusterStatusBuilder.disks(topology, liveness).stream()
+            .filter(disk -> liveness.ailment(disk.id()) != Ailment.READ_ONLY)
+            .toList());
     long now = metadata.world().nanoTime();
     if (now - loggedNs >= LOG_INTERVAL_NS) {
       loggedNs = now;
@@ -191,12 +207,7 @@ public final class HealthMonitor {
     Set<String> ssdPolicies = topology.ofClass(true).bytesByPolicy().keySet();
     reasons.addAll(
         StatusChecks.reasons(
-            current,
-            view,
-            metadata.level(),
-            topology::isSsd,
-            ssdPolicies,
-            disk -> metadata.read(t -> DriveRemedy.replace(t, disk))));
+            current, view, metadata.level(), topology::isSsd, ssdPolicies, this::replacement));
     if (Narrowing.isPreferred(topology, view)) {
       reasons.add(
           StatusChecks.writesNarrow(

@@ -182,7 +182,7 @@ public final class Leader {
             config.credentials(),
             () -> new ClusterStatusBuilder(config, metadata).of(this),
             Instant.ofEpochMilli(metadata.world().wallMs())));
-    content = new ContentService(metadata, leases);
+    content = new ContentService(metadata, leases, liveness::disksToReadLast);
     health.register(_ -> content.healthReasons());
     scrubs = new ScrubCoordinator(liveness, liveness::report, wallMs);
     health.register(scrubs::healthReasons);
@@ -201,7 +201,6 @@ public final class Leader {
     allocator = new Allocator(metadata, liveness, groups, backups, journals);
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
-    health.register(journals::hungSsds);
     MisplacedBlocks misplaced = new MisplacedBlocks();
     reports =
         new BlockReportProcessor(

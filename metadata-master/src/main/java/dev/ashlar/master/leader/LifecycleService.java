@@ -25,18 +25,21 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves {@code ashlar server}, {@code disk} and {@code policy default}, and ends maintenance on
- * time. Actions run one at a time on the admin thread, so each safety check sees the result of the
- * previous action.
+ * Serves {@code ashlar server}, {@code disk} and {@code policy default}, ends maintenance on time,
+ * and drains disks that stay ailing. Actions run one at a time on the admin thread, so each safety
+ * check sees the result of the previous action.
  */
 public final class LifecycleService {
   private static final Logger LOG = LoggerFactory.getLogger(LifecycleService.class);
+
+  private static final long EVACUATION_INTERVAL_NS = 5_000_000_000L;
 
   private final Metadata metadata;
   private final LivenessTracker liveness;
@@ -46,6 +49,8 @@ public final class LifecycleService {
 
   /** Disks whose drain was unfinished in the previous round. Duty thread only. */
   private final Set<Long> draining = new HashSet<>();
+
+  private long evacuatedNs;
 
   LifecycleService(
       Metadata metadata,
@@ -58,6 +63,7 @@ public final class LifecycleService {
     this.liveness = liveness;
     this.healing = healing;
     this.admission = admission;
+    evacuatedNs = metadata.world().nanoTime();
   }
 
   public static boolean handles(MasterRequest.Administer request) {
@@ -155,6 +161,7 @@ public final class LifecycleService {
                 .thenRun(() -> LOG.info("The maintenance period of server {} has ended", server));
       }
     }
+    evacuate(topology);
     draining.retainAll(lifecycle.drainingDisks());
     if (!lifecycle.drainingDisks().isEmpty()) {
       DrainProgress progress = new DrainProgress(topology, Map.of());
@@ -166,6 +173,26 @@ public final class LifecycleService {
         }
       }
     }
+  }
+
+  /** Starts one drain at a time, so that each forecast includes the earlier ones. */
+  private void evacuate(Topology topology) {
+    long nowNs = metadata.world().nanoTime();
+    if (nowNs - evacuatedNs < EVACUATION_INTERVAL_NS) {
+      return;
+    }
+    evacuatedNs = nowNs;
+    topology.disks().keySet().stream()
+        .filter(liveness::staysAiling)
+        .map(disk -> {
+          ClusterView view = liveness.snapshot();
+          return metadata.read(t -> new LifecycleActions(t, view, false).evacuateDisk(disk));
+        })
+        .flatMap(Optional::stream)
+        .findFirst()
+        .ifPresent(decision -> {
+          var _ = metadata.propose(decision.command()).thenRun(() -> LOG.warn(decision.message()));
+        });
   }
 
   List<HealthReason> healthReasons(Topology topology) {

@@ -79,7 +79,7 @@ public final class InventoryBuilder {
         switch (lifecycle.disk(disk.id()).mode()) {
           case FAILED -> "failed";
           case REMOVED -> "removed";
-          case ACTIVE, DRAINING -> mode(disk.server(), drain);
+          case ACTIVE, DRAINING, EVACUATING -> mode(disk.server(), drain);
         };
     return new Inventory.Disk(
         DiskName.id(disk.id()),

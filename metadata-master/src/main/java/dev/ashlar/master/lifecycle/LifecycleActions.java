@@ -17,6 +17,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.DiskHold;
 import java.time.Duration;
@@ -24,6 +25,7 @@ import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -147,6 +149,20 @@ public final class LifecycleActions {
             + progress.blocks(disks)
             + " blocks to move"
             + warning);
+  }
+
+  /** The drain of an ailing disk, if the others have room and survive the same losses after it. */
+  public Optional<Decision> evacuateDisk(long disk) {
+    if (topology.level() < FeatureLevel.EVACUATION
+        || lifecycle.draining(disk)
+        || !MovePlanner.forecastDrain(topology, view, Set.of(disk))
+            .equals(MovePlanner.DrainForecast.HARMLESS)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        decision(
+            drainStart(disk, DiskMode.EVACUATING),
+            "Draining disk " + topology.diskName(disk) + ", which has not recovered"));
   }
 
   public Decision failDisk(String text) throws AshlarException {

@@ -9,5 +9,10 @@ public enum Ailment {
   ERRORS,
   READ_ONLY,
   /** A request has been at the disk for many seconds. It counts as away until that ends. */
-  HUNG
+  HUNG;
+
+  /** Whether the disk is read only if the others do not suffice. */
+  public boolean isReadLast() {
+    return this != NONE && this != READ_ONLY;
+  }
 }

@@ -33,7 +33,7 @@ final class Capacity {
     this.view = view;
     for (long id : topology.disks().keySet()) {
       DiskView disk = view.disk(id);
-      if (disk.health().readable()) {
+      if (disk.health().inService()) {
         inService.put(id, disk);
       }
     }

@@ -36,7 +36,8 @@ public interface ClusterView {
       long freeBytes,
       long usedBytes,
       long fileSystem,
-      long fileSystemFreeBytes) {
+      long fileSystemFreeBytes,
+      Ailment ailment) {
     public static final DiskView UNKNOWN = new DiskView(Health.SUSPECT, "", 0, 0);
 
     /** A disk that has a file system to itself. */
@@ -48,7 +49,8 @@ public interface ClusterView {
           freeBytes,
           Math.max(0, capacityBytes - freeBytes),
           0,
-          freeBytes);
+          freeBytes,
+          Ailment.NONE);
     }
 
     /** The same disk while its server does not answer. */
@@ -61,13 +63,23 @@ public interface ClusterView {
               freeBytes,
               usedBytes,
               fileSystem,
-              fileSystemFreeBytes)
+              fileSystemFreeBytes,
+              ailment)
           : this;
     }
 
     /** Whether new blocks can be put on it. */
     public boolean writable() {
-      return health == Health.UP && freeBytes >= Placement.MIN_FREE_BYTES && !address.isEmpty();
+      return health == Health.UP && hasSpace();
+    }
+
+    /** Whether a rebuilt block can be put on it if no other disk will do. */
+    public boolean writableAtNeed() {
+      return writable() || (health == Health.AILING && hasSpace());
+    }
+
+    private boolean hasSpace() {
+      return freeBytes >= Placement.MIN_FREE_BYTES && !address.isEmpty();
     }
   }
 }

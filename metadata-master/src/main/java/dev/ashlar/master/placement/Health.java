@@ -6,9 +6,11 @@ public enum Health {
   UP,
   /** In service for reads and deletions, but without free space. */
   FULL,
+  /** Readable, but passed over by new data because of an {@link Ailment}. */
+  AILING,
   /**
-   * Its server misses heartbeats, is still opening it, or has not yet reported to a new leader. It
-   * gets no new blocks, but is not yet given up.
+   * It hangs, or its server misses heartbeats, is still opening it, or has not yet reported to a
+   * new leader. It gets no new blocks, but is not yet given up.
    */
   SUSPECT,
   /**
@@ -20,7 +22,17 @@ public enum Health {
   LOST;
 
   public boolean readable() {
+    return inService() || this == AILING;
+  }
+
+  /** Whether it takes new blocks whenever it has space. */
+  public boolean inService() {
     return this == UP || this == FULL;
+  }
+
+  /** Whether it is out of service, but may return. More space would not help writers then. */
+  public boolean isAbsent() {
+    return isSilent() || this == AILING;
   }
 
   /** Whether it is unavailable, but may return with its blocks. */

@@ -55,7 +55,9 @@ public final class MovePlanner {
    * @param obstacle why the drain could not finish, empty if it could
    * @param lessEvenGroups groups that would have more blocks in one domain or on one host than now
    */
-  public record DrainForecast(String obstacle, long lessEvenGroups) {}
+  public record DrainForecast(String obstacle, long lessEvenGroups) {
+    public static final DrainForecast HARMLESS = new DrainForecast("", 0);
+  }
 
   private final Topology topology;
   private final ClusterView view;
@@ -220,7 +222,7 @@ public final class MovePlanner {
           bestByWidth.computeIfAbsent(
               group.members().length, width -> Spread.best(topology, inService, width));
       boolean available =
-          Arrays.stream(group.members()).allMatch(d -> view.disk(d).health().readable());
+          Arrays.stream(group.members()).allMatch(d -> view.disk(d).health().inService());
       unevenWithoutSpace += available && Spread.of(topology, group).worseThan(best) ? 1 : 0;
     }
   }

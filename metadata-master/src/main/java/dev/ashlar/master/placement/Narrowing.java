@@ -37,7 +37,7 @@ public final class Narrowing {
     long silent =
         topology.disks().keySet().stream()
             .map(disk -> placement.view().disk(disk).health())
-            .filter(Health::isSilent)
+            .filter(Health::isAbsent)
             .count();
     if (!isPossible(
             topology.level(),

@@ -173,7 +173,7 @@ public final class Placement {
         && c.spread.perDomain() > 1
         && Arrays.stream(c.group.targets())
             .mapToObj(view::disk)
-            .anyMatch(d -> d.health().readable() && !d.writable());
+            .anyMatch(d -> d.health().inService() && !d.writable());
   }
 
   /**
@@ -186,9 +186,9 @@ public final class Placement {
         .keepsToleranceOf(Spread.best(topology, inService(), policy.width()), policy);
   }
 
-  /** Disks that are readable and not draining. */
+  /** Disks that are in service and not draining. */
   List<Long> inService() {
-    return expectedDisks().stream().filter(d -> view.disk(d).health().readable()).toList();
+    return expectedDisks().stream().filter(d -> view.disk(d).health().inService()).toList();
   }
 
   private Choice choice(GroupRow g) {
@@ -390,7 +390,7 @@ public final class Placement {
    * The best disk outside the group to rebuild a slot onto. A caller that uses it must {@link
    * #reserve} it.
    *
-   * @param bytes free space required, 0 to accept any writable disk
+   * @param bytes free space required, 0 to accept any writable disk, and at need an ailing one
    */
   public OptionalLong replacement(GroupRow group, int index, long bytes) {
     DiskLoad disk =
@@ -399,7 +399,13 @@ public final class Placement {
             .best(
                 loads().neighbors(group, index),
                 d -> !group.has(d.id) && (bytes == 0 || d.free >= bytes));
-    return disk == null ? OptionalLong.empty() : OptionalLong.of(disk.id);
+    if (disk != null) {
+      return OptionalLong.of(disk.id);
+    }
+    return expectedDisks().stream()
+        .filter(d -> bytes == 0 && !group.has(d) && view.disk(d).writableAtNeed())
+        .mapToLong(d -> d)
+        .findFirst();
   }
 
   /** Reserves space on a disk for a slot that will move there. */
@@ -417,8 +423,13 @@ public final class Placement {
    * less evenly.
    */
   public int crowdingChange(GroupRow group, int index) {
+    return crowdingChange(group, index, group.replacements()[index]);
+  }
+
+  /** The same for a disk that might replace the member. */
+  public int crowdingChange(GroupRow group, int index, long disk) {
     Neighbors neighbors = loads().neighbors(group, index);
-    return neighbors.crowding(loads().get(group.replacements()[index]))
+    return neighbors.crowding(loads().get(disk))
         - neighbors.crowding(loads().get(group.members()[index]));
   }
 

@@ -182,6 +182,6 @@ final class Rebalancer {
   }
 
   private boolean stable(long disk) {
-    return view.disk(disk).health().readable() && !topology.inMaintenance(disk);
+    return view.disk(disk).health().inService() && !topology.inMaintenance(disk);
   }
 }

@@ -20,14 +20,14 @@ public record SpacePressure(Topology topology, ClusterView view) {
 
   /** Whether full disks are the reason why a write has found no space. */
   public boolean explainsRefusal() {
-    return topology.disks().keySet().stream().anyMatch(disk -> view.disk(disk).health().isSilent())
+    return topology.disks().keySet().stream().anyMatch(disk -> view.disk(disk).health().isAbsent())
         ? isShort()
         : hasNearlyFullDisk();
   }
 
   private DiskView assumePresent(long id) {
     DiskView disk = view.disk(id);
-    if (!disk.health().isSilent()) {
+    if (!disk.health().isAbsent()) {
       return disk;
     }
     long capacity = Objects.requireNonNull(topology.disks().get(id)).capacityBytes();
@@ -38,7 +38,7 @@ public record SpacePressure(Topology topology, ClusterView view) {
     return topology.disks().keySet().stream()
         .map(SpaceReserve.excludedFrom(view)::disk)
         .anyMatch(disk ->
-            disk.health().readable()
+            disk.health().inService()
                 && (!disk.writable() || disk.freeBytes() < disk.capacityBytes() / 10));
   }
 }

@@ -51,7 +51,8 @@ public final class SpaceReserve {
           free.applyAsLong(v),
           v.usedBytes(),
           v.fileSystem(),
-          v.fileSystemFreeBytes());
+          v.fileSystemFreeBytes(),
+          v.ailment());
     };
   }
 }

@@ -27,7 +27,11 @@ public final class Lifecycle {
     /** Treated as lost, whatever its server reports. */
     FAILED,
     /** Like FAILED, and hidden as soon as no placement group names it. */
-    REMOVED
+    REMOVED,
+    /**
+     * Like DRAINING, but decided by the leader for a disk that stayed slow, erring or read-only.
+     */
+    EVACUATING
   }
 
   /**
@@ -70,7 +74,8 @@ public final class Lifecycle {
     serverModes.forEach(row -> servers.put(row.server(), row));
     diskModes.forEach(row -> disks.put(row.disk(), row));
     for (DiskRow d : registered) {
-      if (disk(d.id()).mode() == DiskMode.DRAINING || serverDraining(d.server())) {
+      DiskMode mode = disk(d.id()).mode();
+      if (mode == DiskMode.DRAINING || mode == DiskMode.EVACUATING || serverDraining(d.server())) {
         draining.add(d.id());
       }
     }

@@ -19,10 +19,16 @@ final class LifecycleCommands {
     for (DiskModeRow row : command.disks()) {
       if (row.mode() == DiskMode.ACTIVE && row.initialBlocks() == 0) {
         changes.delete(Table.DISK_MODES.key(row.disk()));
-      } else {
+      } else if (row.mode() != DiskMode.EVACUATING || isActive(changes, row.disk())) {
         changes.put(Table.DISK_MODES.key(row.disk()), row);
       }
     }
+  }
+
+  /** The leader's own decision never overrides an operator's. */
+  private static boolean isActive(Changes changes, long disk) {
+    DiskModeRow row = changes.get(DiskModeRow.class, Table.DISK_MODES.key(disk));
+    return row == null || row.mode() == DiskMode.ACTIVE;
   }
 
   static void endMaintenance(Changes changes, LogCommand.EndMaintenance command) {

@@ -2,6 +2,7 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.message.MasterReply.Orders;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
@@ -33,6 +34,7 @@ public final class FakeServer {
   List<Drive> drives = List.of();
   public boolean lists = true;
   public DiskState state = DiskState.UP;
+  public DiskCondition condition;
 
   public FakeServer(String name, long disk) {
     this.name = name;
@@ -44,8 +46,20 @@ public final class FakeServer {
     List<DiskReport> disks =
         lists
             ? List.of(
-                new DiskReport(disk, "/" + name, state, CAPACITY, 0, freeBytes, 0, "")
-                    .withDrives(drives))
+                new DiskReport(
+                    disk,
+                    "/" + name,
+                    state,
+                    CAPACITY,
+                    0,
+                    freeBytes,
+                    0,
+                    "",
+                    null,
+                    null,
+                    null,
+                    false,
+                    condition).withDrives(drives))
             : List.of();
     Heartbeat h =
         new Heartbeat(

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.SpacePressure;
@@ -94,7 +95,15 @@ final class CapacityTest {
     Topology topology = PlannedCluster.of("rs-6-3", 10, 1).topology();
     MasterReply.Space space =
         topology.space(_ ->
-            new DiskView(Health.UP, "address", 10_000 * MIB, 3_216 * MIB, MIB, 7, 3_216 * MIB));
+            new DiskView(
+                Health.UP,
+                "address",
+                10_000 * MIB,
+                3_216 * MIB,
+                MIB,
+                7,
+                3_216 * MIB,
+                Ailment.NONE));
     assertEquals(3_216 * MIB, space.rawFreeBytes());
     assertEquals(10 * MIB, space.rawBytes() - space.rawFreeBytes());
     assertEquals(

@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
+import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
@@ -86,11 +87,16 @@ final class PlannedCluster {
       long capacity = topology.disks().get(disk).capacityBytes();
       Health state =
           topology.lifecycle().excluded(disk) ? Health.LOST : health.getOrDefault(disk, Health.UP);
+      long used = blocks.getOrDefault(disk, 0L) * world.policy.blockBytes();
       return new DiskView(
           state,
           "address",
           capacity,
-          capacity - blocks.getOrDefault(disk, 0L) * world.policy.blockBytes());
+          capacity - used,
+          used,
+          0,
+          capacity - used,
+          state == Health.AILING ? Ailment.SLOW : Ailment.NONE);
     };
   }
 

@@ -168,7 +168,7 @@ final class JournalWriter {
   private void replicate(ChunkPlace journal, ByteBuf record) throws AshlarException {
     ServerHealth health = services.writeHealth();
     if (journal.blocks().stream()
-        .anyMatch(replica -> !replica.reachable() || health.isAvoided(replica.server()))) {
+        .anyMatch(replica -> !replica.reachable() || health.isAvoided(replica))) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "A replica is unavailable");
     }
     long patienceNs =
@@ -207,13 +207,13 @@ final class JournalWriter {
 
   /** Marks the slow replicas as failed, so that the commit avoids them, unless all are slow. */
   private void avoidLaggards(ChunkPlace journal, CompletableFuture<?>[] stored) {
-    List<String> laggards =
+    List<BlockPlace> laggards =
         IntStream.range(0, stored.length)
             .filter(i -> stored[i].state() != Future.State.SUCCESS)
-            .mapToObj(i -> journal.blocks().get(i).server())
+            .mapToObj(i -> journal.blocks().get(i))
             .toList();
     if (laggards.size() < stored.length) {
-      laggards.forEach(services.writeHealth()::recordFailure);
+      laggards.forEach(disk -> services.writeHealth().recordFailure(disk, ErrorCode.TIMEOUT));
     }
   }
 

@@ -104,7 +104,7 @@ final class RangeRead {
                   at,
                   first,
                   end,
-                  "is on " + at.server() + ", which failed or was slow moments ago");
+                  "is on a disk of " + at.server() + " that failed or was slow moments ago");
         } else {
           BlockRequest request = new BlockRequest(this, i, at, first, end, nowNs);
           if (suspect) {

@@ -258,9 +258,9 @@ final class ReadDriver implements AutoCloseable {
         "on " + server + ": " + (error == null ? "no reason given" : error.getMessage());
     request.fail(failure);
     switch (code) {
-      case UNAVAILABLE, TIMEOUT -> services.readHealth().recordFailure(server);
+      case UNAVAILABLE, TIMEOUT -> services.readHealth().recordFailure(request.place, code);
       case DISK_FAILED -> {
-        services.readHealth().recordFailure(server);
+        services.readHealth().recordFailure(request.place, code);
         request.failPermanently(failure);
       }
       case BAD_TOKEN -> placesMoved = true;

@@ -29,6 +29,7 @@ public final class KeepAlive implements AutoCloseable {
   private final World world;
   private final MasterClient masters;
   private final Duration interval;
+  private final ServerHealth readHealth;
   private final WorkerThread worker;
   private final Set<Long> leases = new HashSet<>();
   private final Set<Long> lost = new HashSet<>();
@@ -45,7 +46,8 @@ public final class KeepAlive implements AutoCloseable {
   private @Nullable Long allRenewedNs;
   private boolean renewing;
 
-  public KeepAlive(World world, MasterClient masters, Duration interval) {
+  public KeepAlive(World world, MasterClient masters, Duration interval, ServerHealth readHealth) {
+    this.readHealth = readHealth;
     this.world = world;
     this.worker = new WorkerThread(world, "ashlar-client-keepalive");
     this.masters = masters;
@@ -153,6 +155,7 @@ public final class KeepAlive implements AutoCloseable {
     MasterReply.Alive alive =
         masters.query(
             new ExtentRequest.Renew(masters.clientId(), epochs, held), MasterReply.Alive.class);
+    readHealth.setAiling(alive.ailing());
     List<Runnable> resumptions;
     synchronized (this) {
       Arrays.stream(alive.lost()).filter(leases::contains).forEach(lost::add);

@@ -1,17 +1,20 @@
 package dev.ashlar.client.internal.session;
 
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.BlockPlace;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the recent latency of disks and the failures of chunk servers, to decide when a request is
- * late and which blocks to avoid. Latency is kept per disk, because a server's SSD and its hard
- * disks differ by orders of magnitude. It only affects speed: an avoided block is still used if too
- * few others are left. Thread-safe.
+ * Tracks the recent latency and failures of disks, and the servers that could not be reached, to
+ * decide when a request is late and which blocks to avoid. One disk says nothing about the others
+ * of its server. This only affects speed: an avoided block is still used if too few others are
+ * left. Thread-safe.
  */
 public final class ServerHealth {
   private static final long MS = 1_000_000;
@@ -24,7 +27,9 @@ public final class ServerHealth {
 
   private static final long CEILING_NS = 2_000 * MS;
 
-  /** How long a disk is avoided after it was slow once, and a server after it failed once. */
+  /**
+   * How long a disk is avoided after it was slow once, and a disk or server after it failed once.
+   */
   private static final long SLOW_AVOID_NS = 250 * MS;
 
   private static final long FAILED_AVOID_NS = 2_000 * MS;
@@ -50,13 +55,14 @@ public final class ServerHealth {
   private final Map<String, Long> refusedBatchNs = new ConcurrentHashMap<>();
   private final Map<Long, Disk> disks = new ConcurrentHashMap<>();
   private final LongSupplier nanoClock;
+  private volatile Set<Long> ailing = Set.of();
 
   public ServerHealth(LongSupplier nanoClock) {
     this.nanoClock = nanoClock;
   }
 
   private static final class Disk {
-    final Backoff slow = new Backoff();
+    final Backoff backoff = new Backoff();
     private final long[] samples = new long[SAMPLES];
     private int count;
     volatile @Nullable Long lastReplyNs;
@@ -127,7 +133,7 @@ public final class ServerHealth {
     Disk disk = disk(place);
     disk.lastReplyNs = nanoClock.getAsLong();
     if (disk.recordLatency(tookNs)) {
-      disk.slow.reset();
+      disk.backoff.reset();
       failed(place.server()).reset();
     }
   }
@@ -141,9 +147,18 @@ public final class ServerHealth {
     return last == null || nanoClock.getAsLong() - last >= forNs;
   }
 
-  /** Avoids a failed server for some seconds, doubling with each consecutive failure. */
-  public void recordFailure(String address) {
-    failed(address).avoid(nanoClock.getAsLong(), FAILED_AVOID_NS);
+  /**
+   * Avoids a disk for some seconds, doubling with each consecutive failure. If its server could not
+   * be reached, that is avoided as a whole.
+   */
+  public void recordFailure(BlockPlace place, ErrorCode code) {
+    (code == ErrorCode.UNAVAILABLE ? failed(place.server()) : disk(place).backoff)
+        .avoid(nanoClock.getAsLong(), FAILED_AVOID_NS);
+  }
+
+  /** Sets the disks that the leader wants to be read last. */
+  public void setAiling(long[] ids) {
+    ailing = Arrays.stream(ids).boxed().collect(Collectors.toSet());
   }
 
   /**
@@ -151,18 +166,23 @@ public final class ServerHealth {
    */
   public void recordSlow(BlockPlace place) {
     if (isSilent(place, lateNs(place))) {
-      disk(place).slow.avoid(nanoClock.getAsLong(), SLOW_AVOID_NS);
+      disk(place).backoff.avoid(nanoClock.getAsLong(), SLOW_AVOID_NS);
     }
   }
 
-  /** Whether the server has failed moments ago. */
-  public boolean isAvoided(String address) {
-    return failed(address).avoided(nanoClock.getAsLong());
+  /** Whether the disk or its server has failed moments ago. */
+  public boolean isAvoided(BlockPlace place) {
+    long nowNs = nanoClock.getAsLong();
+    return disk(place).backoff.avoided(nowNs) || failed(place.server()).avoided(nowNs);
   }
 
-  /** Whether the disk or its server was avoided and has not replied in time since. */
+  /**
+   * Whether the disk is ailing, or it or its server was avoided and has not replied in time since.
+   */
   public boolean isSuspect(BlockPlace place) {
-    return disk(place).slow.isSuspect() || failed(place.server()).isSuspect();
+    return ailing.contains(place.disk())
+        || disk(place).backoff.isSuspect()
+        || failed(place.server()).isSuspect();
   }
 
   /**
@@ -171,7 +191,8 @@ public final class ServerHealth {
    */
   public boolean claimProbe(BlockPlace place) {
     Backoff failed = failed(place.server());
-    return (failed.isSuspect() ? failed : disk(place).slow).claimProbe(nanoClock.getAsLong());
+    return !ailing.contains(place.disk())
+        && (failed.isSuspect() ? failed : disk(place).backoff).claimProbe(nanoClock.getAsLong());
   }
 
   /** The time after which a read from this disk is late. */

@@ -103,14 +103,14 @@ final class ChunkSender implements AutoCloseable {
    * too few is relocated now, before it has any data.
    */
   void begin(ChunkWrite chunk) throws AshlarException {
-    dropAvoidedServers(chunk);
+    dropAvoidedDisks(chunk);
     inFlight.add(chunk);
     if (chunk.hasTooFewBlocks() || chunk.keep() == 0 && hasRecentFailures(chunk.place())) {
       restart(chunk);
     }
   }
 
-  private void dropAvoidedServers(ChunkWrite chunk) {
+  private void dropAvoidedDisks(ChunkWrite chunk) {
     chunk.avoid(services.writeHealth()::isAvoided);
   }
 
@@ -168,13 +168,13 @@ final class ChunkSender implements AutoCloseable {
       for (BlockStream late = chunk.laggingStream(now, services.writeHealth()::writePatienceNs);
           late != null;
           late = chunk.laggingStream(now, services.writeHealth()::writePatienceNs)) {
-        dropServer(
+        services.writeHealth().recordFailure(late.place(), ErrorCode.TIMEOUT);
+        dropDisk(
             chunk,
             late,
             "timed out after "
                 + (now - late.sentAtNs()) / 1_000_000
-                + " ms while the other servers had finished",
-            true);
+                + " ms while the other disks had finished");
       }
     }
     collectFinished();
@@ -246,12 +246,12 @@ final class ChunkSender implements AutoCloseable {
         String mismatch = stream.onReply(send, message, answer.tookNs());
         services.writeHealth().recordLatency(stream.place(), answer.tookNs());
         if (mismatch != null) {
-          dropServer(chunk, stream, "failed: " + mismatch, false);
+          dropDisk(chunk, stream, "failed: " + mismatch);
         } else if (sent != null) {
           sent.settled(stream.index());
         }
       } else {
-        dropServer(chunk, stream, "sent an unexpected reply", false);
+        dropDisk(chunk, stream, "sent an unexpected reply");
       }
     }
     push(chunk);
@@ -270,38 +270,39 @@ final class ChunkSender implements AutoCloseable {
                   + " and with it all writes since the last fsync: "
                   + error.getMessage(),
               error);
-      case UNAVAILABLE, TIMEOUT, INTERNAL, DISK_FAILED ->
-          dropServer(chunk, stream, "failed: " + error.getMessage(), true);
+      case UNAVAILABLE, TIMEOUT, INTERNAL, DISK_FAILED, DATA_AWAY -> {
+        services.writeHealth().recordFailure(stream.place(), error.code());
+        dropDisk(chunk, stream, "failed: " + error.getMessage());
+      }
       case NO_SPACE -> {
         chunk.full(String.valueOf(error.getMessage()));
-        dropServer(chunk, stream, "failed: " + error.getMessage(), false);
+        dropDisk(chunk, stream, "failed: " + error.getMessage());
       }
       case BAD_TOKEN -> {
         if (stream.progress()
             > 0) { // the token was valid earlier, so it expired during a slow write
           chunk.expire();
         }
-        dropServer(chunk, stream, "failed: " + error.getMessage(), false);
+        dropDisk(chunk, stream, "failed: " + error.getMessage());
       }
       case RETRY, CONFLICT, VERSION_GONE -> {
         // A busy server counts as slow, not as failed.
         boolean busy = error.code() == ErrorCode.RETRY;
         if (!stream.scheduleRetry(send, busy, afterNs, now())
             || stream.refusedForNs() > services.config().blockTimeout().toNanos()) {
-          dropServer(chunk, stream, "failed: " + error.getMessage(), busy);
+          dropDisk(chunk, stream, "failed: " + error.getMessage());
+          if (busy) {
+            services.writeHealth().recordFailure(stream.place(), error.code());
+          }
         }
       }
-      default -> dropServer(chunk, stream, "failed: " + error.getMessage(), false);
+      default -> dropDisk(chunk, stream, "failed: " + error.getMessage());
     }
   }
 
-  private void dropServer(
-      ChunkWrite chunk, BlockStream stream, String reason, boolean serverInTrouble) {
+  private void dropDisk(ChunkWrite chunk, BlockStream stream, String reason) {
     chunk.fail(stream, reason);
     services.stats().givenUpBlocks.increment();
-    if (serverInTrouble) {
-      services.writeHealth().recordFailure(stream.place().server());
-    }
   }
 
   /** Collects the finished chunks, and relocates one that has too few servers left. */
@@ -437,7 +438,7 @@ final class ChunkSender implements AutoCloseable {
     }
     services.stats().restartedChunks.increment();
     chunk.restart(chooseOtherGroup(chunk));
-    dropAvoidedServers(chunk);
+    dropAvoidedDisks(chunk);
   }
 
   private ChunkPlace chooseOtherGroup(ChunkWrite chunk) throws AshlarException {
@@ -459,13 +460,11 @@ final class ChunkSender implements AutoCloseable {
         chunk.index(), failedGroups.stream().mapToLong(Long::longValue).toArray());
   }
 
-  /** Whether the group has enough reachable servers only if recently failed ones are counted. */
+  /** Whether the group has enough reachable disks only if recently failed ones are counted. */
   private boolean hasRecentFailures(ChunkPlace place) {
-    List<String> servers =
-        place.blocks().stream().filter(BlockPlace::reachable).map(BlockPlace::server).toList();
-    long healthy =
-        servers.size() - servers.stream().filter(services.writeHealth()::isAvoided).count();
-    return servers.size() >= policy.minimumBlocks() && healthy < policy.minimumBlocks();
+    List<BlockPlace> disks = place.blocks().stream().filter(BlockPlace::reachable).toList();
+    long healthy = disks.size() - disks.stream().filter(services.writeHealth()::isAvoided).count();
+    return disks.size() >= policy.minimumBlocks() && healthy < policy.minimumBlocks();
   }
 
   private AshlarException noSpaceError(ChunkWrite chunk, String full) {

@@ -158,12 +158,12 @@ final class ChunkWrite {
     return BlockLayout.blockLength(policy, length, index);
   }
 
-  /** Drops servers that failed recently, as long as enough others are left. */
-  void avoid(Predicate<String> failedRecently) {
+  /** Drops disks that failed recently, as long as enough others are left. */
+  void avoid(Predicate<BlockPlace> failedRecently) {
     for (BlockStream stream : streams) {
       if (stream.failure() == null
           && liveBlocks() > policy.minimumBlocks()
-          && failedRecently.test(stream.place().server())) {
+          && failedRecently.test(stream.place())) {
         fail(stream, "was left out because it failed moments ago");
       }
     }

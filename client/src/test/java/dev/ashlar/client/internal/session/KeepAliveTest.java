@@ -98,7 +98,8 @@ class KeepAliveTest {
         };
     Masters masters = new Masters();
     try (MasterClient client = client(masters);
-        KeepAlive keepAlive = new KeepAlive(world, client, Duration.ofMillis(1))) {
+        KeepAlive keepAlive =
+            new KeepAlive(world, client, Duration.ofMillis(1), new ServerHealth(() -> 0))) {
       assertThrows(OutOfMemoryError.class, () -> keepAlive.holdLease(1));
       assertThrows(OutOfMemoryError.class, () -> keepAlive.pin(new ExtentRequest.Pin(2, 1)));
       keepAlive.holdLease(3);
@@ -123,7 +124,8 @@ class KeepAliveTest {
     Masters masters = new Masters();
     masters.requests.incrementAndGet();
     try (MasterClient client = client(masters, world);
-        KeepAlive keepAlive = new KeepAlive(world, client, Duration.ofMillis(1))) {
+        KeepAlive keepAlive =
+            new KeepAlive(world, client, Duration.ofMillis(1), new ServerHealth(() -> 0))) {
       ExtentRequest.Pin first = open(client);
       keepAlive.pin(first);
       clock.addAndGet(TimeUnit.SECONDS.toNanos(7));
@@ -150,7 +152,9 @@ class KeepAliveTest {
   void leasesAreRenewedAgainAfterMemoryRanOut() {
     Masters masters = new Masters();
     try (MasterClient client = client(masters);
-        KeepAlive keepAlive = new KeepAlive(RealWorld.INSTANCE, client, Duration.ofMillis(1))) {
+        KeepAlive keepAlive =
+            new KeepAlive(
+                RealWorld.INSTANCE, client, Duration.ofMillis(1), new ServerHealth(() -> 0))) {
       keepAlive.holdLease(1);
       FakeCluster.await("a second renewal", () -> masters.requests.get() > 1);
     }

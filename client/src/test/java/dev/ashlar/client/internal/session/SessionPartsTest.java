@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.rpc.LeaderFinder;
 import java.util.List;
@@ -69,21 +70,22 @@ class SessionPartsTest {
   void serverBackoffGrowsAndResetsOnSuccess() {
     AtomicLong clock = new AtomicLong(5);
     ServerHealth health = new ServerHealth(clock::get);
-    assertFalse(health.isAvoided("s"));
-    health.recordFailure("s");
-    health.recordFailure("s"); // a repeated failure does not extend the backoff
-    assertTrue(health.isAvoided("s"));
+    assertFalse(health.isAvoided(SSD));
+    health.recordFailure(HARD_DISK, ErrorCode.UNAVAILABLE);
+    health.recordFailure(
+        HARD_DISK, ErrorCode.UNAVAILABLE); // a repeated failure does not extend the backoff
+    assertTrue(health.isAvoided(SSD));
     clock.addAndGet(2_001 * MS);
-    assertFalse(health.isAvoided("s"));
-    health.recordFailure("s");
+    assertFalse(health.isAvoided(SSD));
+    health.recordFailure(HARD_DISK, ErrorCode.UNAVAILABLE);
     clock.addAndGet(3_999 * MS);
-    assertTrue(health.isAvoided("s"));
+    assertTrue(health.isAvoided(SSD));
     clock.addAndGet(2 * MS);
-    assertFalse(health.isAvoided("s"));
+    assertFalse(health.isAvoided(SSD));
     health.recordLatency(SSD, MS);
-    health.recordFailure("s");
+    health.recordFailure(HARD_DISK, ErrorCode.UNAVAILABLE);
     clock.addAndGet(2_001 * MS);
-    assertFalse(health.isAvoided("s"));
+    assertFalse(health.isAvoided(SSD));
   }
 
   /** Otherwise all readers would wait for it whenever its backoff ends. */
@@ -135,9 +137,32 @@ class SessionPartsTest {
     assertFalse(health.isSuspect(SSD));
     health.recordLatency(SSD, MS);
     assertTrue(health.isSuspect(HARD_DISK));
-    health.recordFailure("s");
+    health.recordFailure(HARD_DISK, ErrorCode.UNAVAILABLE);
     assertTrue(health.isSuspect(SSD));
     assertFalse(health.claimProbe(SSD));
+  }
+
+  @Test
+  void aDiskThatFailsOrHangsSaysNothingAboutItsSibling() {
+    for (ErrorCode code : List.of(ErrorCode.TIMEOUT, ErrorCode.DISK_FAILED, ErrorCode.DATA_AWAY)) {
+      ServerHealth health = new ServerHealth(() -> 0);
+      health.recordFailure(HARD_DISK, code);
+      health.recordLatency(SSD, MS);
+      assertTrue(health.isAvoided(HARD_DISK));
+      assertFalse(health.isAvoided(SSD));
+    }
+  }
+
+  @Test
+  void anAilingDiskIsReadLastUntilTheLeaderClearsIt() {
+    ServerHealth health = new ServerHealth(() -> 0);
+    health.setAiling(new long[] {HARD_DISK.disk()});
+    health.recordLatency(HARD_DISK, MS);
+    assertTrue(health.isSuspect(HARD_DISK));
+    assertFalse(health.claimProbe(HARD_DISK));
+    assertFalse(health.isSuspect(SSD));
+    health.setAiling(new long[0]);
+    assertFalse(health.isSuspect(HARD_DISK));
   }
 
   @Test

@@ -126,7 +126,7 @@ public final class BlockDeleter {
     int parts = 0;
     for (int i = 0; i < group.members().length; i++) {
       for (long disk : new long[] {group.members()[i], group.replacements()[i]}) {
-        if (disk != 0 && view.disk(disk).health().readable()) {
+        if (disk != 0 && view.disk(disk).health().inService()) {
           perDisk
               .computeIfAbsent(disk, d -> new ArrayList<>())
               .add(new Part(key, new BlockKey(key.chunk(), key.version(), i)));

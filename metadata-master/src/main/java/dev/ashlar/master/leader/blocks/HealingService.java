@@ -4,12 +4,12 @@ import dev.ashlar.master.healing.HealingLog;
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.healing.Movement;
-import dev.ashlar.master.healing.Purpose;
 import dev.ashlar.master.healing.Stall;
 import dev.ashlar.master.leader.content.TokenIssuer;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.BlockQueries;
@@ -29,6 +29,7 @@ import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -75,7 +76,7 @@ public final class HealingService {
   private final HealingPlanner planner;
   private final HealingLog log = new HealingLog();
   private final AtomicLong movedBlocks = new AtomicLong();
-  private final Map<BlockKey, Purpose> busy = new HashMap<>();
+  private final Map<BlockKey, RebuildTask> busy = new HashMap<>();
   private final Map<BlockKey, Failure> failed = new HashMap<>();
 
   /** Rebuilt blocks that the next round records in the log. They count as busy until then. */
@@ -142,7 +143,7 @@ public final class HealingService {
     HealingPlanner.Plan plan =
         metadata.read(t ->
             planner.plan(
-                t, topology, view, task -> isBusyOrBackingOff(task, now), slotReserver(), now));
+                t, topology, view, task -> isBusyOrBackingOff(task, now), slotReserver(view), now));
     totals = plan.totals();
     movement = plan.movement();
     stalls = Stream.concat(plan.stalls().stream(), failingTasks(topology, now).stream()).toList();
@@ -188,6 +189,10 @@ public final class HealingService {
     failed.values().removeIf(f -> now - f.untilNs >= MAX_UNDECODABLE_RETRY_NS);
   }
 
+  private synchronized boolean hasFailed(RebuildTask t) {
+    return failed.containsKey(t.block());
+  }
+
   private synchronized boolean isBusyOrBackingOff(RebuildTask t, long now) {
     Failure f = failed.get(t.block());
     return busy.containsKey(t.block()) || f != null && now - f.untilNs < 0 && t.left() <= f.left;
@@ -195,16 +200,20 @@ public final class HealingService {
 
   /**
    * Returns the admission test for tasks. Slots are counted per server, so that a slow one does not
-   * keep the others idle.
+   * keep the others idle. An ailing disk gets one task at a time, or it would take them all.
    */
-  private LongPredicate slotReserver() {
+  private LongPredicate slotReserver(ClusterView view) {
+    Set<Long> targets = new HashSet<>();
+    synchronized (this) {
+      busy.values().forEach(task -> targets.add(task.disk()));
+    }
     Map<String, Integer> freeSlots = liveness.freeSlots();
     freeSlots.replaceAll(
         (server, free) -> free + EXTRA_QUEUED_TASKS - dispatcher.waitingRebuilds(server));
     backlogged.clear();
     return disk -> {
       String server = liveness.liveServer(disk);
-      if (server == null) {
+      if (server == null || (view.disk(disk).health() == Health.AILING && !targets.add(disk))) {
         return false;
       }
       boolean fits = freeSlots.merge(server, -1, Integer::sum) >= 0;
@@ -223,8 +232,9 @@ public final class HealingService {
     }
     GroupRow group = topology.groups().get(t.group());
     List<BlockPlace> sources = new ArrayList<>();
-    for (int i = 0; i < t.sources().length; i++) {
-      long disk = t.sources()[i];
+    long[] disks = hasFailed(t) ? t.sources() : t.healthySources(view);
+    for (int i = 0; i < disks.length; i++) {
+      long disk = disks[i];
       sources.add(
           disk == 0
               ? BlockPlace.NOWHERE
@@ -236,7 +246,7 @@ public final class HealingService {
     // Chunk servers recognize a rebuild by its token for any chunk, and give clients priority.
     BlockToken token = tokens.issue(BlockToken.ANY_CHUNK, Long.MAX_VALUE, BlockToken.READ, 0, 0);
     synchronized (this) {
-      busy.put(t.block(), t.purpose());
+      busy.put(t.block(), t);
     }
     boolean queued =
         dispatcher.offer(
@@ -366,7 +376,7 @@ public final class HealingService {
   }
 
   private synchronized long busyRebuilds() {
-    return busy.values().stream().filter(p -> !p.background()).count();
+    return busy.values().stream().filter(t -> !t.purpose().background()).count();
   }
 
   /** Whether a plan has run, so that {@link #totals} is meaningful. */

@@ -57,11 +57,13 @@ public final class ContentService {
   private final Metadata metadata;
   private final VersionLeases versionLeases;
   private final LeaseMonitor leases;
+  private final Supplier<long[]> disksToReadLast;
   private final ReadPins pins;
   private final FeatureUpgrade upgrade;
   private final AtomicLong compactionRequests = new AtomicLong();
 
-  public ContentService(Metadata metadata, LeaseMonitor leases) {
+  public ContentService(Metadata metadata, LeaseMonitor leases, Supplier<long[]> disksToReadLast) {
+    this.disksToReadLast = disksToReadLast;
     this.metadata = metadata;
     versionLeases = new VersionLeases(metadata);
     this.leases = leases;
@@ -226,7 +228,8 @@ public final class ContentService {
         t -> m.pins().forEach(pin -> pin(t, pin.inode(), pin.version(), Long.MIN_VALUE)));
     return new MasterReply.Alive(
         leases.renewHeld(m.client(), m.epochs(), NONE, NONE),
-        metadata.read(t -> new SessionQueries(t).lapsedEpochs(m.epochs())));
+        metadata.read(t -> new SessionQueries(t).lapsedEpochs(m.epochs())),
+        disksToReadLast.get());
   }
 
   private static MasterReply features(Tables t) {

@@ -77,6 +77,7 @@ final class DiskConditions {
   }
 
   private final Map<Long, History> histories = new HashMap<>();
+  private long[] readLast = {};
   private long hangMs = MIN_HANG_MS;
   private long assessedNs;
 
@@ -116,6 +117,12 @@ final class DiskConditions {
                 : history.ailingNs + stepNs;
       }
     }
+    readLast =
+        reports.stream().filter(r -> ailment(r).isReadLast()).mapToLong(DiskReport::disk).toArray();
+  }
+
+  long[] readLast() {
+    return readLast;
   }
 
   private void compare(List<DiskReport> peers, long stepNs) {

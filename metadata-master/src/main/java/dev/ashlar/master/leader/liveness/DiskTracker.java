@@ -131,13 +131,20 @@ final class DiskTracker {
     } else if (!disk.isOpening()) {
       disk.openingNs = now;
     }
-    boolean recovered = disk.hasFailed() && report.state() != DiskState.FAILED;
+    boolean recovered = isImpaired(disk.report) && !isImpaired(report);
     if (serverWasAway || !disk.listed || recovered) {
       disk.digests.returned(now);
     }
     disk.report = report;
     disk.listed = true;
     return disk;
+  }
+
+  /** Whether the disk may miss writes and deletions. */
+  private static boolean isImpaired(DiskReport report) {
+    return report.state() == DiskState.FAILED
+        || report.state() == DiskState.OPENING
+        || report.measured().readOnly();
   }
 
   /**

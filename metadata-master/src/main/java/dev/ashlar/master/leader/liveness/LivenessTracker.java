@@ -12,6 +12,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.message.FileSystemReport;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
@@ -159,15 +160,20 @@ public final class LivenessTracker implements ClusterView {
         .toArray();
   }
 
-  /** Whether the disk is to be read only if the others do not suffice. */
-  public boolean isReadLast(long disk) {
-    Ailment ailment = ailment(disk);
-    return ailment != Ailment.NONE && ailment != Ailment.READ_ONLY;
+  /** The disks that are read only if the others do not suffice. */
+  public synchronized long[] disksToReadLast() {
+    return conditions.readLast();
   }
 
   /** Whether the disk has been slow, erring or read-only for as long as a server may be away. */
   public synchronized boolean staysAiling(long disk) {
     return ailment(disk) != Ailment.NONE && conditions.ailingNs(disk) >= downNs;
+  }
+
+  /** What the disk's server has last measured. */
+  public DiskCondition condition(long disk) {
+    DiskReport report = report(disk);
+    return report == null ? DiskCondition.UNKNOWN : report.measured();
   }
 
   /** See {@link DiskConditions#peerMicros}. */
@@ -192,7 +198,8 @@ public final class LivenessTracker implements ClusterView {
     Health health =
         topology.lifecycle().excluded(disk) ? Health.LOST : health(known, row, server, now);
     if (known == null) {
-      return new DiskView(health, address, row == null ? 0 : row.capacityBytes(), 0, 0, 0, 0);
+      return new DiskView(
+          health, address, row == null ? 0 : row.capacityBytes(), 0, 0, 0, 0, Ailment.NONE);
     }
     DiskReport report = known.report;
     FileSystemReport shared = report.fileSystem();
@@ -205,7 +212,8 @@ public final class LivenessTracker implements ClusterView {
         Math.max(0, report.freeBytes() - journalBytes),
         report.usedBytes(),
         shared == null ? 0 : shared.id(),
-        shared == null ? report.freeBytes() : shared.freeBytes());
+        shared == null ? report.freeBytes() : shared.freeBytes(),
+        ailment(disk));
   }
 
   @Override
@@ -241,6 +249,9 @@ public final class LivenessTracker implements ClusterView {
         || unreachableSince.isPresent()
         || conditions.ailment(known.report) == Ailment.HUNG) {
       return Health.SUSPECT;
+    }
+    if (conditions.isAvoided(known.report)) {
+      return Health.AILING;
     }
     return known.report.state() == DiskState.FULL ? Health.FULL : Health.UP;
   }

@@ -1,0 +1,76 @@
+package dev.ashlar.chunkserver.store.io;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.internal.DiskCondition;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class DiskMeterTest {
+  private long nowNs;
+  private final DiskMeter meter = new DiskMeter(() -> nowNs);
+
+  private void pass(long ms) {
+    nowNs += ms * 1_000_000;
+  }
+
+  private DiskCondition condition() {
+    return meter.condition(false, null);
+  }
+
+  private void sync(long ms, long bytes) {
+    try (var _ = meter.begin()) {
+      long start = meter.now();
+      pass(ms);
+      meter.wrote(start, 1, bytes);
+    }
+  }
+
+  @Test
+  void requestsThatWaitForEachOtherShareTheirTime() {
+    List<DiskMeter.Request> reads = Stream.generate(meter::begin).limit(4).toList();
+    sync(125, 0);
+    assertEquals(25_000, condition().writeMicros());
+    assertEquals(125_000_000, meter.stalledNs());
+    reads.forEach(DiskMeter.Request::close);
+    assertEquals(0, meter.stalledNs());
+  }
+
+  @Test
+  void aLargeWriteCountsAsManyRequests() {
+    sync(410, 40 << 20);
+    assertEquals(10_000, condition().writeMicros());
+  }
+
+  @Test
+  void anIdleDiskAsksForAProbeWhichReplacesTheOldValue() {
+    assertTrue(meter.needsWrite());
+    sync(3_000, 0);
+    pass(9_999);
+    assertFalse(meter.needsWrite());
+    assertEquals(3_000_000, condition().writeMicros());
+    pass(1);
+    assertTrue(meter.needsWrite());
+    sync(8, 0);
+    assertEquals(8_000, condition().writeMicros());
+  }
+
+  @Test
+  void oneBadBlockIsOneRecentErrorAndCountsOutlastAReopening() {
+    for (int i = 0; i < 50; i++) {
+      meter.failed(new BlockKey(1, 1, 0));
+    }
+    meter.failed(null);
+    meter.failed(null);
+    DiskMeter reopened = new DiskMeter(() -> nowNs);
+    reopened.continueFrom(meter);
+    assertEquals(3, reopened.condition(false, null).recentErrors());
+    pass(301_000);
+    assertEquals(0, reopened.condition(false, null).recentErrors());
+    assertEquals(52, reopened.condition(false, null).errors());
+  }
+}

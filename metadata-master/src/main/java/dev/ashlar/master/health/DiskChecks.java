@@ -1,0 +1,106 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.placement.Ailment;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.Lifecycle.DiskMode;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.message.HealthReason;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.LongFunction;
+import java.util.function.LongUnaryOperator;
+
+/**
+ * Names the disks that have an {@link Ailment}, or were drained for one.
+ *
+ * @param peerMicros the usual latency of a slow disk's peers
+ * @param replacement gives the {@link DriveRemedy} of a disk
+ */
+public record DiskChecks(
+    Topology topology,
+    ClusterView view,
+    LongFunction<DiskCondition> conditions,
+    LongUnaryOperator peerMicros,
+    LongFunction<String> replacement) {
+  public List<HealthReason> reasons() {
+    return topology.disks().keySet().stream()
+        .filter(disk -> view.disk(disk).ailment() != Ailment.NONE || isEvacuated(disk))
+        .flatMap(disk -> reason(disk).stream())
+        .toList();
+  }
+
+  private Optional<HealthReason> reason(long disk) {
+    DiskCondition c = conditions.apply(disk);
+    String check = "Check the kernel's log on " + topology.host(disk) + ", and the cable. ";
+    String replace = replacement.apply(disk);
+    return switch (view.disk(disk).ailment()) {
+      case HUNG ->
+          warn(
+              topology.isSsd(disk) ? "SSD_UNRESPONSIVE" : "DISK_UNRESPONSIVE",
+              disk,
+              "has not responded for %d s. Its data is not lost, and is used again when it answers"
+                  .formatted(c.stalledMs() / 1000),
+              check + "If it does not come back: " + replace);
+      case SLOW ->
+          warn(
+              "DISK_SLOW",
+              disk,
+              "is slow: a request now takes %s, and on its peers %s. %s"
+                  .formatted(
+                      millis(Math.max(c.readMicros(), c.writeMicros())),
+                      millis(peerMicros.applyAsLong(disk)),
+                      treatment(disk)),
+              check + "If no other program keeps it busy: " + replace);
+      case ERRORS ->
+          warn(
+              "DISK_ERRORS",
+              disk,
+              "has returned %d I/O errors in five minutes. %s"
+                  .formatted(c.recentErrors(), treatment(disk)),
+              check + replace);
+      case READ_ONLY ->
+          warn(
+              "DISK_READ_ONLY",
+              disk,
+              "cannot be written, and serves only reads. " + treatment(disk),
+              check + "It is used again once its file system is writable. Otherwise: " + replace);
+      case NONE ->
+          view.disk(disk).health().readable()
+              ? warn(
+                  "DISK_EVACUATED",
+                  disk,
+                  "works again, but was slow, faulty or read-only for too long. " + treatment(disk),
+                  "%s. If you trust it, run 'ashlar disk resume %s'"
+                      .formatted(replace, DiskName.id(disk)))
+              : Optional.empty();
+    };
+  }
+
+  private boolean isEvacuated(long disk) {
+    return topology.lifecycle().disk(disk).mode() == DiskMode.EVACUATING;
+  }
+
+  private String treatment(long disk) {
+    if (topology.lifecycle().draining(disk)) {
+      return topology.blocksByDisk().getOrDefault(disk, 0L) == 0
+          ? "It is drained"
+          : "It is being drained";
+    }
+    return view.disk(disk).health() == Health.UP
+        ? "It still gets new data, because too few other disks can take it"
+        : "It gets no new data";
+  }
+
+  private static String millis(long micros) {
+    return String.format(Locale.ROOT, micros < 10_000 ? "%.1f ms" : "%.0f ms", micros / 1e3);
+  }
+
+  private Optional<HealthReason> warn(String code, long disk, String problem, String remedy) {
+    return Optional.of(
+        HealthReason.warn(code, "Disk " + topology.diskName(disk) + " " + problem, remedy));
+  }
+}

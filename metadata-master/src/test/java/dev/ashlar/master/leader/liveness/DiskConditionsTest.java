@@ -1,0 +1,196 @@
+package dev.ashlar.master.leader.liveness;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.health.DiskChecks;
+import dev.ashlar.master.placement.Ailment;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.server.FakeServer;
+import dev.ashlar.master.state.MetadataState;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.DiskCondition.Medium;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import dev.ashlar.testing.Records;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The leader's verdicts on disks, from heartbeats on a fake clock. */
+final class DiskConditionsTest {
+  private static final DiskCondition WELL = taking(25, Medium.HARD_DISK);
+  private static final DiskCondition SLOW = taking(800, Medium.HARD_DISK);
+
+  private final MemoryStore store = new MemoryStore();
+  private final MetadataState state = new MetadataState();
+  private final List<FakeServer> servers = new ArrayList<>();
+  private long now = 1_000_000_000_000L;
+  private final LivenessTracker liveness =
+      new LivenessTracker(Timing.DEFAULT, topology(), () -> now);
+
+  private static DiskCondition taking(double writeMs, Medium medium) {
+    return new DiskCondition(0, false, false, 100, (long) (writeMs * 1000), 0, 0, medium);
+  }
+
+  private Topology topology() {
+    try (ReadTxn txn = store.read()) {
+      return Topology.load(new Tables(txn));
+    }
+  }
+
+  /** Starts servers with one disk each, and returns the first. */
+  private FakeServer start(int count, DiskCondition condition) throws AshlarException {
+    for (int i = 1; i <= count; i++) {
+      servers.add(new FakeServer("s" + i, 100 + i));
+      servers.getLast().condition = condition;
+    }
+    seconds(3);
+    return servers.getFirst();
+  }
+
+  private void seconds(int count) throws AshlarException {
+    for (int i = 0; i < count; i++) {
+      now += 1_000_000_000L;
+      for (FakeServer server : servers) {
+        var commands = liveness.recordHeartbeat(server.heartbeat()).commands();
+        if (!commands.isEmpty()) {
+          try (WriteTxn txn = store.write()) {
+            commands.forEach(command -> state.apply(txn, command, 1));
+            txn.commit();
+          }
+          liveness.topology(topology());
+        }
+      }
+    }
+  }
+
+  private void expect(FakeServer server, Ailment ailment, Health health, String... codes) {
+    assertEquals(ailment, liveness.ailment(server.disk));
+    assertEquals(health, liveness.disk(server.disk).health());
+    List<HealthReason> reasons =
+        new DiskChecks(topology(), liveness, liveness::condition, liveness::peerMicros, _ -> "")
+            .reasons();
+    assertEquals(List.of(codes), reasons.stream().map(HealthReason::code).toList());
+    reasons.forEach(r -> assertTrue(r.message().contains(topology().diskName(server.disk))));
+  }
+
+  @Test
+  void aSlowDiskIsNamedAvoidedAndReadLastUntilItRecovers() throws Exception {
+    FakeServer first = start(6, WELL);
+    first.condition = SLOW;
+    seconds(21);
+    expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
+    assertArrayEquals(new long[] {first.disk}, liveness.disksToReadLast());
+    assertFalse(liveness.staysAiling(first.disk));
+
+    first.condition = WELL;
+    seconds(41);
+    expect(first, Ailment.NONE, Health.UP);
+  }
+
+  @Test
+  void oneLateRequestIsNotSlowness() throws Exception {
+    FakeServer first = start(6, WELL);
+    first.condition = SLOW;
+    seconds(16);
+    expect(first, Ailment.NONE, Health.UP);
+  }
+
+  @Test
+  void aClusterThatIsSlowAsAWholeHasNoSlowDisk() throws Exception {
+    FakeServer first = start(6, SLOW);
+    first.condition = taking(3_000, Medium.HARD_DISK);
+    seconds(120);
+    expect(first, Ailment.NONE, Health.UP);
+  }
+
+  @Test
+  void aHardDiskAmongFastDisksIsNotSlowButASlowedFastDiskIs() throws Exception {
+    FakeServer first = start(6, taking(0.3, Medium.FAST));
+    first.condition = WELL;
+    seconds(60);
+    expect(first, Ailment.NONE, Health.UP);
+    first.condition = taking(25, Medium.FAST);
+    seconds(21);
+    expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
+  }
+
+  @Test
+  void aDiskThatIsSlowOnlyInUseIsDrainedInTheEnd() throws Exception {
+    FakeServer first = start(6, WELL);
+    for (int i = 0; i < 1_800 && !liveness.staysAiling(first.disk); i++) {
+      first.condition = liveness.disk(first.disk).writable() ? SLOW : WELL;
+      seconds(1);
+    }
+    assertTrue(liveness.staysAiling(first.disk));
+  }
+
+  @Test
+  void aSlowDiskStillGetsDataIfNothingElseWillDo() throws Exception {
+    FakeServer first = start(2, WELL);
+    first.condition = SLOW;
+    seconds(21);
+    expect(first, Ailment.SLOW, Health.UP, "DISK_SLOW");
+  }
+
+  @Test
+  void aHangingDiskIsAwayAndNeverLost() throws Exception {
+    FakeServer first = start(6, WELL);
+    first.condition = WELL.withStall(4_900, false);
+    seconds(1);
+    expect(first, Ailment.NONE, Health.UP);
+
+    first.condition = WELL.withStall(5_000, false);
+    seconds(1);
+    expect(first, Ailment.HUNG, Health.SUSPECT, "DISK_UNRESPONSIVE");
+    assertArrayEquals(new long[] {first.disk}, liveness.hungDisks(first.heartbeat()));
+
+    first.state = DiskState.OPENING;
+    first.condition = WELL.withStall(121_000, true);
+    seconds(1);
+    expect(first, Ailment.HUNG, Health.DOWN, "DISK_UNRESPONSIVE");
+
+    first.state = DiskState.UP;
+    first.condition = WELL;
+    seconds(1);
+    expect(first, Ailment.NONE, Health.UP);
+  }
+
+  @Test
+  void disksThatStallTogetherAreAwaitedLonger() throws Exception {
+    FakeServer first = start(3, WELL.withStall(29_000, false));
+    expect(first, Ailment.NONE, Health.UP);
+    first.condition = WELL.withStall(30_000, false);
+    seconds(1);
+    expect(first, Ailment.HUNG, Health.SUSPECT, "DISK_UNRESPONSIVE");
+  }
+
+  @Test
+  void aFewErrorsAreNoAilmentButManyAre() throws Exception {
+    FakeServer first = start(6, WELL);
+    first.condition = Records.with(WELL, "recentErrors", 9);
+    seconds(2);
+    expect(first, Ailment.NONE, Health.UP);
+    first.condition = Records.with(WELL, "recentErrors", 10);
+    seconds(2);
+    expect(first, Ailment.ERRORS, Health.AILING, "DISK_ERRORS");
+  }
+
+  @Test
+  void aReadOnlyDiskIsReadAsUsualAndNeverWritten() throws Exception {
+    FakeServer first = start(2, WELL);
+    first.condition = Records.with(WELL, "readOnly", true);
+    seconds(2);
+    expect(first, Ailment.READ_ONLY, Health.AILING, "DISK_READ_ONLY");
+    assertArrayEquals(new long[0], liveness.disksToReadLast());
+  }
+}
