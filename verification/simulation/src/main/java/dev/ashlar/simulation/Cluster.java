@@ -381,10 +381,12 @@ final class Cluster {
       }
       case REPLAY -> network.replay(20 + f.a() % 200);
       case CLOCK_JUMP -> m.clock().jump((f.a() - 500) * 2_000L);
-      case SLOW_DISK -> {
-        disk.slow = true;
-        scheduler.after(f.forNs(), () -> disk.slow = false);
-      }
+      case SLOW_DISK ->
+          affected(f, disk)
+              .forEach(faults -> {
+                faults.slow = true;
+                scheduler.after(f.forNs(), () -> faults.slow = false);
+              });
       case FULL_DISK -> {
         disk.full = true;
         scheduler.after(f.forNs(), () -> disk.full = false);
@@ -431,8 +433,15 @@ final class Cluster {
           slot.wipe();
         }
       }
-      case HANGING_DISK -> disk.hangs = true;
+      case HANGING_DISK -> affected(f, disk).forEach(faults -> faults.hangs = true);
     }
+  }
+
+  /** A third of the faults that harm no data hit all disks of the server, as its controller may. */
+  private List<SimDisk.Faults> affected(Fault f, SimDisk.Faults disk) {
+    return f.a() % 3 == 0 && machines.get(f.target()) instanceof ServerMachine server
+        ? server.slots().stream().map(slot -> slot.disk().faults()).toList()
+        : List.of(disk);
   }
 
   private void split(Fault f, boolean bothWays) {
@@ -497,6 +506,12 @@ final class Cluster {
   void destroyDisk(ServerMachine.DiskSlot slot) {
     damagedDisks.add(slot.disk().disk());
     slot.wipe();
+  }
+
+  /** The faults of a disk that is about to get a damaging one. */
+  SimDisk.Faults damage(ServerMachine.DiskSlot slot) {
+    damagedDisks.add(slot.disk().disk());
+    return slot.disk().faults();
   }
 
   boolean wasDamaged(long disk) {

@@ -3,6 +3,8 @@ package dev.ashlar.simulation;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.HealthReport;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -95,6 +97,25 @@ final class Operator {
       acknowledged = false;
     }
     return "resuming " + planned.kind() + " " + planned.arguments().getFirst();
+  }
+
+  /** Resumes the disks that the leader has drained, and restarts servers that report errors. */
+  void tendDisks() {
+    HealthReport report = auditor.runJob((fs, _) -> fs.admin().health(), S);
+    for (HealthReason reason : report == null ? List.<HealthReason>of() : report.reasons()) {
+      for (ServerMachine server : cluster.servers()) {
+        server.slots().stream()
+            .map(slot -> DiskName.id(slot.disk().disk()))
+            .filter(reason.message()::contains)
+            .forEach(disk -> {
+              if (reason.code().equals("DISK_EVACUATED")) {
+                var _ = send("disk-resume", List.of(disk), S);
+              } else if (reason.code().equals("DISK_ERRORS")) {
+                server.crash(false, S); // quicker than waiting until the errors are old
+              }
+            });
+      }
+    }
   }
 
   private Stream<ServerMachine.DiskSlot> slots() {

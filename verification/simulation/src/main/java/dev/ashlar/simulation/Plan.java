@@ -16,6 +16,7 @@ import java.util.stream.Stream;
  *
  * @param catastrophe whether the run ends by losing more disks than any policy tolerates
  * @param faults in chronological order
+ * @param drills the conditions of the {@link DiskDrill}s that follow the rounds
  */
 record Plan(
     long seed,
@@ -25,7 +26,8 @@ record Plan(
     List<Policy> policies,
     int rounds,
     boolean catastrophe,
-    List<Fault> faults) {
+    List<Fault> faults,
+    List<DiskDrill.Condition> drills) {
   private static final long S = 1_000_000_000L;
 
   /** The length of the part of a round in which faults start. */
@@ -86,12 +88,28 @@ record Plan(
     }
     faults.sort(Comparator.comparingInt(Fault::round).thenComparingLong(Fault::atNs));
     return new Plan(
-        seed, masters, hardware, 2, policies, rounds, random.nextInt(4) == 0, List.copyOf(faults));
+        seed,
+        masters,
+        hardware,
+        2,
+        policies,
+        rounds,
+        random.nextInt(4) == 0,
+        List.copyOf(faults),
+        List.of(DiskDrill.Condition.values()[(int) (seed % DiskDrill.Condition.values().length)]));
   }
 
   Plan with(List<Fault> subset) {
     return new Plan(
-        seed, masters, hardware, clients, policies, rounds, catastrophe, List.copyOf(subset));
+        seed,
+        masters,
+        hardware,
+        clients,
+        policies,
+        rounds,
+        catastrophe,
+        List.copyOf(subset),
+        drills);
   }
 
   /** Whether this run has snapshots and pins. Some must not: they hide chunks freed too early. */

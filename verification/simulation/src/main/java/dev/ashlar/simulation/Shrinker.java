@@ -57,7 +57,8 @@ final class Shrinker {
               p.policies(),
               rounds,
               false,
-              p.faults().stream().filter(f -> f.round() < limit).toList());
+              p.faults().stream().filter(f -> f.round() < limit).toList(),
+              p.drills());
       Simulation.Outcome outcome = attempt(cut);
       if (sameFailure(outcome, broken)) {
         best = outcome;

@@ -141,6 +141,12 @@ final class Simulation {
       round(round);
       upgrade.requireMigrated();
     }
+    for (DiskDrill.Condition condition : plan.drills()) {
+      pauseClients();
+      awaitHealed(false);
+      new DiskDrill(cluster, scheduler, auditor, plan.policies(), condition, plan.seed()).run();
+      awaitHealed(false);
+    }
     if (plan.catastrophe()) {
       catastrophe();
     } else if (plan.takesSnapshots()) {
@@ -313,6 +319,7 @@ final class Simulation {
       scheduler.runUntil(scheduler.nowNs() + 5 * S);
       cluster.repairMachines(replace);
       new JournalSalvage(cluster, auditor).run();
+      operator.tendDisks();
       verifyMetadata();
       fault = fault(invariants);
       if (fault != null && trace.verbose()) {
