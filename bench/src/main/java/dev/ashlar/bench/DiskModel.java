@@ -49,11 +49,17 @@ final class DiskModel implements LoopDriver.Disk {
   private final List<Long> regions = new ArrayList<>();
 
   private volatile Counters counters = Counters.ZERO;
+  private volatile int slowdown = 1;
   private long head;
   private long idleAtNs = System.nanoTime();
 
   DiskModel(FileChannel image) {
     this.image = image;
+  }
+
+  /** Makes every later request take this many times as long. */
+  void setSlowdown(int factor) {
+    slowdown = factor;
   }
 
   Counters counters() {
@@ -113,7 +119,7 @@ final class DiskModel implements LoopDriver.Disk {
     long ns = seeks * SEEK_NS + (read + written + skipped) * 1000 / BYTES_PER_MICROSECOND;
     counters = counters.plus(new Counters(seeks, read, written, ns));
     long now = System.nanoTime();
-    idleAtNs = (now - idleAtNs > OVERHEAD_NS ? now : idleAtNs) + ns;
+    idleAtNs = (now - idleAtNs > OVERHEAD_NS ? now : idleAtNs) + ns * slowdown;
     while (idleAtNs - now > MIN_DELAY_NS) {
       LockSupport.parkNanos(idleAtNs - now);
       now = System.nanoTime();

@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
 
@@ -39,6 +40,11 @@ final class HardDiskCase implements AutoCloseable {
 
   /** Short enough for several runs during a rebuild. */
   private static final int LOAD_SECONDS = 4;
+
+  private static final int SLOWDOWN = 100;
+
+  /** Health names a slow disk within this time. */
+  private static final int NOTICE_SECONDS = 60;
 
   private final Settings settings;
 
@@ -141,6 +147,7 @@ final class HardDiskCase implements AutoCloseable {
         List.of(VolumeJob.WRITE, VolumeJob.FLUSHED_LARGE_WRITE, VolumeJob.FLUSHED_SMALL_WRITE)) {
       out.accept(run(job.title() + ", no spares", job, "--runtime=" + settings.seconds()));
     }
+    besideSlowDisk(out);
     RebuildCase rebuild = new RebuildCase(settings, cluster, out);
     evict();
     out.accept(rebuild.replaceDisk("rebuild, idle"));
@@ -149,6 +156,40 @@ final class HardDiskCase implements AutoCloseable {
             "rebuild under cold 4 KiB reads",
             "IOPS",
             () -> run(VolumeJob.RANDOM_READ, "--runtime=" + LOAD_SECONDS).figure("IOPS")));
+  }
+
+  /** Runs jobs before and after one disk becomes slow. The first includes the time to notice it. */
+  void besideSlowDisk(Consumer<Result> out) throws IOException, InterruptedException {
+    String limit = "--time_based --runtime=" + settings.seconds();
+    Map<VolumeJob, Double> usual = new LinkedHashMap<>();
+    for (VolumeJob job :
+        List.of(
+            VolumeJob.WRITE,
+            VolumeJob.READ,
+            VolumeJob.RANDOM_READ,
+            VolumeJob.FLUSHED_LARGE_WRITE,
+            VolumeJob.FLUSHED_SMALL_WRITE)) {
+      usual.put(job, run(job, limit).figure("MB/s"));
+    }
+    BiConsumer<VolumeJob, Result> report =
+        (job, result) ->
+            out.accept(result.with("ratio", result.figure("MB/s") / usual.getOrDefault(job, 0.0)));
+    DiskModel slow = disks.values().iterator().next();
+    slow.setSlowdown(SLOWDOWN);
+    try {
+      report.accept(
+          VolumeJob.WRITE,
+          run(
+              "write 1 MiB, a disk turns slow",
+              VolumeJob.WRITE,
+              "--time_based --runtime=" + NOTICE_SECONDS));
+      for (VolumeJob job : usual.keySet()) {
+        report.accept(job, run(job.title() + ", slow disk", job, limit));
+      }
+    } finally {
+      slow.setSlowdown(1);
+    }
+    cluster.run("wait-healthy", "--timeout=15m");
   }
 
   /**

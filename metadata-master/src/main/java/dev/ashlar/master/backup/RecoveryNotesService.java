@@ -93,8 +93,8 @@ public final class RecoveryNotesService {
     long cluster = topology.cluster().cluster();
     List<Long> disks =
         topology.disks().keySet().stream()
-            .filter(disk ->
-                view.disk(disk).health().inService() && !view.disk(disk).address().isEmpty())
+            .filter(
+                disk -> view.disk(disk).health().readable() && !view.disk(disk).address().isEmpty())
             .toList();
     copies.keySet().retainAll(topology.disks().keySet());
     for (long disk : disks) {
@@ -113,7 +113,9 @@ public final class RecoveryNotesService {
       }
     }
     long version = keeper.version();
-    for (long disk : held ? List.<Long>of() : choose(topology, disks)) {
+    List<Long> writable =
+        disks.stream().filter(disk -> !held && view.disk(disk).health().inService()).toList();
+    for (long disk : choose(topology, writable)) {
       Copy copy = copies.computeIfAbsent(disk, _ -> new Copy());
       if (copy.read && copy.version != version) {
         send(
