@@ -157,6 +157,21 @@ class JournalFolderTest {
     assertFolded();
   }
 
+  @ParameterizedTest
+  @CsvSource({"droppedTail SUSPECT DOWN, false", "tornAfterLast LOST LOST, true"})
+  void salvageIsAdvisedOnlyIfNoReplicaMayReturn(String states, boolean advised) throws Exception {
+    writeThreeRecords();
+    become(states);
+    AtomicLong nowNs = new AtomicLong();
+    JournalService service = j.service(inlineWorld(nowNs));
+    for (int i = 0; i < 2; i++) {
+      nowNs.addAndGet(TimeUnit.MINUTES.toNanos(1));
+      var _ = service.fold(j.journal);
+    }
+    assertEquals(advised, service.healthReasons().getFirst().remedy().contains("salvage"));
+    assertEquals(advised, service.stuck(j.journal).orElseThrow().getMessage().contains("salvage"));
+  }
+
   @Test
   void noOtherFoldStartsDuringASalvage() throws Exception {
     writeThreeRecords();

@@ -55,6 +55,8 @@ record Plan(
           .filter(kind -> !OPERATIONS.contains(kind) && kind != Fault.Kind.ADD_HOST)
           .toList();
 
+  private static final List<DiskDrill.Condition> DRILLS = List.of(DiskDrill.Condition.values());
+
   static Plan of(long seed, int rounds) {
     Random random = new Random(seed * 0x9E3779B97F4A7C15L + 17);
     List<Policy> policies =
@@ -96,7 +98,7 @@ record Plan(
         rounds,
         random.nextInt(4) == 0,
         List.copyOf(faults),
-        List.of(DiskDrill.Condition.values()[(int) (seed % DiskDrill.Condition.values().length)]));
+        List.of(DRILLS.get((int) (seed % DRILLS.size()))));
   }
 
   Plan with(List<Fault> subset) {
