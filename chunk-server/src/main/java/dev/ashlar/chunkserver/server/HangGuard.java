@@ -78,6 +78,7 @@ final class HangGuard {
     return answer.whenComplete((_, _) -> forget(answer));
   }
 
+  @SuppressWarnings("CollectionUndefinedEquality") // identity is meant
   private synchronized void forget(CompletableFuture<?> answer) {
     waiting.remove(answer);
   }

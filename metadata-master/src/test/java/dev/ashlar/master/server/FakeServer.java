@@ -1,8 +1,8 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.internal.DiskCondition;
+import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.message.MasterReply.Orders;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
@@ -47,19 +47,20 @@ public final class FakeServer {
         lists
             ? List.of(
                 new DiskReport(
-                    disk,
-                    "/" + name,
-                    state,
-                    CAPACITY,
-                    0,
-                    freeBytes,
-                    0,
-                    "",
-                    null,
-                    null,
-                    null,
-                    false,
-                    condition).withDrives(drives))
+                        disk,
+                        "/" + name,
+                        state,
+                        CAPACITY,
+                        0,
+                        freeBytes,
+                        0,
+                        "",
+                        null,
+                        null,
+                        null,
+                        false,
+                        condition)
+                    .withDrives(drives))
             : List.of();
     Heartbeat h =
         new Heartbeat(
