@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 
 /**
  * Finds the drives below a directory in sysfs and udev's database, which any user may read.
@@ -18,6 +19,7 @@ import java.util.function.Supplier;
  * @param root the directory that holds proc, sys and run
  */
 public record DriveFinder(Path root) {
+  private static final int SECTORS_PER_MIB = 2048;
   private static final int MAX_TEXT_LENGTH = 64;
 
   /**
@@ -36,6 +38,21 @@ public record DriveFinder(Path root) {
       }
     }
     return drives.stream().limit(Drive.MAX_PER_DISK).map(this::describe).toList();
+  }
+
+  /** The reads, writes and MiB that a drive has served since the boot; 0 if that is unknown. */
+  public long work(Drive drive) {
+    Path stat =
+        root.resolve("sys/block").resolve(Path.of(drive.device()).getFileName()).resolve("stat");
+    long[] fields =
+        Pattern.compile("\\d{1,18}")
+            .matcher(ProcFs.read(stat))
+            .results()
+            .mapToLong(number -> Long.parseLong(number.group()))
+            .toArray();
+    return fields.length < 7
+        ? 0
+        : fields[0] + fields[4] + (fields[2] + fields[6]) / SECTORS_PER_MIB;
   }
 
   /** The directories in sysfs of a file system's block devices. */

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterReply;
@@ -35,6 +36,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,6 +72,7 @@ public final class ChunkServer implements AutoCloseable {
   private final TaskRunner tasks;
   private final BlockReporter reporter;
   private final DriveCache drives;
+  private final ToLongFunction<Drive> driveWork;
 
   private final Map<ServedDisk, DiskMonitor> monitors =
       Collections.synchronizedMap(new LinkedHashMap<>());
@@ -126,6 +129,7 @@ public final class ChunkServer implements AutoCloseable {
       throws IOException {
     this.config = config;
     world = environment.world();
+    driveWork = environment::work;
     requiresEncryption = environment.requiresEncryption();
     listenHost = config.bind().getHostString();
     traffic = new TrafficMeter(config.name(), world::nanoTime);
@@ -368,6 +372,12 @@ public final class ChunkServer implements AutoCloseable {
     List.copyOf(monitors.values()).forEach(DiskMonitor::detectHang);
     reportedBlank = disks.blank();
     reported = drives.addTo(disks.reports());
+    for (ServedDisk d : disks.all()) {
+      reported.stream()
+          .filter(r -> r.disk() == d.id() && !r.drives().isEmpty())
+          .forEach(
+              r -> d.store().meter().drivesWorked(r.drives().stream().mapToLong(driveWork).sum()));
+    }
     return new MasterRequest.Heartbeat(
         config.name(),
         advertised(),

@@ -66,4 +66,9 @@ public interface ChunkServerEnvironment {
   default List<Drive> drives(Path directory) throws IOException {
     return List.of();
   }
+
+  /** The reads, writes and MiB that a drive has served so far; 0 if unknown. Never blocks. */
+  default long work(Drive drive) {
+    return 0;
+  }
 }

@@ -80,4 +80,9 @@ record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean req
     List<Drive> found = new DriveFinder(Path.of("/")).find(directory.toRealPath());
     return DiskHome.exists(directory) ? found : List.of(); // it may have been unmounted
   }
+
+  @Override
+  public long work(Drive drive) {
+    return new DriveFinder(Path.of("/")).work(drive);
+  }
 }

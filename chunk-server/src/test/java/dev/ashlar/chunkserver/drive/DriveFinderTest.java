@@ -76,6 +76,13 @@ final class DriveFinderTest {
   }
 
   @Test
+  void aDrivesWorkIsItsRequestsAndMebibytes() throws IOException {
+    write("sys/block/sda/stat", "   10   99  4096   99   20   99  2048   99   0  99  99\n");
+    assertEquals(33, new DriveFinder(root).work(SATA));
+    assertEquals(0, new DriveFinder(root).work(NVME));
+  }
+
+  @Test
   void findsTheDriveOfTheTopmostMount() throws IOException {
     mount("/my\\040data", "8:1", "ext4", "/dev/sda1");
     assertEquals(List.of(SATA), find("/my data/1"));

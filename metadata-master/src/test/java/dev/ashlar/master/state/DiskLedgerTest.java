@@ -52,7 +52,7 @@ final class DiskLedgerTest {
 
   private void report(long process, long disk, long errors, Drive... drives) {
     var condition =
-        new DiskCondition(0, false, false, 0, 0, errors, 0, DiskCondition.Medium.UNKNOWN);
+        new DiskCondition(0, false, false, 0, 0, errors, 0, DiskCondition.Medium.UNKNOWN, 0);
     ledger.record(
         process,
         new DiskReport(

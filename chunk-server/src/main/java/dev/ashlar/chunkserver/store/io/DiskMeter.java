@@ -22,6 +22,9 @@ public final class DiskMeter {
   /** A latency covers one or two such periods. */
   private static final long PERIOD_NS = 5_000_000_000L;
 
+  /** At most this many requests reach the drive for one of ours, with those of the file system. */
+  private static final int AMPLIFICATION = 8;
+
   private static final long RECENT_ERROR_NS = 300_000_000_000L;
   private static final int MAX_RECENT_ERRORS = 1_000;
 
@@ -36,6 +39,13 @@ public final class DiskMeter {
 
   private long sharedUntilNs;
   private long errors;
+
+  /** The work of this disk since the last call of {@link #drivesWorked}. */
+  private double ownWork;
+
+  private long driveWork = -1;
+  private long driveWorkNs;
+  private long foreignLoad;
   private @Nullable BlockKey lastUnreadable;
 
   /** A thread's work that may wait for the disk. */
@@ -115,11 +125,29 @@ public final class DiskMeter {
   }
 
   public synchronized void read(long start, int count, long bytes) {
-    reads.add(now() - start, count + bytes / UNIT_BYTES, sharedUntilNs);
+    add(reads, start, count + bytes / UNIT_BYTES);
   }
 
   public synchronized void wrote(long start, int syncs, long bytes) {
-    writes.add(now() - start, syncs + bytes / UNIT_BYTES, sharedUntilNs);
+    add(writes, start, syncs + bytes / UNIT_BYTES);
+  }
+
+  private void add(Latency kind, long start, double work) {
+    kind.add(now() - start, work, sharedUntilNs);
+    ownWork += work;
+  }
+
+  /** Notes the requests and MiB that the disk's drives have served so far, for all programs. */
+  public synchronized void drivesWorked(long total) {
+    long nowNs = clockNs.getAsLong();
+    if (driveWork >= 0 && nowNs - driveWorkNs < PERIOD_NS) {
+      return;
+    }
+    double foreign = total - driveWork - AMPLIFICATION * ownWork;
+    foreignLoad = driveWork < 0 ? 0 : (long) Math.max(0, foreign * 1e9 / (nowNs - driveWorkNs));
+    driveWork = total;
+    driveWorkNs = nowNs;
+    ownWork = 0;
   }
 
   /**
@@ -182,6 +210,7 @@ public final class DiskMeter {
         recentErrorsNs.size(),
         hardDisk == null
             ? DiskCondition.Medium.UNKNOWN
-            : hardDisk ? DiskCondition.Medium.HARD_DISK : DiskCondition.Medium.FAST);
+            : hardDisk ? DiskCondition.Medium.HARD_DISK : DiskCondition.Medium.FAST,
+        foreignLoad);
   }
 }

@@ -60,6 +60,19 @@ class DiskMeterTest {
   }
 
   @Test
+  void onlyWorkBeyondOurOwnCountsAsForeignLoad() {
+    meter.drivesWorked(1_000_000);
+    for (int i = 0; i < 100; i++) {
+      sync(50, 0);
+    }
+    meter.drivesWorked(1_000_600);
+    assertEquals(0, condition().foreignLoad());
+    pass(5_000);
+    meter.drivesWorked(1_001_200);
+    assertEquals(120, condition().foreignLoad());
+  }
+
+  @Test
   void oneBadBlockIsOneRecentErrorAndCountsOutlastAReopening() {
     for (int i = 0; i < 50; i++) {
       meter.failed(new BlockKey(1, 1, 0));

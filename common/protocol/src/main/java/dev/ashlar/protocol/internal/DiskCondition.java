@@ -12,6 +12,7 @@ package dev.ashlar.protocol.internal;
  * @param writeMicros includes the sync
  * @param errors the I/O errors since the server started
  * @param recentErrors those of the last minutes; repeated reads of one block count once
+ * @param foreignLoad the small requests and MiB per second that its drives serve for others
  */
 public record DiskCondition(
     long stalledMs,
@@ -21,10 +22,11 @@ public record DiskCondition(
     long writeMicros,
     long errors,
     int recentErrors,
-    Medium medium) {
+    Medium medium,
+    long foreignLoad) {
   /** For a disk that is not open, or whose server is older than 0.6.0. */
   public static final DiskCondition UNKNOWN =
-      new DiskCondition(0, false, false, 0, 0, 0, 0, Medium.UNKNOWN);
+      new DiskCondition(0, false, false, 0, 0, 0, 0, Medium.UNKNOWN, 0);
 
   /** What the disk was taken for. The order is the wire format: append only. */
   public enum Medium {
@@ -36,6 +38,14 @@ public record DiskCondition(
 
   public DiskCondition withStall(long ms, boolean isOverdue) {
     return new DiskCondition(
-        ms, isOverdue, readOnly, readMicros, writeMicros, errors, recentErrors, medium);
+        ms,
+        isOverdue,
+        readOnly,
+        readMicros,
+        writeMicros,
+        errors,
+        recentErrors,
+        medium,
+        foreignLoad);
   }
 }

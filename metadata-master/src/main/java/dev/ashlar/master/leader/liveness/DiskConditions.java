@@ -136,11 +136,24 @@ final class DiskConditions {
               : HARD_DISK_FLOOR_MICROS;
       History history = history(report.disk());
       history.peerMicros = c.readMicros() > c.writeMicros() ? usualRead : usualWrite;
-      history.advance(
+      boolean late =
           c.readMicros() > Math.max(floor, FACTOR * usualRead)
-              || c.writeMicros() > Math.max(floor, FACTOR * usualWrite),
-          stepNs);
+              || c.writeMicros() > Math.max(floor, FACTOR * usualWrite);
+      history.advance(late && !isBusy(report, floor, peers), stepNs);
     }
+  }
+
+  /**
+   * Whether its drive does more for other programs than a slow one could. That explains nothing if
+   * a peer is on the same file system, because the peer would be late too.
+   */
+  private static boolean isBusy(DiskReport disk, long floorMicros, List<DiskReport> peers) {
+    return disk.measured().foreignLoad() > FACTOR * 1_000_000 / floorMicros
+        && peers.stream().filter(peer -> fileSystem(peer) == fileSystem(disk)).count() == 1;
+  }
+
+  private static long fileSystem(DiskReport disk) {
+    return disk.fileSystem() == null ? disk.disk() : disk.fileSystem().id();
   }
 
   private static long median(List<DiskReport> reports, ToLongFunction<DiskCondition> latency) {

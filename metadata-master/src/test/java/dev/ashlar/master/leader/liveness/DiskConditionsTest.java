@@ -38,7 +38,7 @@ final class DiskConditionsTest {
       new LivenessTracker(Timing.DEFAULT, topology(), () -> now);
 
   private static DiskCondition taking(double writeMs, Medium medium) {
-    return new DiskCondition(0, false, false, 100, (long) (writeMs * 1000), 0, 0, medium);
+    return new DiskCondition(0, false, false, 100, (long) (writeMs * 1000), 0, 0, medium, 0);
   }
 
   private Topology topology() {
@@ -122,6 +122,14 @@ final class DiskConditionsTest {
     first.condition = taking(25, Medium.FAST);
     seconds(21);
     expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
+  }
+
+  @Test
+  void aDiskThatAnotherProgramKeepsBusyIsNotSlow() throws Exception {
+    FakeServer first = start(6, WELL);
+    first.condition = Records.with(SLOW, "foreignLoad", 100L);
+    seconds(120);
+    expect(first, Ailment.NONE, Health.UP);
   }
 
   @Test
