@@ -16,7 +16,7 @@ public record Stall(Reason reason, long blocks, String detail) {
     NO_SPACE("no suitable disk has enough free space", "Add disks or delete files"),
     TARGET_UNAVAILABLE(
         "the disk that should receive them is unavailable",
-        "Start its server, or give up the disk with 'ashlar disk fail'"),
+        "Bring the disk or its server back. If it is gone for good, run 'ashlar disk fail'"),
     TOO_FEW_SOURCES(
         "too few blocks of their chunks are readable",
         "Bring the missing servers or disks back; 'ashlar fsck' lists the affected files"),

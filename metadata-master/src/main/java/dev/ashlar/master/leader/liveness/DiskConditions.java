@@ -189,7 +189,10 @@ final class DiskConditions {
 
   Ailment ailment(DiskReport report) {
     DiskCondition c = report.measured();
-    return c.overdue() || c.stalledMs() >= hangMs ? Ailment.HUNG : lastingAilment(report);
+    History history = history(report.disk());
+    // Long requests are no news on a slow disk, and no writer waits for them.
+    long limitMs = history.slow && history.avoided ? MAX_HANG_MS : hangMs;
+    return c.overdue() || c.stalledMs() >= limitMs ? Ailment.HUNG : lastingAilment(report);
   }
 
   private Ailment lastingAilment(DiskReport report) {

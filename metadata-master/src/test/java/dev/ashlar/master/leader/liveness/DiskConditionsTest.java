@@ -91,6 +91,9 @@ final class DiskConditionsTest {
     expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
     assertArrayEquals(new long[] {first.disk}, liveness.disksToReadLast());
     assertFalse(liveness.staysAiling(first.disk));
+    first.condition = SLOW.withStall(10_000, false);
+    seconds(1);
+    expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
 
     first.condition = WELL;
     seconds(41);
