@@ -3,10 +3,7 @@ package dev.ashlar.launcher;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.chunkserver.store.DiskOptions;
-import dev.ashlar.chunkserver.store.engine.DiskStore;
 import dev.ashlar.testing.JavaProcess;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -43,22 +40,6 @@ class ServerStartTest {
   }
 
   @Test
-  void unusableLibraryDirectoryLeavesTheIndexAlone() throws Exception {
-    DiskStore.open(dir.resolve("disk"), DiskOptions.DEFAULTS).close();
-    Process server = start("-Dlmdbjava.extract.dir=" + dir.resolve("missing"));
-    try {
-      assertEquals(1, server.waitFor());
-    } finally {
-      server.destroyForcibly();
-    }
-    String output = Files.readString(dir.resolve("output"));
-    assertTrue(
-        output.contains("Cannot load the LMDB library from " + dir.resolve("missing")), output);
-    assertFalse(output.contains("empty the directory"), output);
-    assertEquals("synced", Files.readString(dir.resolve("disk/index/boot")));
-  }
-
-  @Test
   void serversRefuseDirectoriesThatAreNotEncrypted() throws IOException {
     Path memory = Path.of("/dev/shm/ashlar-never-created");
     for (String line :
@@ -70,8 +51,8 @@ class ServerStartTest {
     }
   }
 
-  private Process start(String... jvmFlags) throws IOException {
-    List<String> command = JavaProcess.command(Main.class.getName(), jvmFlags);
+  private Process start() throws IOException {
+    List<String> command = JavaProcess.command(Main.class.getName());
     command.addAll(
         List.of(
             "chunk-server",

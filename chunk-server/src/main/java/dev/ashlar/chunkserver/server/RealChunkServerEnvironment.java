@@ -8,7 +8,6 @@ import dev.ashlar.chunkserver.store.directory.BlankPath;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
 import dev.ashlar.linux.Encryption;
-import dev.ashlar.lmdb.LmdbLibrary;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Drive;
@@ -71,7 +70,6 @@ record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean req
 
   @Override
   public @Nullable BlankPath inspect(DiskDir dir) throws IOException {
-    LmdbLibrary.load(); // fails the start now, not when the leader has answered
     return BlankPath.inspect(dir.path());
   }
 

@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,46 +34,48 @@ import org.jspecify.annotations.Nullable;
 public final class LmdbFile implements Closeable {
   // The header of a page. The offsets of its nodes follow it, and the nodes fill the page from the
   // end.
-  private static final int PAGE_NUMBER = 0;
-  private static final int PAGE_KIND = 10;
-  private static final int FREE_SPACE_START = 12;
-  private static final int FREE_SPACE_END = 14;
-  private static final int OVERFLOW_PAGES = 12;
-  private static final int HEADER = 16;
+  static final int PAGE_NUMBER = 0;
+  static final int PAGE_KIND = 10;
+  static final int FREE_SPACE_START = 12;
+  static final int FREE_SPACE_END = 14;
+  static final int OVERFLOW_PAGES = 12;
+  static final int HEADER = 16;
 
   // The kinds of page.
-  private static final int BRANCH = 1;
-  private static final int LEAF = 2;
-  private static final int OVERFLOW = 4;
-  private static final int META = 8;
+  static final int BRANCH = 1;
+  static final int LEAF = 2;
+  static final int OVERFLOW = 4;
+  static final int META = 8;
 
   // A node starts with the length of its value. In a branch, that and the flags are a page number.
-  private static final int NODE_FLAGS = 4;
-  private static final int NODE_KEY_BYTES = 6;
-  private static final int NODE = 8;
+  static final int NODE_FLAGS = 4;
+  static final int NODE_KEY_BYTES = 6;
+  static final int NODE = 8;
 
   // The flags of a node: its value is on overflow pages, or describes a table.
-  private static final int BIG_DATA = 1;
-  private static final int SUB_DATA = 2;
+  static final int BIG_DATA = 1;
+  static final int SUB_DATA = 2;
 
   // The description of a tree, and its flag for keys that are little-endian numbers.
-  private static final int TREE_FLAGS = 4;
+  static final int TREE_FLAGS = 4;
   private static final int TREE_DEPTH = 6;
+  private static final int TREE_PAGES = 8;
   private static final int TREE_ENTRIES = 32;
   private static final int TREE_ROOT = 40;
   private static final int TREE_BYTES = 48;
-  private static final int INTEGER_KEY = 8;
+  static final int INTEGER_KEY = 8;
 
   /** A flag of the environment, which LMDB stores with those of the free list. */
   private static final int NO_SUBDIRECTORY = 0x4000;
 
   // Each of the two meta pages. The tree of free pages starts with the page size.
-  private static final int META_MAGIC = 0xBEEFC0DE;
-  private static final int FORMAT_VERSION = HEADER + 4;
-  private static final int FREE_TREE = HEADER + 24;
-  private static final int MAIN_TREE = FREE_TREE + TREE_BYTES;
-  private static final int LAST_PAGE = MAIN_TREE + TREE_BYTES;
-  private static final int TXN_ID = LAST_PAGE + 8;
+  static final int META_MAGIC = 0xBEEFC0DE;
+  static final int FORMAT_VERSION = HEADER + 4;
+  static final int MAP_BYTES = HEADER + 16;
+  static final int FREE_TREE = HEADER + 24;
+  static final int MAIN_TREE = FREE_TREE + TREE_BYTES;
+  static final int LAST_PAGE = MAIN_TREE + TREE_BYTES;
+  static final int TXN_ID = LAST_PAGE + 8;
 
   /** The size of each read of a {@link #sweep}. */
   private static final int WINDOW_BYTES = 1 << 20;
@@ -102,8 +105,27 @@ public final class LmdbFile implements Closeable {
     void entry(String table, byte[] key, byte[] value) throws IOException;
   }
 
-  /** The description of a B-tree. */
-  public record Tree(String name, int flags, int depth, long entries, long root) {
+  /** The description of a B-tree, with its number of pages of each kind. */
+  public record Tree(
+      String name,
+      int flags,
+      int depth,
+      long branches,
+      long leaves,
+      long overflows,
+      long entries,
+      long root) {
+    static Tree empty(String name) {
+      return new Tree(name, 0, 0, 0, 0, 0, 0, -1);
+    }
+
+    byte[] encode() {
+      byte[] bytes = new byte[TREE_BYTES];
+      ByteBuffer b = littleEndian(bytes).putInt(0).putChar((char) flags).putChar((char) depth);
+      b.putLong(branches).putLong(leaves).putLong(overflows).putLong(entries).putLong(root);
+      return bytes;
+    }
+
     /** Fails if it has other flags than those allowed, which would change how LMDB uses it. */
     static Tree at(String name, ByteBuffer b, int p, int allowedFlags) throws Damaged {
       if ((b.getChar(p + TREE_FLAGS) & ~allowedFlags) != 0) {
@@ -113,6 +135,9 @@ public final class LmdbFile implements Closeable {
           name,
           b.getChar(p + TREE_FLAGS),
           b.getChar(p + TREE_DEPTH),
+          b.getLong(p + TREE_PAGES),
+          b.getLong(p + TREE_PAGES + 8),
+          b.getLong(p + TREE_PAGES + 16),
           b.getLong(p + TREE_ENTRIES),
           b.getLong(p + TREE_ROOT));
     }
@@ -148,6 +173,8 @@ public final class LmdbFile implements Closeable {
   /** The pages that are free or already visited. Checksums cannot detect a bad pointer to one. */
   private final BitSet taken = new BitSet();
 
+  private final BitSet free = new BitSet();
+  private long transaction;
   private int pageBytes;
   private long pages;
   private long lastPage;
@@ -191,6 +218,7 @@ public final class LmdbFile implements Closeable {
    */
   public List<Tree> tables() throws IOException {
     ByteBuffer meta = newestMeta();
+    transaction = meta.getLong(TXN_ID);
     lastPage = meta.getLong(LAST_PAGE);
     if (lastPage > 2 * pages + UNWRITTEN) {
       throw new Damaged(path + " counts " + lastPage + " pages, but has " + pages);
@@ -208,6 +236,23 @@ public final class LmdbFile implements Closeable {
     return tables;
   }
 
+  /** As {@link #tables}, for a file that has at most this one table. */
+  LmdbTable.Version version(String table) throws IOException {
+    List<Tree> tables = tables();
+    Tree tree = tables.isEmpty() ? Tree.empty(table) : tables.getFirst();
+    if (tables.size() > 1 || !tree.name.equals(table)) {
+      throw new Damaged("the list of tables of " + path + " is damaged");
+    }
+    var _ = root(tree);
+    BitSet lists = (BitSet) taken.clone();
+    lists.andNot(free);
+    return new LmdbTable.Version(transaction, tree, (int) lastPage + 1, free, lists);
+  }
+
+  int pageBytes() {
+    return pageBytes;
+  }
+
   /** A list of free pages is a count, then page numbers. */
   private void takeFree(byte[] value) throws IOException {
     ByteBuffer list = littleEndian(value);
@@ -220,6 +265,7 @@ public final class LmdbFile implements Closeable {
         throw new Damaged("the free list of " + path + " has the invalid or repeated page " + page);
       }
       taken.set((int) page);
+      free.set((int) page);
     }
   }
 
@@ -520,13 +566,18 @@ public final class LmdbFile implements Closeable {
     return littleEndian(bytes);
   }
 
-  private static byte[] range(ByteBuffer bytes, int from, int to) {
+  static byte[] range(ByteBuffer bytes, int from, int to) {
+    Objects.checkFromToIndex(from, to, bytes.limit());
     byte[] range = new byte[to - from];
     bytes.get(from, range);
     return range;
   }
 
-  private static ByteBuffer littleEndian(byte[] bytes) {
+  static ByteBuffer buffer(int bytes) {
+    return littleEndian(new byte[bytes]);
+  }
+
+  static ByteBuffer littleEndian(byte[] bytes) {
     return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
   }
 

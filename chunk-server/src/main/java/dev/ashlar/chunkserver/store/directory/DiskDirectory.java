@@ -10,7 +10,6 @@ import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.BootId;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.lmdb.LmdbLibrary;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
@@ -443,15 +442,18 @@ public final class DiskDirectory implements DiskHome {
    */
   @Override
   public boolean prepareIndex() throws IOException {
-    LmdbLibrary.load();
     requireAccess(log());
     requireAccess(index());
     String boot = boot();
-    if (boot != null && SYNCED.equals(readBootMarker())) {
+    Path data = index().resolve(DATA);
+    if (!SYNCED.equals(readBootMarker()) && Files.exists(data)) {
+      // After a kill or a failed sync, the page cache may hold a commit that the device lacks.
+      LocalFiles.sync(data);
+      LinuxFiles.evictFromCache(data, 0, 0);
+    } else if (boot != null && Files.exists(data)) {
       writeBootMarker(boot); // must be durable before any change to the index
     }
     if (Files.isRegularFile(index().resolve(BOOT))) {
-      Path data = index().resolve(DATA);
       boolean small = Files.exists(data) && !LargeIndexStore.isLarge(data);
       String fault = small ? IndexCheck.fault(data) : null;
       if (fault == null) {

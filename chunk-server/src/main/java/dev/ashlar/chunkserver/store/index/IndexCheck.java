@@ -5,20 +5,19 @@ import dev.ashlar.lmdb.LmdbFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import java.io.IOException;
-import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies a closed index file without using LMDB, which would crash on a corrupt page number.
- * Besides the page structure, it checks every entry's checksum, and that the group table lists
- * exactly the blocks of the block table. Not thread-safe.
+ * Verifies an index file, whose pages have no checksums. Besides the page structure, it checks
+ * every entry's checksum, and that the group table lists exactly the blocks of the block table. Not
+ * thread-safe.
  */
 public final class IndexCheck implements LmdbFile.Visitor {
-  private static final int PREFETCH_BYTES = 4 << 20;
+  /** A batch of a sweep takes about 2 % of the heap. */
+  static final int BATCH = Math.clamp(Runtime.getRuntime().maxMemory() / 4096, 1 << 16, 1 << 22);
 
   /** The sum of the block table's hashes minus that of the group table's; 0 if the tables match. */
   private long difference;
@@ -39,10 +38,11 @@ public final class IndexCheck implements LmdbFile.Visitor {
    * Describes the damage in an index file as a sentence fragment, or returns null if there is none.
    */
   public static @Nullable String fault(Path file) throws AshlarException {
-    try {
-      prefetch(file);
+    try (LmdbFile open = new LmdbFile(file)) {
       IndexCheck check = new IndexCheck();
-      LmdbFile.check(file, check);
+      for (LmdbFile.Tree table : open.tables()) {
+        open.sweep(table, check, BATCH, () -> {});
+      }
       return check.difference == 0
           ? null
           : file + " has a group table that does not match its blocks";
@@ -52,15 +52,6 @@ public final class IndexCheck implements LmdbFile.Visitor {
         throw exhausted;
       }
       return String.valueOf(e.getMessage());
-    }
-  }
-
-  /** Fills the page cache sequentially: in tree order, a hard disk would seek for every page. */
-  private static void prefetch(Path file) throws IOException {
-    try (FileChannel channel = FileChannel.open(file);
-        Arena arena = Arena.ofConfined()) {
-      ByteBuffer buffer = arena.allocate(PREFETCH_BYTES).asByteBuffer();
-      while (channel.read(buffer.clear()) >= 0) {}
     }
   }
 

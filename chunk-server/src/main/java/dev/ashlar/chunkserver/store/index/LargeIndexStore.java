@@ -21,17 +21,13 @@ import org.slf4j.LoggerFactory;
 /**
  * An {@link LmdbStore} that is too large to be verified before it is used. A background thread runs
  * an {@link IndexCheck} on the version that was opened. Until then, the pages around each key are
- * checked before LMDB reads them. After any damage was found, every access fails.
+ * checked before they are used. After any damage was found, every access fails.
  */
 public final class LargeIndexStore implements OrderedStore {
   private static final Logger LOG = LoggerFactory.getLogger(LargeIndexStore.class);
 
   /** A hard disk reads this much in under half a second. */
   private static final long LARGE_BYTES = 64L << 20;
-
-  /** A batch of the sweep takes about 2 % of the heap. */
-  private static final int BATCH =
-      Math.clamp(Runtime.getRuntime().maxMemory() / 4096, 1 << 16, 1 << 22);
 
   /** The sweep alternates between reading and pausing for this long. */
   private static final long TURN_NS = 200_000_000;
@@ -58,7 +54,7 @@ public final class LargeIndexStore implements OrderedStore {
 
   /**
    * @param path the data file in LMDB's directory
-   * @throws IndexException if the pages that LMDB needs at once are damaged
+   * @throws IndexException if the pages that are needed at once are damaged
    */
   public static LargeIndexStore open(Path directory, Path path) throws IOException {
     PageProbe probe = null;
@@ -113,7 +109,10 @@ public final class LargeIndexStore implements OrderedStore {
   public void scanUnordered(Visitor visitor) throws IOException {
     try (LmdbFile now = new LmdbFile(path)) {
       now.sweep(
-          now.tables().getFirst(), (_, key, value) -> visitor.visit(key, value), BATCH, () -> {});
+          now.tables().getFirst(),
+          (_, key, value) -> visitor.visit(key, value),
+          IndexCheck.BATCH,
+          () -> {});
     } catch (IOException e) {
       throw translated(path, e);
     }
@@ -143,7 +142,7 @@ public final class LargeIndexStore implements OrderedStore {
     turnStartNs = startNs;
     try {
       IndexCheck check = new IndexCheck();
-      file.sweep(table, check, BATCH, this::takeTurns);
+      file.sweep(table, check, IndexCheck.BATCH, this::takeTurns);
       check.requireConsistent();
       LOG.info("Verified {} in {} s", path, (world.nanoTime() - startNs) / 1_000_000_000);
       endProbing();

@@ -1,347 +1,167 @@
 package dev.ashlar.chunkserver.store.index;
 
-import static java.util.Objects.requireNonNull;
-
+import dev.ashlar.chunkserver.store.io.LinuxFiles;
 import dev.ashlar.chunkserver.store.io.NoSpaceException;
-import dev.ashlar.linux.Errno;
-import dev.ashlar.lmdb.LmdbLibrary;
+import dev.ashlar.lmdb.LmdbFile;
+import dev.ashlar.lmdb.LmdbTable;
+import dev.ashlar.lmdb.LmdbUpdate;
 import dev.ashlar.protocol.EnvironmentException;
+import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
-import org.lmdbjava.Cursor;
-import org.lmdbjava.Dbi;
-import org.lmdbjava.DbiFlags;
-import org.lmdbjava.Env;
-import org.lmdbjava.EnvFlags;
-import org.lmdbjava.GetOp;
-import org.lmdbjava.LmdbNativeException;
-import org.lmdbjava.SeekOp;
-import org.lmdbjava.Txn;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/**
- * An {@link OrderedStore} in LMDB that syncs every commit. Reading an environment that another
- * thread closes would crash the JVM, hence the lock around each use.
- */
+/** An {@link OrderedStore} in an LMDB file that syncs every commit. */
 public final class LmdbStore implements OrderedStore {
+  private static final Logger LOG = LoggerFactory.getLogger(LmdbStore.class);
   static final String TABLE = "index";
 
-  /** The least address space that is mapped beyond the index: room for one transaction. */
-  private static final long MIN_HEADROOM_BYTES = 128L << 20;
-
-  private static final long MAX_HEADROOM_BYTES = 16L << 30;
-
-  /** A disk full of large blocks has an index of about 1/2000 of its size. */
-  private static final int DISK_BYTES_PER_MAP_BYTE = 1024;
-
-  private static final int MAX_READERS = 4096;
-  private static final int MAX_KEY = 64;
-  private static final int EIO = 5;
-  private static final long NEARLY_FULL_BYTES = 1 << 20;
-
   private final Path directory;
-  private final Env<ByteBuffer> env;
-  private final Dbi<ByteBuffer> table;
-  private final ReentrantReadWriteLock use = new ReentrantReadWriteLock();
-  private final ArrayBlockingQueue<ByteBuffer> keyBuffers = new ArrayBlockingQueue<>(64);
-  private final ByteBuffer keyBuffer = ByteBuffer.allocateDirect(MAX_KEY);
-  private ByteBuffer valueBuffer = ByteBuffer.allocateDirect(16 << 10);
-  private @Nullable Txn<ByteBuffer> changes;
-  private boolean closed;
-  private final long headroomBytes;
-  private long mapBytes;
+  private final LmdbTable table;
+  private @Nullable LmdbUpdate changes;
 
-  private LmdbStore(
-      Path directory, Env<ByteBuffer> env, Dbi<ByteBuffer> table, long headroomBytes) {
-    this.headroomBytes = headroomBytes;
-    this.mapBytes = env.info().mapSize;
+  private LmdbStore(Path directory, LmdbTable table) {
     this.directory = directory;
-    this.env = env;
     this.table = table;
   }
 
+  /** Opens or creates the store in a directory. */
   public static LmdbStore open(Path directory) throws IOException {
     Files.createDirectories(directory);
-    long diskBytes = Files.getFileStore(directory).getTotalSpace();
-    return open(
-        directory,
-        Math.clamp(diskBytes / DISK_BYTES_PER_MAP_BYTE, MIN_HEADROOM_BYTES, MAX_HEADROOM_BYTES));
+    return open(directory, directory.resolve("data.mdb"), true);
   }
 
-  /** The map starts {@code headroomBytes} above twice the index, and grows with it. */
-  public static LmdbStore open(Path directory, long headroomBytes) throws IOException {
-    long mapBytes = mapSize(directory, headroomBytes);
-    LmdbLibrary.load();
+  static LmdbStore open(Path directory, Path file, boolean writable) throws IOException {
     try {
-      Env<ByteBuffer> env =
-          Env.create()
-              .setMapSize(mapBytes)
-              .setMaxDbs(1)
-              .setMaxReaders(MAX_READERS)
-              .open(directory.toFile(), EnvFlags.MDB_NOTLS, EnvFlags.MDB_NORDAHEAD);
-      return new LmdbStore(directory, env, env.openDbi(TABLE, DbiFlags.MDB_CREATE), headroomBytes);
-    } catch (RuntimeException e) {
-      throw mapFailure(directory, mapBytes, e);
+      return new LmdbStore(directory, LmdbTable.open(file, TABLE, writable));
+    } catch (LmdbFile.Damaged e) {
+      throw new IndexException(String.valueOf(e.getMessage()), e);
+    } catch (IOException e) {
+      if (LinuxFiles.isOutOfSpace(directory, e)) {
+        throw new EnvironmentException(
+            "Cannot open the index in " + directory + ": " + e.getMessage(),
+            "free some space on the file system",
+            e);
+      }
+      throw LinuxFiles.cannotOpen(file, e);
     }
   }
 
-  private static long mapSize(Path directory, long headroomBytes) {
-    return Math.ceilDiv(2 * fileBytes(directory) + headroomBytes, 1 << 20) << 20;
-  }
-
-  private static long fileBytes(Path directory) {
-    return directory.resolve("data.mdb").toFile().length();
-  }
-
-  private static IOException mapFailure(Path directory, long mapBytes, RuntimeException e) {
-    String problem = "Cannot open the index in " + directory + ": " + e.getMessage();
-    String remedy =
-        switch (e instanceof LmdbNativeException n ? n.getResultCode() : 0) {
-          case Errno.ENOMEM, Errno.EAGAIN ->
-              "raise the address space limit (ulimit -v, LimitAS); the index maps "
-                  + (mapBytes >> 20)
-                  + " MiB";
-          case Errno.EMFILE, Errno.ENFILE -> "raise the open file limit (ulimit -n)";
-          case Errno.EPERM, Errno.EACCES -> "give the server's user access to the directory";
-          case Errno.ENOSPC, Errno.EDQUOT -> "free some space on the file system";
-          case Errno.ENODEV, Errno.ENOLCK -> "use a file system with mmap and file locks";
-          default -> null;
-        };
-    return remedy == null
-        ? new IndexException(problem, e)
-        : new EnvironmentException(problem, remedy, e);
-  }
-
-  /** Remaps between transactions, well before the map is full. */
-  private void growMap() throws IOException {
-    long used = bytes();
-    if (mapBytes - used >= (used + headroomBytes) / 2 || use.getReadHoldCount() > 0) {
-      return;
-    }
-    use.writeLock().lock();
-    try {
-      mapBytes = mapSize(directory, headroomBytes);
-      env.setMapSize(mapBytes);
-    } catch (RuntimeException e) {
-      close(); // LMDB has already dropped the old map
-      throw mapFailure(directory, mapBytes, e);
-    } finally {
-      use.writeLock().unlock();
-    }
-  }
-
-  /** Keeps the pages of the present version from being reused. Run the result before closing. */
+  /** Keeps the pages of the present version from being reused, until the result is run. */
   Runnable pin() {
-    return env.txnRead()::close;
+    return table.snapshot()::close;
   }
 
   /** The highest committed key below this one, null if there is none. */
   byte @Nullable [] lowerKey(byte[] key) throws IOException {
-    return new Committed()
-        .reading(
-            key,
-            (txn, at) -> {
-              try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
-                boolean found =
-                    cursor.seek(
-                        cursor.get(at, GetOp.MDB_SET_RANGE) ? SeekOp.MDB_PREV : SeekOp.MDB_LAST);
-                return found ? bytes(requireNonNull(cursor.key())) : null;
-              }
-            });
+    try (LmdbTable.Snapshot snapshot = table.snapshot()) {
+      return this.<byte @Nullable []>checked(() -> snapshot.lowerKey(key));
+    }
   }
 
   @Override
   public View committed() {
-    return new Committed();
+    return new TreeView(false);
   }
 
   @Override
   public View pending() {
-    return new Pending();
+    return new TreeView(true);
   }
 
   @Override
   public void put(byte[] key, byte[] value) throws IOException {
-    if (valueBuffer.capacity() < value.length) {
-      valueBuffer = ByteBuffer.allocateDirect(value.length * 2);
-    }
-    valueBuffer.clear().put(value).flip();
-    try {
-      table.put(changes(), key(key), valueBuffer);
-    } catch (RuntimeException e) {
-      throw failure("write", e);
-    }
+    write(() -> changes().put(key, value));
   }
 
   @Override
   public void delete(byte[] key) throws IOException {
-    try {
-      table.delete(changes(), key(key));
-    } catch (RuntimeException e) {
-      throw failure("delete from", e);
-    }
+    write(() -> changes().put(key, null));
   }
 
   @Override
   public void commit() throws IOException {
-    Txn<ByteBuffer> txn = changes;
+    LmdbUpdate update = changes;
     changes = null;
-    if (txn == null) {
-      return;
+    if (update != null) {
+      write(update::commit);
     }
-    try (txn) {
-      txn.commit();
-    } catch (RuntimeException e) {
-      if (outOfSpace(e)) {
-        throw new NoSpaceException("The file system of " + directory + " is full", e);
-      }
-      throw failure("commit to", e);
-    }
-  }
-
-  /** Whether the disk is full. LMDB reports a short write as EIO, so free space is checked too. */
-  private boolean outOfSpace(RuntimeException e) {
-    return switch (e instanceof LmdbNativeException n ? n.getResultCode() : 0) {
-      case Errno.ENOSPC, Errno.EDQUOT -> true;
-      case EIO -> directory.toFile().getUsableSpace() < NEARLY_FULL_BYTES;
-      default -> false;
-    };
   }
 
   @Override
   public void rollback() {
-    Txn<ByteBuffer> txn = changes;
     changes = null;
-    if (txn != null) {
-      txn.close();
-    }
   }
 
   @Override
   public long bytes() {
-    return fileBytes(directory);
+    return table.bytes();
   }
 
   @Override
   public void close() {
-    use.writeLock().lock();
     try {
-      if (!closed) {
-        closed = true;
-        rollback();
-        env.close();
-      }
-    } finally {
-      use.writeLock().unlock();
+      table.close();
+    } catch (IOException e) {
+      LOG.debug("Closing the index in {} failed", directory, e); // every commit was synced
     }
   }
 
-  private Txn<ByteBuffer> changes() throws IOException {
-    Txn<ByteBuffer> txn = changes;
-    if (txn == null) {
-      if (closed) {
-        throw new IndexException("The index in " + directory + " is closed", null);
-      }
-      growMap();
-      txn = env.txnWrite();
-      changes = txn;
+  private LmdbUpdate changes() {
+    if (changes == null) {
+      changes = table.update();
     }
-    return txn;
+    return changes;
   }
 
-  private ByteBuffer key(byte[] key) {
-    return keyBuffer.clear().put(key).flip();
-  }
-
-  private IndexException failure(String operation, RuntimeException e) {
-    return new IndexException(
-        "Cannot " + operation + " the index in " + directory + ": " + e.getMessage(), e);
-  }
-
-  private static byte[] bytes(ByteBuffer buffer) {
-    byte[] bytes = new byte[buffer.remaining()];
-    buffer.get(bytes);
-    return bytes;
-  }
-
-  private byte @Nullable [] get(Txn<ByteBuffer> txn, ByteBuffer key) {
-    ByteBuffer value = table.get(txn, key);
-    return value == null ? null : bytes(value);
-  }
-
-  private void scan(Txn<ByteBuffer> txn, ByteBuffer from, Visitor visitor) throws IOException {
-    try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
-      boolean found = cursor.get(from, GetOp.MDB_SET_RANGE);
-      while (found
-          && visitor.visit(
-              bytes(requireNonNull(cursor.key())), bytes(requireNonNull(cursor.val())))) {
-        found = cursor.seek(SeekOp.MDB_NEXT);
-      }
+  /** A write that fails is a fault of the disk, and says nothing against the last commit. */
+  private void write(Calls.Action<IOException> action) throws IOException {
+    try {
+      var _ = checked(Calls.asCall(action));
+    } catch (IndexException e) {
+      throw e;
+    } catch (IOException e) {
+      throw !(e instanceof LmdbUpdate.InDoubt) && LinuxFiles.isOutOfSpace(directory, e)
+          ? new NoSpaceException("The file system of " + directory + " is full", e)
+          : new IOException("Cannot write the index in " + directory + ": " + e.getMessage(), e);
     }
   }
 
-  private final class Pending implements View {
+  private <T extends @Nullable Object> T checked(Calls.Call<T, IOException> call)
+      throws IOException {
+    try {
+      return call.run();
+    } catch (LmdbFile.Damaged | RuntimeException e) {
+      throw new IndexException("Cannot read the index in " + directory + ": " + e.getMessage(), e);
+    }
+  }
+
+  private final class TreeView implements View {
+    private final boolean pending;
+
+    TreeView(boolean pending) {
+      this.pending = pending;
+    }
+
     @Override
     public byte @Nullable [] get(byte[] key) throws IOException {
-      try {
-        return LmdbStore.this.get(changes(), key(key));
-      } catch (RuntimeException e) {
-        throw failure("read", e);
+      try (LmdbTable.Snapshot snapshot = table.snapshot()) {
+        return LmdbStore.this.<byte @Nullable []>checked(() -> tree(snapshot).get(key));
       }
     }
 
     @Override
     public void scan(byte[] from, Visitor visitor) throws IOException {
-      try {
-        LmdbStore.this.scan(changes(), key(from), visitor);
-      } catch (RuntimeException e) {
-        throw failure("scan", e);
+      try (LmdbTable.Snapshot snapshot = table.snapshot()) {
+        var _ = checked(Calls.asCall(() -> tree(snapshot).scan(from, visitor::visit)));
       }
     }
-  }
 
-  private final class Committed implements View {
-    @Override
-    public byte @Nullable [] get(byte[] key) throws IOException {
-      return reading(key, (txn, at) -> LmdbStore.this.get(txn, at));
+    private LmdbTable.TreeReader tree(LmdbTable.Snapshot committed) {
+      return pending && changes != null ? changes : committed;
     }
-
-    @Override
-    public void scan(byte[] from, Visitor visitor) throws IOException {
-      reading(
-          from,
-          (txn, at) -> {
-            LmdbStore.this.scan(txn, at, visitor);
-            return null;
-          });
-    }
-
-    private byte @Nullable [] reading(byte[] key, Reader reader) throws IOException {
-      ByteBuffer pooled = keyBuffers.poll();
-      ByteBuffer buffer = pooled == null ? ByteBuffer.allocateDirect(MAX_KEY) : pooled;
-      use.readLock().lock();
-      try {
-        if (closed) {
-          throw new IndexException("The index in " + directory + " is closed", null);
-        }
-        try (Txn<ByteBuffer> txn = env.txnRead()) {
-          return reader.read(txn, buffer.clear().put(key).flip());
-        }
-      } catch (RuntimeException e) {
-        throw failure("read", e);
-      } finally {
-        use.readLock().unlock();
-        keyBuffers.offer(buffer);
-      }
-    }
-  }
-
-  @FunctionalInterface
-  private interface Reader {
-    byte @Nullable [] read(Txn<ByteBuffer> txn, ByteBuffer key) throws IOException;
   }
 }

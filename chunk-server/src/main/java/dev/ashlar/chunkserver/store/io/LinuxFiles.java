@@ -4,11 +4,13 @@ import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import java.io.File;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
+import java.util.Locale;
 import java.util.function.IntConsumer;
 
 /**
@@ -78,7 +80,7 @@ public final class LinuxFiles {
   }
 
   /** Evicts the clean pages of a range from the page cache, where supported. */
-  static void evictFromCache(Path file, long position, long length) throws IOException {
+  public static void evictFromCache(Path file, long position, long length) throws IOException {
     with(file, Libc.O_RDONLY, fd -> Libc.evictFromCache(fd, position, length));
   }
 
@@ -124,6 +126,18 @@ public final class LinuxFiles {
     return String.valueOf(original.getMessage()).contains("Too many open files")
         ? outOfDescriptors(file)
         : original;
+  }
+
+  /**
+   * Whether a write failed because the file system is full. Java's exception has no errno and may
+   * be localized, so the free space is checked too.
+   */
+  public static boolean isOutOfSpace(Path directory, IOException e) {
+    String text = String.valueOf(e.getMessage()).toLowerCase(Locale.ROOT);
+    File file = directory.toFile();
+    return text.contains("no space left")
+        || text.contains("quota exceeded")
+        || (file.getTotalSpace() > 0 && file.getUsableSpace() < 1 << 20 && file.canWrite());
   }
 
   private static AshlarException outOfDescriptors(Path file) {

@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.chunkserver.store.DiskOptions;
-import dev.ashlar.chunkserver.store.index.LmdbStore;
 import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.chunkserver.store.io.NoSpaceException;
 import dev.ashlar.chunkserver.store.io.RealDiskIo;
@@ -15,7 +14,6 @@ import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -32,25 +30,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class EnvironmentTest {
   @TempDir Path dir;
-
-  @Test
-  void indexGrowsBeyondItsFirstMap() throws IOException {
-    LmdbStore store = LmdbStore.open(dir, 1 << 20);
-    try {
-      for (int i = 0; i < 200; i++) {
-        store.put(new byte[] {(byte) i}, Bytes.random(i, 50_000));
-        store.commit();
-      }
-      assertArrayEquals(Bytes.random(0, 50_000), store.committed().get(new byte[] {0}));
-    } finally {
-      store.close();
-    }
-  }
-
-  @Test
-  void lackOfAddressSpaceIsNotDamage() {
-    assertThrows(EnvironmentException.class, () -> LmdbStore.open(dir, 1L << 60));
-  }
 
   @Test
   void mountIsTheDeepestThatContainsThePath() {

@@ -1,0 +1,134 @@
+package dev.ashlar.lmdb;
+
+import static dev.ashlar.lmdb.LmdbFile.BRANCH;
+import static dev.ashlar.lmdb.LmdbFile.HEADER;
+import static dev.ashlar.lmdb.LmdbFile.LEAF;
+import static dev.ashlar.lmdb.LmdbFile.OVERFLOW;
+import static dev.ashlar.lmdb.LmdbFile.PAGE_KIND;
+import static dev.ashlar.lmdb.LmdbFile.PAGE_NUMBER;
+
+import dev.ashlar.lmdb.LmdbFile.Damaged;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads and writes the pages of an LMDB file with system calls. Any thread may read, but not a page
+ * that is being written. A page that cannot be read counts as {@link Damaged}.
+ */
+final class PageFile implements Closeable {
+  private static final int CONCURRENT_READS = 4;
+  private static final int CACHED_PAGES = 32;
+
+  private record Cached(int number, List<Node> nodes) {}
+
+  final int pageBytes;
+  private final Path path;
+
+  /** Not a FileChannel, because interrupting one reader would close it for all. */
+  private final List<RandomAccessFile> readers = new ArrayList<>();
+
+  private final AtomicReferenceArray<@Nullable Cached> cache =
+      new AtomicReferenceArray<>(CACHED_PAGES);
+  private final FileChannel writer;
+
+  PageFile(Path path, int pageBytes, boolean writable) throws IOException {
+    this.path = path;
+    this.pageBytes = pageBytes;
+    writer = FileChannel.open(path, writable ? StandardOpenOption.WRITE : StandardOpenOption.READ);
+    try {
+      while (readers.size() < CONCURRENT_READS) {
+        readers.add(new RandomAccessFile(path.toFile(), "r"));
+      }
+    } catch (IOException e) {
+      close();
+      throw e;
+    }
+  }
+
+  /** The nodes of a child at a height above the leaves. The list must not be changed. */
+  List<Node> nodes(Node child, int height) throws Damaged {
+    List<Node> unwritten = child.unwritten();
+    if (unwritten != null) {
+      return unwritten;
+    }
+    int number = child.length();
+    Cached cached = cache.get(Math.floorMod(number, CACHED_PAGES));
+    if (cached == null || cached.number != number) {
+      ByteBuffer page = read(number, height == 0 ? LEAF : BRANCH, pageBytes);
+      try {
+        cached = new Cached(number, Node.decode(page, height == 0));
+      } catch (RuntimeException e) {
+        throw damaged(number);
+      }
+      cache.set(number % CACHED_PAGES, cached);
+    }
+    return cached.nodes;
+  }
+
+  byte[] value(Node entry) throws Damaged {
+    if (entry.overflowPage() == 0) {
+      return entry.data().clone();
+    }
+    if (entry.length() < 0 || entry.length() > LmdbTable.MAX_VALUE_BYTES) {
+      throw damaged(entry.overflowPage());
+    }
+    byte[] run = read(entry.overflowPage(), OVERFLOW, HEADER + entry.length()).array();
+    return Arrays.copyOfRange(run, HEADER, run.length);
+  }
+
+  ByteBuffer read(int number, int kind, int bytes) throws Damaged {
+    ByteBuffer page = LmdbFile.buffer(bytes);
+    RandomAccessFile file = readers.get(Math.floorMod(number, CONCURRENT_READS));
+    try {
+      synchronized (file) {
+        file.seek((long) number * pageBytes);
+        file.readFully(page.array());
+      }
+    } catch (IOException e) {
+      throw new Damaged("page " + number + " of " + path + " cannot be read: " + e);
+    }
+    if (page.getLong(PAGE_NUMBER) != number || page.getChar(PAGE_KIND) != kind) {
+      throw damaged(number);
+    }
+    return page;
+  }
+
+  private Damaged damaged(int number) {
+    return new Damaged("page " + number + " of " + path + " is damaged");
+  }
+
+  /** Completes the header of a page or a run of pages, and writes it. */
+  void write(int number, int kind, ByteBuffer page) throws IOException {
+    cache.set(number % CACHED_PAGES, null);
+    page.clear().putLong(PAGE_NUMBER, number).putChar(PAGE_KIND, (char) kind);
+    while (page.hasRemaining()) {
+      writer.write(page, (long) number * pageBytes + page.position());
+    }
+  }
+
+  void sync() throws IOException {
+    writer.force(false);
+  }
+
+  /** Waits for the reads in progress, whose descriptors must not be reused meanwhile. */
+  @Override
+  public void close() throws IOException {
+    try (writer) {
+      for (RandomAccessFile file : readers) {
+        synchronized (file) {
+          file.close();
+        }
+      }
+    }
+  }
+}
