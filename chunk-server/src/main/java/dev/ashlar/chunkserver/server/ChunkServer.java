@@ -155,7 +155,11 @@ public final class ChunkServer implements AutoCloseable {
       prober = new PeerProber(closeOnShutdown(environment.servers(config.name())));
       disks =
           DiskSet.open(
-              config.name(), config.disks(), environment::inspect, environment::open, world);
+              config.name(),
+              config.disks(),
+              environment::inspect,
+              DiskSet.Opener.of(environment),
+              world);
       openDisks = disks;
       ClientLoad load = new ClientLoad(world::nanoTime);
       Throttle throttle =
@@ -352,11 +356,8 @@ public final class ChunkServer implements AutoCloseable {
   }
 
   private void release(ServedDisk disk) {
-    if (stopMonitoring(disk)) {
-      disk.store().close();
-    } else {
-      disk.store().end();
-    }
+    var _ = stopMonitoring(disk);
+    disk.store().close();
     LOG.info("Disk {} in {} is closed", DiskName.id(disk.id()), disk.path());
   }
 
@@ -367,7 +368,7 @@ public final class ChunkServer implements AutoCloseable {
       new WorkerThread(world, config.name() + "-release-" + DiskName.id(d.id()))
           .start(() -> release(d));
     }
-    disks.reopenDamaged(this::release);
+    disks.reopen(this::release);
     startDiskMonitors();
     List.copyOf(monitors.values()).forEach(DiskMonitor::detectHang);
     reportedBlank = disks.blank();

@@ -57,6 +57,11 @@ public interface ChunkServerEnvironment {
    */
   BlockStore open(DiskDir dir, LongConsumer known) throws IOException;
 
+  /** As {@link #open}, but it writes nothing, and the store refuses all changes. */
+  default BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+    throw new IOException(dir.path() + " cannot be opened for reading only");
+  }
+
   /** Null unless the path is blank, so that opening it needs the consent of the leader. */
   default @Nullable BlankPath inspect(DiskDir dir) throws IOException {
     return null;

@@ -5,7 +5,6 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
@@ -23,20 +22,21 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The disks of a server. A configured directory that is missing or empty when the server starts
- * becomes a new disk once the leader agrees ({@link FormatGate}). A disk that vanishes later is
- * reported as failed until the next start, and its path is never formatted. Thread-safe.
+ * becomes a new disk once the leader agrees ({@link FormatGate}). A disk that fails is opened again
+ * ({@link DiskOpening}), and its path is never formatted. Thread-safe. No lock is held during I/O.
  */
 final class DiskSet implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(DiskSet.class);
@@ -46,6 +46,8 @@ final class DiskSet implements AutoCloseable {
 
   private static final long MAX_QUEUED_BYTES = 256L << 20;
 
+  private static final long MAX_HEAP_BYTES = Runtime.getRuntime().maxMemory();
+
   /**
    * How long startup waits for a disk. A disk that hangs, or whose log takes hours to replay, must
    * not keep the others out of service. This is below the 10 min after which the masters by default
@@ -53,25 +55,31 @@ final class DiskSet implements AutoCloseable {
    */
   private static final Duration OPEN_TIMEOUT = Duration.ofMinutes(8);
 
-  /** The shorter wait for a disk whose id is known, which heartbeats can report as opening. */
+  /**
+   * The shorter wait once another disk is open, or this one can be reported as opening by its id.
+   */
   private static final Duration IDENTIFIED_OPEN_TIMEOUT = Duration.ofSeconds(15);
 
-  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(20);
 
   /** Longest delay of a heartbeat for disks that are being formatted. */
   private static final Duration FORMAT_TIMEOUT = Duration.ofSeconds(4);
 
   private final String server;
-  private final FormatGate.Inspector inspector;
-  private final Opener opener;
   private final World world;
-  private final long waiting;
+  private final DiskOpening.Context context;
 
   /** The disks in service. */
   private final List<ServedDisk> disks = new CopyOnWriteArrayList<>();
 
   /** The disks that are not in service, because they failed to open or are still opening. */
-  private final List<Opening> openings = new CopyOnWriteArrayList<>();
+  private final List<DiskOpening> openings = new CopyOnWriteArrayList<>();
+
+  /** The opening of each disk in service. Guarded by this. */
+  private final Map<ServedDisk, DiskOpening> origins = new HashMap<>();
+
+  /** The openings that startup has stopped waiting for. */
+  private final Set<DiskOpening> late = ConcurrentHashMap.newKeySet();
 
   /** The last meter of each disk, whose counts outlast a reopening. Guarded by this. */
   private final Map<Long, DiskMeter> meters = new HashMap<>();
@@ -82,7 +90,7 @@ final class DiskSet implements AutoCloseable {
   private volatile int level;
 
   private boolean warned; // heartbeat thread only
-  private boolean closed; // guarded by this
+  private volatile boolean closed;
 
   /** Opens one directory, formatting or recovering it as needed. */
   interface Opener {
@@ -90,80 +98,31 @@ final class DiskSet implements AutoCloseable {
      * @param known receives the disk's id as soon as it is read, before the slow recovery
      */
     BlockStore open(DiskDir dir, LongConsumer known) throws IOException;
-  }
 
-  /** A directory that is being opened, or failed to open. */
-  private static final class Opening {
-    private final DiskDir dir;
-    private final CompletableFuture<BlockStore> store = new CompletableFuture<>();
-    private volatile long disk;
-    private final FormatGate gate;
-
-    /** Completes when startup no longer has to wait: the disk is open, failed or blank. */
-    private final CompletableFuture<Boolean> started = new CompletableFuture<>();
-
-    /** Completes when the disk is in service or has failed. */
-    private final CompletableFuture<Boolean> finished = new CompletableFuture<>();
-
-    /** Why the disk is not served although it opened; empty otherwise. */
-    private volatile String refused = "";
-
-    Opening(DiskDir dir, FormatGate gate) {
-      this.gate = gate;
-      this.dir = dir;
+    /** See {@link ChunkServerEnvironment#openReadOnly}. */
+    default BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+      throw new IOException(dir.path() + " cannot be opened for reading only");
     }
 
-    void run(Runnable first, Opener opener) {
-      try {
-        first.run();
-        if (gate.awaitConsent(() -> started.complete(true))) {
-          store.complete(opener.open(dir, id -> disk = id));
+    static Opener of(ChunkServerEnvironment environment) {
+      return new Opener() {
+        @Override
+        public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
+          return environment.open(dir, known);
         }
-      } catch (Throwable e) {
-        store.completeExceptionally(e); // logged by the callback of this future
-      }
-      started.complete(true);
-    }
 
-    boolean failed() {
-      return store.isCompletedExceptionally() || !refused.isEmpty();
-    }
-
-    /**
-     * Whether the disk is intact and will return once the machine is fixed: unavailable, not lost.
-     */
-    boolean blockedByEnvironment() {
-      return store.isCompletedExceptionally()
-          && (store.exceptionNow() instanceof EnvironmentException
-              || store.exceptionNow() instanceof AshlarException e && e.code() == ErrorCode.RETRY);
-    }
-
-    @Nullable BlankDisk blank() {
-      return disk == 0 && !failed() ? gate.report() : null;
-    }
-
-    DiskReport report() {
-      DiskState state = failed() && !blockedByEnvironment() ? DiskState.FAILED : DiskState.OPENING;
-      return new DiskReport(disk, dir.path().toString(), state, 0, 0, 0, 0, description());
-    }
-
-    private String description() {
-      if (failed()) {
-        return refused.isEmpty() ? String.valueOf(store.exceptionNow().getMessage()) : refused;
-      }
-      return blank() == null
-          ? "is being opened"
-          : "is blank and waits for the leader's consent to be formatted";
+        @Override
+        public BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+          return environment.openReadOnly(dir, known);
+        }
+      };
     }
   }
 
-  private DiskSet(
-      String server, FormatGate.Inspector inspector, Opener opener, World world, long waiting) {
-    this.server = server;
-    this.inspector = inspector;
-    this.opener = opener;
-    this.world = world;
-    this.waiting = waiting;
+  private DiskSet(DiskOpening.Context context) {
+    this.context = context;
+    server = context.server();
+    world = context.world();
   }
 
   /**
@@ -187,27 +146,19 @@ final class DiskSet implements AutoCloseable {
       World world)
       throws IOException {
     long startNs = world.nanoTime();
-    DiskSet disks =
-        new DiskSet(
-            server,
-            inspector,
-            opener,
-            world,
-            Math.clamp(
-                Runtime.getRuntime().maxMemory() / 16 / dirs.size(),
-                MIN_QUEUED_BYTES,
-                MAX_QUEUED_BYTES));
-    dirs.forEach(disks::beginOpening);
-    for (Opening opening : disks.openings) {
+    DiskSet disks = new DiskSet(new DiskOpening.Context(server, inspector, opener, world));
+    List<DiskOpening> all = dirs.stream().map(disks::beginOpening).toList();
+    for (DiskOpening opening : all) {
       try {
-        await(opening, startNs, limit, world);
+        await(opening, all, startNs, limit, world);
       } catch (ExecutionException e) {
-        // Logged by the callback below, like a later failure.
+        throw new IllegalStateException(e); // the future only signals
       } catch (TimeoutException e) {
         LOG.warn(
             "{}: the disk in {} is not open yet; it will be served when recovery finishes",
             server,
             opening.dir.path());
+        disks.late.add(opening);
       } catch (InterruptedException e) {
         disks.close();
         Thread.currentThread().interrupt();
@@ -218,14 +169,13 @@ final class DiskSet implements AutoCloseable {
     }
     // The order matters: a disk that opens concurrently joins the disks before it leaves the
     // openings.
-    if (disks.openings.stream().allMatch(o -> o.failed() || o.gate.unwritable())
+    if (disks.openings.stream().allMatch(o -> o.failure() != null || o.gate.unwritable())
         && disks.disks.isEmpty()) {
       disks.close();
-      Opening opening = disks.openings.getFirst();
       Throwable first =
-          opening.failed()
-              ? opening.store.exceptionNow()
-              : new IOException("no permission to write to " + opening.dir.path());
+          Objects.requireNonNullElse(
+              all.getFirst().failure(),
+              new IOException("no permission to write to " + dirs.getFirst().path()));
       throw new IOException(
           "Chunk server " + server + " has no usable disk: " + first.getMessage(), first);
     }
@@ -233,73 +183,71 @@ final class DiskSet implements AutoCloseable {
   }
 
   /**
-   * Opens the disks again whose index has to be rebuilt.
+   * Opens the disks again that have failed, or that are read-only and can be written now.
    *
    * @param release closes a disk; may block
    */
-  void reopenDamaged(Consumer<ServedDisk> release) {
+  synchronized void reopen(Consumer<ServedDisk> release) {
     for (ServedDisk d : disks) {
-      if (d.store().report().state() == DiskState.OPENING) {
-        reopen(d, release);
+      DiskOpening origin = Objects.requireNonNull(origins.get(d));
+      if (!closed && origin.isOver(d)) {
+        DiskOpening next = origin.successor(d);
+        openings.add(next); // first, so that no request finds the disk in neither list
+        withdraw(d);
+        serveWhenOpen(next);
+        next.start(() -> release.accept(d));
       }
     }
   }
 
-  private synchronized void reopen(ServedDisk disk, Consumer<ServedDisk> release) {
-    if (!closed) {
-      Opening opening = beginOpening(disk.dir(), () -> release.accept(disk));
-      opening.disk = disk.id();
-      disks.remove(disk);
-      serveWhenOpen(opening);
-    }
+  private void withdraw(ServedDisk disk) {
+    disks.remove(disk);
+    Objects.requireNonNull(origins.remove(disk)).stop();
+    disk.hang().stalled(0, false);
   }
 
-  private Opening beginOpening(DiskDir dir) {
-    return beginOpening(dir, () -> {});
-  }
-
-  private Opening beginOpening(DiskDir dir, Runnable first) {
-    Opening opening = new Opening(dir, new FormatGate(dir, inspector, world));
+  private DiskOpening beginOpening(DiskDir dir) {
+    DiskOpening opening = new DiskOpening(context, dir, null);
     openings.add(opening);
-    new WorkerThread(world, server + "-open-" + dir.path().getFileName())
-        .start(() -> opening.run(first, opener));
+    opening.start(() -> {});
     return opening;
   }
 
-  private void serveWhenOpen(Opening opening) {
+  private void serveWhenOpen(DiskOpening opening) {
     var _ =
-        opening.store.whenComplete((store, cause) -> {
-          if (cause == null) {
-            serve(opening, store);
-          } else if (cause instanceof EnvironmentException) {
-            LOG.error(
-                "{}: the disk in {} is not served: {}",
-                server,
-                opening.dir.path(),
-                cause.getMessage());
-          } else {
-            LOG.error("{}: the disk in {} is not served", server, opening.dir.path(), cause);
+        opening.store.thenAccept(store -> {
+          if (!serve(opening, store)) {
+            var _ = closing(store, store::close).join(closed ? STOP_TIMEOUT : Duration.ZERO);
           }
           opening.finished.complete(true);
         });
   }
 
+  private WorkerThread closing(BlockStore store, Runnable close) {
+    return new WorkerThread(world, server + "-close-" + DiskName.id(store.diskId()))
+        .start(close::run);
+  }
+
   /**
-   * Opens the directories that are new or have failed to open, and takes the disks of all others
-   * than {@code dirs} out of service.
+   * Opens the directories that are new, ends the pause of those that have failed or are read-only,
+   * and takes the disks of all others than {@code dirs} out of service.
    *
    * @return those disks, which the caller must close
    */
   synchronized List<ServedDisk> reconfigure(List<DiskDir> dirs) {
     List<Path> wanted = dirs.stream().map(DiskDir::path).toList();
-    for (Opening opening : List.copyOf(openings)) {
-      if (opening.failed() || !wanted.contains(opening.dir.path())) {
+    for (DiskOpening opening : List.copyOf(openings)) {
+      boolean startsAnew =
+          opening.failure() != null && (!opening.wasServed() || opening.worker.isStopped());
+      if (startsAnew || !wanted.contains(opening.dir.path())) {
         openings.remove(opening);
-        opening.gate.close();
+        opening.stop();
       }
+      opening.worker.wake();
     }
     List<ServedDisk> released = disks.stream().filter(d -> !wanted.contains(d.path())).toList();
-    disks.removeAll(released);
+    released.forEach(this::withdraw);
+    disks.forEach(d -> Objects.requireNonNull(origins.get(d)).worker.wake());
     for (DiskDir dir : dirs) {
       if (!closed
           && disks.stream().noneMatch(d -> d.path().equals(dir.path()))
@@ -310,13 +258,13 @@ final class DiskSet implements AutoCloseable {
     return released;
   }
 
-  private static void await(Opening opening, long startNs, Duration limit, World world)
+  private static void await(
+      DiskOpening opening, List<DiskOpening> all, long startNs, Duration limit, World world)
       throws InterruptedException, ExecutionException, TimeoutException {
     while (true) {
+      boolean alone = opening.disk() == 0 && all.stream().noneMatch(o -> o.store.isDone());
       Duration timeout =
-          opening.disk == 0 || limit.compareTo(IDENTIFIED_OPEN_TIMEOUT) < 0
-              ? limit
-              : IDENTIFIED_OPEN_TIMEOUT;
+          alone || limit.compareTo(IDENTIFIED_OPEN_TIMEOUT) < 0 ? limit : IDENTIFIED_OPEN_TIMEOUT;
       long left = startNs + timeout.toNanos() - world.nanoTime();
       try {
         var _ =
@@ -330,37 +278,40 @@ final class DiskSet implements AutoCloseable {
     }
   }
 
-  /** Puts a disk into service, or closes it if it is no longer wanted. */
-  private synchronized void serve(Opening opening, BlockStore store) {
-    if (closed) {
-      store.close();
-      return;
-    }
-    if (!openings.contains(opening)) {
-      // Closing can be slow, and every heartbeat needs this lock.
-      new WorkerThread(world, "close-" + opening.dir.path().getFileName()).start(store::close);
-      return;
+  /** Puts a disk into service. Returns false if it is not wanted. */
+  private synchronized boolean serve(DiskOpening opening, BlockStore store) {
+    if (closed || !openings.contains(opening)) {
+      return false;
     }
     for (ServedDisk d : disks) {
       if (d.id() == store.diskId()) {
-        opening.refused =
+        String reason =
             "is a copy of the disk in "
                 + d.path()
                 + ", which is served: remove one of them from this server";
-        LOG.error("{} {}", opening.dir.path(), opening.refused);
-        new WorkerThread(world, "close-" + opening.dir.path().getFileName()).start(store::close);
-        return;
+        opening.refuse(reason);
+        LOG.error("{} {}", opening.dir.path(), reason);
+        return false;
       }
     }
-    ServedDisk disk = new ServedDisk(opening.dir, store, new WriteAdmissionQueue(waiting));
+    ServedDisk disk =
+        new ServedDisk(opening.dir, store, new WriteAdmissionQueue(this::queuedBytes));
     DiskMeter earlier = meters.put(disk.id(), store.meter());
     if (earlier != null) {
       store.meter().continueFrom(earlier);
     }
     disk.join(cluster);
+    origins.put(disk, opening);
     disks.add(disk);
     openings.remove(opening);
     LOG.info("Disk {} in {} is served", DiskName.id(disk.id()), disk.path());
+    return true;
+  }
+
+  /** The disks in service share a sixteenth of the heap for their waiting writes. */
+  private long queuedBytes() {
+    long share = MAX_HEAP_BYTES / 16 / Math.max(1, disks.size());
+    return Math.clamp(share, MIN_QUEUED_BYTES, MAX_QUEUED_BYTES);
   }
 
   /**
@@ -368,7 +319,7 @@ final class DiskSet implements AutoCloseable {
    * is missing from both lists.
    */
   List<BlankDisk> blank() {
-    return openings.stream().map(Opening::blank).filter(Objects::nonNull).toList();
+    return openings.stream().map(DiskOpening::blank).filter(Objects::nonNull).toList();
   }
 
   /**
@@ -380,7 +331,7 @@ final class DiskSet implements AutoCloseable {
   boolean format(List<BlankDisk> reported, List<DiskHold> holds) {
     List<CompletableFuture<?>> formats = new ArrayList<>();
     for (BlankDisk blank : reported) {
-      for (Opening opening : openings) {
+      for (DiskOpening opening : openings) {
         if (opening.dir.path().toString().equals(blank.path())
             && opening.gate.answer(blank, holds)) {
           formats.add(opening.finished);
@@ -420,9 +371,8 @@ final class DiskSet implements AutoCloseable {
     return served;
   }
 
-  /** Check this before the disks in service: a disk joins them before it leaves the openings. */
   private boolean opening(long disk) {
-    return !openings.isEmpty() && openings.stream().anyMatch(o -> o.disk == disk && !o.failed());
+    return !openings.isEmpty() && openings.stream().anyMatch(o -> o.disk() == disk && o.isAway());
   }
 
   /** Passes damage on a local disk to that disk's scrub, which then verifies the whole disk. */
@@ -439,6 +389,7 @@ final class DiskSet implements AutoCloseable {
    * unusable or unknown.
    */
   ServedDisk inService(long disk) throws AshlarException {
+    // A disk joins one list before it leaves the other, so the openings are checked on both sides.
     boolean opening = opening(disk);
     for (ServedDisk d : disks) {
       if (d.id() == disk) {
@@ -447,12 +398,22 @@ final class DiskSet implements AutoCloseable {
               ErrorCode.DISK_FAILED,
               "Disk " + DiskName.id(disk) + " belongs to another cluster and is not served");
         }
-        return d;
+        if (!d.store().isFailed()) {
+          return d;
+        }
+        opening = true; // with the next heartbeat
       }
     }
-    if (opening) {
+    if (opening || opening(disk)) {
       throw new AshlarException(
-          ErrorCode.RETRY, "Disk " + DiskName.id(disk) + " is still being opened: try again later");
+          ErrorCode.RETRY, "Disk " + DiskName.id(disk) + " is being opened: try again later");
+    }
+    for (DiskOpening o : openings) {
+      if (o.disk() == disk) {
+        throw new AshlarException(
+            ErrorCode.DISK_FAILED,
+            "Disk " + DiskName.id(disk) + " has failed: " + o.report().error());
+      }
     }
     throw new AshlarException(
         ErrorCode.DISK_FAILED,
@@ -492,18 +453,23 @@ final class DiskSet implements AutoCloseable {
 
   /**
    * The disk reports for a heartbeat: disks of this cluster or of none yet, and disks that are
-   * still opening, which would count as lost if they were omitted.
+   * still opening, which would count as lost if they were omitted. One that hangs at the start
+   * before its id is read has the id 0, and the leader finds it by its path.
    */
   List<DiskReport> reports() {
     List<DiskReport> reports = new ArrayList<>();
-    for (Opening o : openings) {
-      if (o.disk != 0 && (!o.failed() || o.blockedByEnvironment())) {
+    for (DiskOpening o : openings) {
+      boolean hangs = late.contains(o) && !o.started.isDone();
+      if (hangs || (o.disk() != 0 && (o.isAway() || o.wasServed()))) {
         reports.add(o.report());
       }
     }
     for (ServedDisk d : disks) {
+      reports.removeIf(r -> r.disk() == d.id());
       if (!d.isForeign()) {
-        reports.add(d.report(level));
+        DiskReport r = d.report(level);
+        // A disk counts as failed only if it cannot be opened again.
+        reports.add(r.state() == DiskState.FAILED ? d.report(DiskState.OPENING, r.error()) : r);
       }
     }
     return reports;
@@ -521,24 +487,34 @@ final class DiskSet implements AutoCloseable {
    * Replaces {@link #close} when a disk hangs. All files stay open for their current users, but the
    * responsive disks write a checkpoint for a fast restart.
    */
-  synchronized void end() {
-    closed = true;
-    openings.forEach(o -> o.gate.close());
-    List<WorkerThread> ends = new ArrayList<>();
-    for (ServedDisk d : disks) {
-      ends.add(
-          new WorkerThread(world, server + "-end-" + DiskName.id(d.id())).start(d.store()::end));
-    }
-    long untilNs = world.nanoTime() + STOP_TIMEOUT.toNanos();
-    for (WorkerThread end : ends) {
-      var _ = end.join(Duration.ofNanos(untilNs - world.nanoTime()));
-    }
+  void end() {
+    stop(BlockStore::end);
   }
 
   @Override
-  public synchronized void close() {
-    closed = true;
-    openings.forEach(o -> o.gate.close());
-    disks.forEach(d -> d.store().close());
+  public void close() {
+    stop(BlockStore::close);
+  }
+
+  /** Stops all disks in parallel, and waits a limited time. */
+  private void stop(Consumer<BlockStore> stop) {
+    List<WorkerThread> threads = new ArrayList<>();
+    synchronized (this) {
+      closed = true;
+      for (DiskOpening opening : openings) {
+        opening.stop();
+        if (opening.wasServed()) {
+          threads.add(opening.worker); // it may be closing the disk
+        }
+      }
+      for (ServedDisk d : disks) {
+        Objects.requireNonNull(origins.get(d)).stop();
+        threads.add(closing(d.store(), () -> stop.accept(d.store())));
+      }
+    }
+    long untilNs = world.nanoTime() + STOP_TIMEOUT.toNanos();
+    for (WorkerThread thread : threads) {
+      var _ = thread.join(Duration.ofNanos(untilNs - world.nanoTime()));
+    }
   }
 }

@@ -20,7 +20,6 @@ import dev.ashlar.protocol.rpc.RpcServer;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -58,12 +57,22 @@ record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean req
 
   @Override
   public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
+    return open(dir, known, false);
+  }
+
+  @Override
+  public BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+    return open(dir, known, true);
+  }
+
+  private BlockStore open(DiskDir dir, LongConsumer known, boolean readOnly) throws IOException {
     if (requiresEncryption) {
       Encryption.require(dir.path());
     }
-    DiskHome home = DiskHome.of(dir.path(), dir.ssd());
+    DiskHome home =
+        readOnly ? DiskHome.readOnly(dir.path(), dir.ssd()) : DiskHome.of(dir.path(), dir.ssd());
     known.accept(home.disk());
-    long total = Files.getFileStore(dir.path()).getTotalSpace();
+    long total = dir.path().toFile().getTotalSpace(); // cannot fail with the home locked
     DiskOptions options = DiskOptions.of(total).withCapacity(dir.capacityBytes());
     return DiskStore.open(home, options, world());
   }

@@ -200,6 +200,10 @@ final class ServedDisk {
     return withState(r, r.state(), r.error().isEmpty() ? notice : r.error());
   }
 
+  DiskReport report(DiskState state, String error) {
+    return withState(store.report(), state, error);
+  }
+
   private DiskReport withState(DiskReport r, DiskState state, String error) {
     DiskHistory history = r.history();
     if (history != null && stamp.length > 0) {

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -19,7 +20,7 @@ final class WriteAdmissionQueue {
   static final int MAX_IN_FLIGHT_OPERATIONS = 2_048;
   private static final int WAITING_OPERATIONS = 16_384;
 
-  private final long waitingLimit;
+  private final LongSupplier waitingLimit;
   private final Deque<Waiting<?>> waiting = new ArrayDeque<>();
   private long waitingBytes;
   private long bytesAtDisk;
@@ -27,9 +28,9 @@ final class WriteAdmissionQueue {
   private boolean pumping;
 
   /**
-   * @param waitingLimit the maximum number of queued bytes
+   * @param waitingLimit the maximum number of queued bytes, which changes with the number of disks
    */
-  WriteAdmissionQueue(long waitingLimit) {
+  WriteAdmissionQueue(LongSupplier waitingLimit) {
     this.waitingLimit = waitingLimit;
   }
 
@@ -46,7 +47,7 @@ final class WriteAdmissionQueue {
   <T> CompletableFuture<T> submit(long bytes, Supplier<CompletableFuture<T>> operation) {
     Waiting<T> w = new Waiting<>(bytes, operation, new CompletableFuture<>());
     synchronized (this) {
-      if (waitingBytes + bytes > waitingLimit || waiting.size() >= WAITING_OPERATIONS) {
+      if (waitingBytes + bytes > waitingLimit.getAsLong() || waiting.size() >= WAITING_OPERATIONS) {
         return CompletableFuture.failedFuture(
             new AshlarException(
                 ErrorCode.RETRY, "The write queue of this disk is full: try again soon"));

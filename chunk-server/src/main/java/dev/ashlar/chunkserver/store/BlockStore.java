@@ -32,7 +32,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>CONFLICT: a sealed version would change, or a staged one would get a hole
  *   <li>INVALID: the sizes are inconsistent
  *   <li>NO_SPACE: the disk is full; deleting still works
- *   <li>DISK_FAILED: the disk had an I/O error or its directory is gone; this is permanent
+ *   <li>DISK_FAILED: the disk had an I/O error or its directory is gone, and this store is
+ *       unusable. Or the store is read-only
  * </ul>
  */
 public interface BlockStore extends AutoCloseable {
@@ -50,7 +51,7 @@ public interface BlockStore extends AutoCloseable {
    */
   void adopt(long clusterId) throws IOException;
 
-  /** Stores the masters' stamp durably. Blocks; a failure does not fail the disk. */
+  /** Stores the masters' stamp durably. Blocks; an I/O error fails the store. */
   void storeStamp(byte[] stamp) throws IOException;
 
   /**
@@ -161,8 +162,14 @@ public interface BlockStore extends AutoCloseable {
    */
   List<BadBlock> takeBad();
 
-  /** State, space and number of blocks, for heartbeats. Never fails, never blocks for long. */
+  /** State, space and number of blocks, for heartbeats. Never fails or blocks. */
   DiskReport report();
+
+  /** Whether the store is unusable, so that its disk must be opened again. Never blocks. */
+  boolean isFailed();
+
+  /** Tests whether the disk of a read-only store can write and sync now. Blocks. */
+  boolean canWrite();
 
   /** Measures the disk. Work outside the store that waits for the disk registers with it too. */
   DiskMeter meter();
@@ -174,8 +181,8 @@ public interface BlockStore extends AutoCloseable {
   void probe();
 
   /**
-   * Fails the disk if its directory no longer holds the same disk. Call about once a second. Blocks
-   * briefly.
+   * Measures the free space, and fails the disk if its directory no longer holds the same disk.
+   * Call about once a second. Blocks briefly.
    */
   void check();
 

@@ -16,4 +16,7 @@ public interface JournalStore {
 
   /** Deletes the records and the fence. */
   CompletableFuture<ChunkReply.JournalDeleted> delete(long journal);
+
+  /** Records that the disk failed before it was opened, so its journals may have lost records. */
+  void noteFailure();
 }

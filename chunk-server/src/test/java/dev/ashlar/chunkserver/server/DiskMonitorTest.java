@@ -72,7 +72,7 @@ class DiskMonitorTest {
 
   private ServedDisk served(BlockStore store) {
     return new ServedDisk(
-        new DiskDir(dir.resolve("d"), 0), store, new WriteAdmissionQueue(1 << 20));
+        new DiskDir(dir.resolve("d"), 0), store, new WriteAdmissionQueue(() -> 1 << 20));
   }
 
   private DiskStore open() throws Exception {

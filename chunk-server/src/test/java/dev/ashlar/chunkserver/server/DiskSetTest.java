@@ -75,7 +75,7 @@ class DiskSetTest {
         DiskSet.open("s", List.of(disk), _ -> null, (d, _) -> store(d), RealWorld.INSTANCE)) {
       ServedDisk first = disks.all().getFirst();
       Until.holds(() -> {
-        disks.reopenDamaged(d -> d.store().close());
+        disks.reopen(d -> d.store().close());
         assertTrue(disks.reports().stream().noneMatch(r -> r.state() == DiskState.FAILED));
         return !disks.all().isEmpty() && !disks.all().contains(first);
       });

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class WriteAdmissionQueueTest {
   private static final long LIMIT = 10 * WriteAdmissionQueue.MAX_IN_FLIGHT_BYTES;
 
-  private final WriteAdmissionQueue lane = new WriteAdmissionQueue(LIMIT);
+  private final WriteAdmissionQueue lane = new WriteAdmissionQueue(() -> LIMIT);
   private final List<Integer> started = new ArrayList<>();
   private final List<CompletableFuture<Integer>> atDisk = new ArrayList<>();
 

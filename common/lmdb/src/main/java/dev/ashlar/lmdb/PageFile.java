@@ -16,7 +16,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
@@ -82,17 +81,18 @@ final class PageFile implements Closeable {
     if (entry.length() < 0 || entry.length() > LmdbTable.MAX_VALUE_BYTES) {
       throw damaged(entry.overflowPage());
     }
-    byte[] run = read(entry.overflowPage(), OVERFLOW, HEADER + entry.length()).array();
-    return Arrays.copyOfRange(run, HEADER, run.length);
+    int end = HEADER + entry.length();
+    return LmdbFile.range(read(entry.overflowPage(), OVERFLOW, end), HEADER, end);
   }
 
-  ByteBuffer read(int number, int kind, int bytes) throws Damaged {
-    ByteBuffer page = LmdbFile.buffer(bytes);
+  private ByteBuffer read(int number, int kind, int length) throws Damaged {
+    byte[] bytes = new byte[length];
+    ByteBuffer page = LmdbFile.littleEndian(bytes);
     RandomAccessFile file = readers.get(Math.floorMod(number, CONCURRENT_READS));
     try {
       synchronized (file) {
         file.seek((long) number * pageBytes);
-        file.readFully(page.array());
+        file.readFully(bytes);
       }
     } catch (IOException e) {
       throw new Damaged("page " + number + " of " + path + " cannot be read: " + e);

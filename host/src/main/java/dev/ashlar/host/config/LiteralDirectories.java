@@ -21,14 +21,19 @@ public final class LiteralDirectories {
   /** Each directory, with the configuration line that names it. */
   private final Map<Path, String> found = new LinkedHashMap<>();
 
-  private LiteralDirectories() {}
+  /** Asked as late as possible, because it blocks on a disk that hangs. */
+  private final Predicate<Path> holdsData;
+
+  private LiteralDirectories(Predicate<Path> holdsData) {
+    this.holdsData = holdsData;
+  }
 
   /** For a chunk server's {@code disk} lines. */
   public static LiteralDirectories ofDisks(List<ConfigFile.Entry> entries) {
-    LiteralDirectories all = new LiteralDirectories();
+    LiteralDirectories all = new LiteralDirectories(DiskHome::exists);
     for (ConfigFile.Entry entry : entries) {
       for (String item : asProperty(entry).split(",", -1)) {
-        all.look(entry, item.strip().replaceFirst("=[^=]*$", ""), DiskHome::exists);
+        all.look(entry, item.strip().replaceFirst("=[^=]*$", ""));
       }
     }
     return all;
@@ -36,8 +41,8 @@ public final class LiteralDirectories {
 
   /** For a master's {@code dir} lines. */
   public static LiteralDirectories ofMaster(List<ConfigFile.Entry> entries) {
-    LiteralDirectories all = new LiteralDirectories();
-    entries.forEach(entry -> all.look(entry, asProperty(entry).strip(), Files::isDirectory));
+    LiteralDirectories all = new LiteralDirectories(Files::isDirectory);
+    entries.forEach(entry -> all.look(entry, asProperty(entry).strip()));
     return all;
   }
 
@@ -51,14 +56,14 @@ public final class LiteralDirectories {
     return properties.getProperty("key", "");
   }
 
-  private void look(ConfigFile.Entry entry, String name, Predicate<Path> holdsData) {
+  private void look(ConfigFile.Entry entry, String name) {
     Path path;
     try {
       path = Path.of(name).toAbsolutePath().normalize();
     } catch (InvalidPathException e) {
       return;
     }
-    if (!name.isEmpty() && holdsData.test(path)) {
+    if (!name.isEmpty()) {
       found.put(path, entry.where());
     }
   }
@@ -66,7 +71,9 @@ public final class LiteralDirectories {
   /** Fails if one of the directories is not among those that the server is going to use. */
   public void requireAmong(List<Path> used) throws UsageException {
     for (Map.Entry<Path, String> literal : found.entrySet()) {
-      if (used.stream().noneMatch(path -> isSame(path, literal.getKey()))) {
+      if (!used.contains(literal.getKey())
+          && holdsData.test(literal.getKey())
+          && used.stream().noneMatch(path -> isSame(path, literal.getKey()))) {
         throw new UsageException(
             literal.getValue()
                 + ": data exists under the literal name "
@@ -81,7 +88,7 @@ public final class LiteralDirectories {
     String message = String.valueOf(error.getMessage());
     List<String> names =
         found.entrySet().stream()
-            .filter(e -> message.startsWith(e.getValue()))
+            .filter(e -> message.startsWith(e.getValue()) && holdsData.test(e.getKey()))
             .map(e -> ValueSyntax.quote(e.getKey().toString()))
             .toList();
     return names.isEmpty()

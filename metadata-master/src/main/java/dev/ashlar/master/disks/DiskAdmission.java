@@ -82,12 +82,23 @@ public final class DiskAdmission {
         && h.blank().stream().allMatch(b -> b.hold() == null);
   }
 
-  /** Adds the disks of blank paths as OPENING, so that they count as away and not as lost. */
+  /**
+   * Adds the disks of blank or silent paths as OPENING, so that they count as away and not as lost.
+   */
   public synchronized Heartbeat withAbsentDisks(Heartbeat h, Topology topology) {
-    if (h.blank().isEmpty()) {
+    List<DiskReport> disks = new ArrayList<>(h.disks());
+    if (!disks.removeIf(d -> d.disk() == 0) && h.blank().isEmpty()) {
       return h;
     }
-    List<DiskReport> disks = new ArrayList<>(h.disks());
+    for (DiskRow row : topology.disks().values()) {
+      if (row.server().equals(h.server())
+          && row.state() != DiskState.FAILED
+          && lastServer.getOrDefault(row.id(), h.server()).equals(h.server())
+          && h.disks().stream().anyMatch(d -> d.disk() == 0 && d.path().equals(row.path()))
+          && disks.stream().noneMatch(d -> d.disk() == row.id())) {
+        disks.add(away(row, row.path(), "has not responded since its server started"));
+      }
+    }
     for (BlankDisk path : h.blank()) {
       DiskRow row = topology.disks().get(site(h.server(), path, topology).disk());
       if (row != null
@@ -99,12 +110,14 @@ public final class DiskAdmission {
             hold == null
                 ? "its path is blank"
                 : DiskHold.PREFIX + hold.reason() + ". " + hold.remedy();
-        disks.add(
-            new DiskReport(
-                row.id(), path.path(), DiskState.OPENING, row.capacityBytes(), 0, 0, 0, error));
+        disks.add(away(row, path.path(), error));
       }
     }
     return h.withDisks(disks);
+  }
+
+  private static DiskReport away(DiskRow row, String path, String error) {
+    return new DiskReport(row.id(), path, DiskState.OPENING, row.capacityBytes(), 0, 0, 0, error);
   }
 
   /** Reviews a heartbeat that is not stale, and returns the paths that must stay blank. */

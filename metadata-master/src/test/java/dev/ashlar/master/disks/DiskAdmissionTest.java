@@ -87,6 +87,15 @@ class DiskAdmissionTest {
   }
 
   @Test
+  void diskThatHangsBeforeItsIdIsReadIsAway() {
+    DiskReport silent = new DiskReport(0, "/d", DiskState.OPENING, 0, 0, 0, 0, "");
+    List<DiskReport> disks =
+        admission.withAbsentDisks(beat(2, List.of(silent), List.of()), topology).disks();
+    assertEquals(List.of(2L), disks.stream().map(DiskReport::disk).toList());
+    assertEquals(DiskState.OPENING, disks.getFirst().state());
+  }
+
+  @Test
   void bareMountPointStaysHeldWhenItsDiskMovesToAnotherServer() {
     serve(1, 9, "/d");
     blank(1, "/");

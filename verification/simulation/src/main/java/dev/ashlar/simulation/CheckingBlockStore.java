@@ -236,6 +236,11 @@ final class CheckingBlockStore implements BlockStore {
         check(JournalFormat.block(journal, 1));
         return real.delete(journal);
       }
+
+      @Override
+      public void noteFailure() {
+        real.noteFailure();
+      }
     };
   }
 
@@ -330,6 +335,16 @@ final class CheckingBlockStore implements BlockStore {
   @Override
   public void storeStamp(byte[] stamp) throws IOException {
     store.storeStamp(stamp);
+  }
+
+  @Override
+  public boolean isFailed() {
+    return store.isFailed();
+  }
+
+  @Override
+  public boolean canWrite() {
+    return store.canWrite();
   }
 
   @Override

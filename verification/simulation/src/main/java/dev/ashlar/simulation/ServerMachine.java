@@ -224,6 +224,7 @@ final class ServerMachine extends Machine {
         BlockStore opened = DiskStore.open(new SimHome(disk, io, dir.path()), options, world);
         BlockStore watched = watch.wrap(ServerMachine.this, disk, opened, io);
         slot.store = watched;
+        slot.refused = "";
         return watched;
       } catch (IOException e) {
         slot.refused = "cannot be opened: " + e.getMessage();

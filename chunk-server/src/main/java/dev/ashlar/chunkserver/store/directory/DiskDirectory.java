@@ -7,6 +7,7 @@ import dev.ashlar.chunkserver.store.index.OrderedStore;
 import dev.ashlar.chunkserver.store.io.DiskIo;
 import dev.ashlar.chunkserver.store.io.LinuxFiles;
 import dev.ashlar.chunkserver.store.io.Mount;
+import dev.ashlar.chunkserver.store.io.NoSpaceException;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.BootId;
 import dev.ashlar.linux.LocalFiles;
@@ -21,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
@@ -31,6 +33,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.HexFormat;
+import java.util.Objects;
 import java.util.Properties;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -46,8 +49,9 @@ import org.slf4j.LoggerFactory;
  * metadata.manifest where the backups of the metadata are; see RecordFile
  * metadata.notes  what has changed since those backups
  * lock            locked while in use
+ * write.test      exists while the disk is tested
  * log/            segment files
- * index/          LMDB files, and a marker: the boot id of the writer, or "synced"
+ * index/          LMDB files, and a marker: the boot id of the writer, "synced" or "suspect"
  * </pre>
  */
 public final class DiskDirectory implements DiskHome {
@@ -68,6 +72,8 @@ public final class DiskDirectory implements DiskHome {
   private static final String INDEX = "index";
   private static final String BOOT = "boot";
   private static final String SYNCED = "synced";
+  private static final String SUSPECT = "suspect";
+  private static final String WRITE_TEST = "write.test";
   private static final String DATA = "data.mdb";
   private static final String LOCK_MDB = "lock.mdb";
   private static final Logger LOGGER = LoggerFactory.getLogger(DiskDirectory.class);
@@ -77,9 +83,15 @@ public final class DiskDirectory implements DiskHome {
   private final DiskIo.Opener source;
   private final long disk;
   private final boolean ssd;
+  private final boolean readOnly;
   private volatile long cluster;
 
-  private DiskDirectory(Path directory, FileChannel lock, DiskIo.Opener source, Identity identity) {
+  /** Whether this disk is read-only and its own index is unusable. */
+  private boolean temporaryIndex;
+
+  private DiskDirectory(
+      Path directory, FileChannel lock, DiskIo.Opener source, Identity identity, boolean readOnly) {
+    this.readOnly = readOnly;
     this.source = source;
     this.directory = directory;
     this.lock = lock;
@@ -100,13 +112,32 @@ public final class DiskDirectory implements DiskHome {
     FileChannel lock;
     try {
       Files.createDirectories(directory);
-      lock = lock(directory);
+      if (Files.notExists(directory.resolve(IDENTITY))) {
+        requireEmpty(directory); // before the lock file is created
+      }
+      lock = lock(directory, false);
     } catch (AccessDeniedException e) {
       throw denied(directory, e);
     }
+    return open(directory, ssd, source, lock, false);
+  }
+
+  /** Fails if the device cannot be read, even if its pages are cached. */
+  public static DiskDirectory openReadOnly(Path directory, boolean ssd, DiskIo.Opener source)
+      throws IOException {
+    LinuxFiles.evictFromCache(directory.resolve(IDENTITY), 0, 0);
+    requireClass(directory, ssd);
+    return open(directory, ssd, source, lock(directory, true), true);
+  }
+
+  private static DiskDirectory open(
+      Path directory, boolean ssd, DiskIo.Opener source, FileChannel lock, boolean readOnly)
+      throws IOException {
     try {
       Identity identity =
-          Files.exists(directory.resolve(IDENTITY)) ? read(directory) : format(directory, ssd);
+          readOnly || Files.exists(directory.resolve(IDENTITY))
+              ? read(directory)
+              : format(directory, ssd);
       if (!Files.isDirectory(directory.resolve(LOG))) {
         throw new IOException(
             directory
@@ -116,7 +147,7 @@ public final class DiskDirectory implements DiskHome {
                 + LOG
                 + "' is gone: the data is lost; move the rest away to use the directory as a new disk");
       }
-      return new DiskDirectory(directory, lock, source, identity);
+      return new DiskDirectory(directory, lock, source, identity, readOnly);
     } catch (IOException | RuntimeException e) {
       lock.close();
       throw e;
@@ -165,13 +196,16 @@ public final class DiskDirectory implements DiskHome {
     }
   }
 
-  private static FileChannel lock(Path directory) throws IOException {
+  /** A reader takes a shared lock, which needs no write access and still excludes writers. */
+  private static FileChannel lock(Path directory, boolean shared) throws IOException {
+    Path file = directory.resolve(LOCK);
     FileChannel channel =
-        FileChannel.open(
-            directory.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        shared
+            ? FileChannel.open(Files.exists(file) ? file : directory.resolve(IDENTITY))
+            : FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
     FileLock acquired = null;
     try {
-      acquired = channel.tryLock();
+      acquired = channel.tryLock(0, Long.MAX_VALUE, shared);
     } catch (OverlappingFileLockException e) {
       // This process holds the lock; reported below like any other holder.
     } finally {
@@ -255,11 +289,18 @@ public final class DiskDirectory implements DiskHome {
       throw e;
     } catch (AccessDeniedException e) {
       throw denied(directory.resolve(IDENTITY), e);
+    } catch (CharacterCodingException e) {
+      throw new IOException(damaged(directory), e);
     } catch (IOException e) {
       if (LinuxFiles.cannotOpen(directory.resolve(IDENTITY), e) instanceof AshlarException limit) {
         throw limit;
       }
-      throw new IOException(damaged(directory) + " (" + e.getMessage() + ")", e);
+      throw new IOException(
+          directory.resolve(IDENTITY)
+              + " cannot be read ("
+              + e.getMessage()
+              + "): check the device and its cable, or replace the disk",
+          e);
     }
     int end = text.indexOf("crc=");
     Properties values = new Properties();
@@ -332,6 +373,29 @@ public final class DiskDirectory implements DiskHome {
   }
 
   @Override
+  public boolean isReadOnly() {
+    return readOnly;
+  }
+
+  @Override
+  public void testWriting() throws IOException {
+    check();
+    Path file = directory.resolve(WRITE_TEST);
+    try {
+      Files.write(file, new byte[SECTOR_BYTES]);
+      LocalFiles.sync(file);
+    } catch (AccessDeniedException e) {
+      throw denied(directory, e);
+    } catch (IOException e) {
+      if (!LinuxFiles.isOutOfSpace(directory, e)) {
+        throw LinuxFiles.cannotOpen(
+            directory, new IOException("Cannot write to " + directory + ": " + e.getMessage(), e));
+      }
+    }
+    Files.deleteIfExists(file);
+  }
+
+  @Override
   public byte[] readStamp() throws IOException {
     Path file = directory.resolve(STAMP);
     if (Files.notExists(file)) {
@@ -355,11 +419,17 @@ public final class DiskDirectory implements DiskHome {
     String hex = HexFormat.of().formatHex(stamp);
     byte[] line = (hex + " " + crc(hex) + "\n").getBytes(StandardCharsets.UTF_8);
     Path file = directory.resolve(STAMP);
-    if (file.toFile().length() == line.length && line.length <= SECTOR_BYTES) {
-      // Atomic too. A new file would stall a hard disk, and all its stripes, for six seeks.
-      Files.write(file, line, StandardOpenOption.WRITE, StandardOpenOption.DSYNC);
-    } else {
-      AtomicFile.replace(file, line);
+    try {
+      if (file.toFile().length() == line.length && line.length <= SECTOR_BYTES) {
+        // Atomic too. A new file would stall a hard disk, and all its stripes, for six seeks.
+        Files.write(file, line, StandardOpenOption.WRITE, StandardOpenOption.DSYNC);
+      } else {
+        AtomicFile.replace(file, line);
+      }
+    } catch (IOException e) {
+      throw LinuxFiles.isOutOfSpace(directory, e)
+          ? new NoSpaceException("The file system of " + directory + " is full", e)
+          : e;
     }
   }
 
@@ -374,11 +444,19 @@ public final class DiskDirectory implements DiskHome {
 
   @Override
   public OrderedStore openIndex() throws IOException {
+    if (temporaryIndex) { // it may be larger than the memory
+      String temporary = System.getProperty("java.io.tmpdir");
+      return LmdbStore.temporary(
+          Path.of(System.getenv().getOrDefault("STATE_DIRECTORY", temporary)));
+    }
     Path data = index().resolve(DATA);
     OrderedStore store =
         LargeIndexStore.isLarge(data)
-            ? LargeIndexStore.open(index(), data)
-            : LmdbStore.open(index());
+            ? LargeIndexStore.open(data, !readOnly)
+            : LmdbStore.open(data, !readOnly);
+    if (readOnly) {
+      return store;
+    }
     try {
       LocalFiles.sync(index()); // a checkpoint is durable only if its file name is
       return store;
@@ -423,6 +501,9 @@ public final class DiskDirectory implements DiskHome {
   public void check() throws IOException {
     Identity now;
     try {
+      if (readOnly) { // no write would reveal a dead device
+        LinuxFiles.evictFromCache(directory.resolve(IDENTITY), 0, 0);
+      }
       now = read(directory);
     } catch (NoSuchFileException e) {
       throw new IOException("The directory " + directory + " is gone", e);
@@ -436,28 +517,31 @@ public final class DiskDirectory implements DiskHome {
   }
 
   /**
-   * Removes an index that was marked for rebuilding, or that is small and damaged.
+   * Removes an index that was marked for rebuilding, or that is damaged. A large one is verified
+   * here only if it is suspect, or if it could not be marked later.
    *
    * @return whether the index that is there may be used
    */
   @Override
   public boolean prepareIndex() throws IOException {
-    requireAccess(log());
-    requireAccess(index());
-    String boot = boot();
-    Path data = index().resolve(DATA);
-    if (!SYNCED.equals(readBootMarker()) && Files.exists(data)) {
-      // After a kill or a failed sync, the page cache may hold a commit that the device lacks.
-      LocalFiles.sync(data);
-      LinuxFiles.evictFromCache(data, 0, 0);
-    } else if (boot != null && Files.exists(data)) {
-      writeBootMarker(boot); // must be durable before any change to the index
+    if (!readOnly) {
+      requireAccess(log());
+      requireAccess(index());
     }
-    if (Files.isRegularFile(index().resolve(BOOT))) {
-      boolean small = Files.exists(data) && !LargeIndexStore.isLarge(data);
-      String fault = small ? IndexCheck.fault(data) : null;
+    Path data = index().resolve(DATA);
+    if (Files.isRegularFile(index().resolve(BOOT)) && Files.exists(data)) {
+      String marker = readBootMarker();
+      if (!SYNCED.equals(marker)) {
+        dropCachedPages(data);
+      }
+      boolean strict = readOnly || SUSPECT.equals(marker);
+      String fault =
+          strict || !LargeIndexStore.isLarge(data) ? IndexCheck.fault(data, strict) : null;
       if (fault == null) {
-        LocalFiles.delete(index().resolve(LOCK_MDB));
+        if (!readOnly && (strict || SYNCED.equals(marker))) {
+          // Must be durable before any change to the index.
+          writeBootMarker(Objects.requireNonNullElse(boot(), ""));
+        }
         return true;
       }
       LOGGER.warn("Disk {}: rebuilding the index from the log: {}", DiskName.id(disk), fault);
@@ -466,9 +550,26 @@ public final class DiskDirectory implements DiskHome {
     return false;
   }
 
+  /** After a kill or a failed sync, the page cache may hold a commit that the device lacks. */
+  private void dropCachedPages(Path data) throws IOException {
+    try {
+      LocalFiles.sync(data); // dirty pages cannot be evicted
+    } catch (IOException e) {
+      if (!readOnly) {
+        throw LinuxFiles.cannotOpen(data, e);
+      }
+    }
+    LinuxFiles.evictFromCache(data, 0, 0);
+  }
+
   /** Deletes the index and records the current boot id for the next one. */
   @Override
   public void resetIndex() throws IOException {
+    if (readOnly) {
+      temporaryIndex = true;
+      return;
+    }
+    testWriting(); // an index that was unreadable only with its whole device is worth keeping
     invalidateIndex();
     LocalFiles.delete(index().resolve(DATA));
     LocalFiles.delete(index().resolve(LOCK_MDB));
@@ -507,6 +608,14 @@ public final class DiskDirectory implements DiskHome {
   @Override
   public void invalidateIndex() throws IOException {
     LocalFiles.delete(index().resolve(BOOT));
+  }
+
+  @Override
+  public void suspectIndex() throws IOException {
+    check();
+    if (Files.exists(index().resolve(BOOT))) {
+      writeBootMarker(SUSPECT);
+    }
   }
 
   /** The boot marker of the index, or null if it cannot be read. */

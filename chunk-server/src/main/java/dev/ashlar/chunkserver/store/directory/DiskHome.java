@@ -28,6 +28,11 @@ public interface DiskHome extends AutoCloseable {
     return DiskDirectory.open(directory, ssd, RealDiskIo::new);
   }
 
+  /** Opens a disk without writing to it. */
+  static DiskHome readOnly(Path directory, boolean ssd) throws IOException {
+    return DiskDirectory.openReadOnly(directory, ssd, RealDiskIo::new);
+  }
+
   /** Whether a directory holds a disk. */
   static boolean exists(Path directory) {
     return Files.exists(directory.resolve(DiskDirectory.IDENTITY));
@@ -37,6 +42,18 @@ public interface DiskHome extends AutoCloseable {
   Path path();
 
   long disk();
+
+  /**
+   * Whether the disk must not be changed. The store then calls no method that writes, but for
+   * {@link #testWriting}. An index that is reset must be replaced by an empty one elsewhere, and
+   * one that is kept must be {@linkplain OrderedStore#isReadOnly read-only}.
+   */
+  default boolean isReadOnly() {
+    return false;
+  }
+
+  /** Fails unless the disk can write and sync, or is merely full. Changes no data. */
+  default void testWriting() throws IOException {}
 
   /** The cluster that the disk is bound to, 0 if none. */
   long cluster();
@@ -77,6 +94,11 @@ public interface DiskHome extends AutoCloseable {
 
   /** Makes the next start build the index from the log. */
   void invalidateIndex() throws IOException;
+
+  /** Makes the next start verify the whole index before it uses it. */
+  default void suspectIndex() throws IOException {
+    invalidateIndex();
+  }
 
   /**
    * The last stored stamp of the masters' metadata history, which reveals a rollback; empty if

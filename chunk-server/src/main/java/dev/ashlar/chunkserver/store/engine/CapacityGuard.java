@@ -8,18 +8,26 @@ import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Decides whether new data fits on a disk, given its capacity limit and the reserve that keeps
- * deletion and compaction possible. Disk's thread only, except for {@link #full}.
+ * deletion and compaction possible. Disk's thread only, unless a method says otherwise.
  */
 final class CapacityGuard {
+  private static final Logger LOG = LoggerFactory.getLogger(CapacityGuard.class);
   private static final long MAX_RESERVE_BYTES = 1L << 30;
 
   private final StoreState state;
   private final BlockLog log;
   private final DiskOptions options;
   private int headroom;
+
+  /** The file system's space when it was last asked for. That call blocks on a disk that hangs. */
+  volatile long totalBytes;
+
+  volatile long usableBytes;
 
   CapacityGuard(StoreState state, DiskOptions options) {
     this.state = state;
@@ -41,6 +49,22 @@ final class CapacityGuard {
 
   /** Explains why this many more bytes do not fit, or returns null if they do. */
   @Nullable String full(long bytes) throws IOException {
+    usableBytes = log.usableBytes();
+    return fullWhenMeasured(bytes);
+  }
+
+  /** Asks the file system for its space. Any thread. */
+  void measure() {
+    try {
+      totalBytes = log.totalBytes();
+      usableBytes = log.usableBytes();
+    } catch (IOException e) {
+      LOG.debug("Disk {}: cannot ask for its space", DiskName.id(log.disk()), e);
+    }
+  }
+
+  /** As {@link #full}, but never blocks. Any thread. */
+  @Nullable String fullWhenMeasured(long bytes) {
     if (options.capacityBytes() > 0
         && state.space.allocated() + state.index.bytes() + bytes > options.capacityBytes()) {
       return "Disk "
@@ -49,7 +73,7 @@ final class CapacityGuard {
           + options.capacityBytes()
           + " bytes: delete files or add disks";
     }
-    if (log.usableBytes() - bytes < options.reserveBytes()) {
+    if (usableBytes - bytes < options.reserveBytes()) {
       return "The file system of disk "
           + DiskName.id(log.disk())
           + " has less than its reserve of "

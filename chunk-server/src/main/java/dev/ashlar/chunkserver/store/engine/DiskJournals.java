@@ -56,6 +56,7 @@ final class DiskJournals implements JournalStore {
                 + (record - 1)
                 + " on this disk");
       }
+      requireUninterrupted(journal);
       Sealed sealed = put(core, JournalFormat.block(journal, record), epoch, crcs, payload);
       appended.merge(journal, record, Math::max);
       if (appended.size() > MAX_REMEMBERED) {
@@ -65,9 +66,35 @@ final class DiskJournals implements JournalStore {
     });
   }
 
+  /**
+   * A journal that has records takes no more once its disk was opened again. That is the fence of a
+   * read-only disk, which can store none, and it holds when the disk becomes writable.
+   */
+  private void requireUninterrupted(long journal) throws IOException {
+    if (!appended.containsKey(journal) && !rows(journal).isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.STALE_EPOCH,
+          "Journal " + Long.toHexString(journal) + " is fenced, or its disk was opened again");
+    }
+  }
+
+  @Override
+  public void noteFailure() {
+    var _ = // if this fails, so does the store
+        queue.submitUrgent(core -> {
+          core.sync();
+          state.rememberDroppedTail();
+          return true;
+        });
+  }
+
   @Override
   public CompletableFuture<ChunkReply.JournalEnd> fence(long journal) {
     return queue.submitUrgent(core -> {
+      if (state.log.isReadOnly()) {
+        // Nothing keeps an empty replica from taking records later, so it vouches for nothing.
+        return rows(journal).isEmpty() ? new ChunkReply.JournalEnd(0, false) : end(journal);
+      }
       var _ =
           put(
               core,
@@ -76,13 +103,17 @@ final class DiskJournals implements JournalStore {
               Checksums.slices(fenceContent),
               fenceContent.duplicate());
       core.sync(); // readers see only the committed index
-      BlockRow last = rows(journal).getLast();
-      // Any restart may have lost a tail without a trace, if the device has lost its write cache.
-      return new ChunkReply.JournalEnd(
-          Math.max(last.key().index(), appended.getOrDefault(journal, 0)),
-          appended.containsKey(journal),
-          logCondition(last.key(), last.extents().getFirst().address()));
+      return end(journal);
     });
+  }
+
+  private ChunkReply.JournalEnd end(long journal) throws IOException {
+    BlockRow last = rows(journal).getLast();
+    // Any restart may have lost a tail without a trace, if the device has lost its write cache.
+    return new ChunkReply.JournalEnd(
+        Math.max(last.key().index(), appended.getOrDefault(journal, 0)),
+        appended.containsKey(journal),
+        logCondition(last.key(), last.extents().getFirst().address()));
   }
 
   /**

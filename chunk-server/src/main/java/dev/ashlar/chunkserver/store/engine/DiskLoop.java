@@ -81,6 +81,10 @@ final class DiskLoop implements Runnable {
         boolean idle = !serveUrgent() && batch.isEmpty();
         serve(batch);
         requireOpen();
+        if (state.log.isReadOnly()) {
+          wait = QUIESCENT_MILLIS;
+          continue;
+        }
         begin();
         boolean more = reclaimSpace(idle);
         begin();

@@ -12,6 +12,7 @@ import dev.ashlar.chunkserver.store.index.IndexException;
 import dev.ashlar.chunkserver.store.io.DiskIo;
 import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.chunkserver.store.io.Mount;
+import dev.ashlar.chunkserver.store.io.NoSpaceException;
 import dev.ashlar.chunkserver.store.io.RealDiskIo;
 import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.chunkserver.store.log.BlockLog;
@@ -37,6 +38,7 @@ import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -45,6 +47,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * The {@link BlockStore} of one data directory. It recovers the disk, queues changes for {@link
@@ -67,6 +70,7 @@ public final class DiskStore implements BlockStore {
   private final Mount mount;
   private volatile byte[] stamp;
   private final WorkerThread thread;
+  private final WorkerThread closer;
   private volatile @Nullable AshlarException failure;
   private final AtomicBoolean closed = new AtomicBoolean();
 
@@ -84,12 +88,14 @@ public final class DiskStore implements BlockStore {
     this.io = io;
     this.state = state;
     this.writer = writer;
+    writer.capacity.measure();
     this.reader = new StoreReader(state);
     this.options = options;
     this.queue = new DiskQueue(world, options.queueBytes(), options.queueOperations());
     this.journals = new DiskJournals(queue, state);
     this.loop = new DiskLoop(this::fail, queue, state, writer, world);
     this.thread = new WorkerThread(world, "disk-" + directory.path().getFileName());
+    this.closer = new WorkerThread(world, "close-" + directory.path().getFileName());
   }
 
   /**
@@ -141,6 +147,9 @@ public final class DiskStore implements BlockStore {
 
   private static DiskStore recovered(DiskHome directory, DiskOptions options, World world)
       throws IOException {
+    if (!directory.isReadOnly()) {
+      directory.testWriting(); // a disk that cannot be written must not lose its index below
+    }
     if (directory.prepareIndex()) {
       try {
         return recover(directory, options, world, true);
@@ -159,15 +168,29 @@ public final class DiskStore implements BlockStore {
   private static DiskStore recover(
       DiskHome directory, DiskOptions options, World world, boolean trusted) throws IOException {
     BlockIndex index = new BlockIndex(directory.openIndex());
-    DiskIo io = directory.openLog();
+    DiskIo io;
+    try {
+      io = directory.openLog();
+    } catch (IOException | RuntimeException e) {
+      index.close();
+      throw e;
+    }
     BlockLog log =
-        new BlockLog(io, directory.disk(), options.segmentBytes(), new DiskMeter(world::nanoTime));
+        new BlockLog(
+            io,
+            directory.disk(),
+            options.segmentBytes(),
+            new DiskMeter(world::nanoTime),
+            directory.isReadOnly());
     try {
       if (trusted && index.position(index.committed()) < 0) {
         throw new IndexException("it was never completed", null);
       }
       if (trusted && !index.digestMatches() && directory.indexMayBeTorn()) {
         throw new IndexException("it is not a complete checkpoint", null);
+      }
+      if (!log.isReadOnly()) {
+        io.syncDirectory(); // the name of the last segment may have missed its sync
       }
       StoreState state = new StoreState(log, index);
       return new DiskStore(
@@ -202,13 +225,21 @@ public final class DiskStore implements BlockStore {
   @Override
   public void adopt(long clusterId) throws IOException {
     requireHealthy();
+    state.log.requireWritable();
     directory.adopt(clusterId);
   }
 
   @Override
   public void storeStamp(byte[] next) throws IOException {
     requireHealthy();
-    directory.writeStamp(next);
+    state.log.requireWritable();
+    try {
+      directory.writeStamp(next);
+    } catch (AshlarException | NoSpaceException | FileSystemException e) {
+      throw e; // nothing was written
+    } catch (IOException e) {
+      throw fail(e); // the device may have dropped other unsynced writes with this one
+    }
     stamp = next;
   }
 
@@ -325,23 +356,16 @@ public final class DiskStore implements BlockStore {
   public DiskReport report() {
     AshlarException failed = failure;
     long used = state.space.allocated() + state.index.bytes();
-    long total = 0;
-    long free = 0;
-    String full = null;
-    FileSystemReport fileSystem = null;
-    try {
-      long size = io.totalBytes();
-      total = options.capacityBytes() > 0 ? Math.min(options.capacityBytes(), size) : size;
-      free = Math.max(0, io.usableBytes() - options.reserveBytes());
-      if (!mount.equals(Mount.UNKNOWN)) {
-        fileSystem = new FileSystemReport(mount.poolId(), mount.point(), size, free);
-      }
-      free =
-          options.capacityBytes() > 0 ? Math.clamp(options.capacityBytes() - used, 0, free) : free;
-      full = writer.capacity.full(1 << 20);
-    } catch (IOException e) {
-      LOG.debug("Disk {}: cannot ask for its space", DiskName.id(diskId()), e);
-    }
+    boolean readOnly = state.log.isReadOnly();
+    long size = writer.capacity.totalBytes;
+    long total = options.capacityBytes() > 0 ? Math.min(options.capacityBytes(), size) : size;
+    long free = Math.max(0, writer.capacity.usableBytes - options.reserveBytes());
+    FileSystemReport fileSystem =
+        mount.equals(Mount.UNKNOWN)
+            ? null
+            : new FileSystemReport(mount.poolId(), mount.point(), size, free);
+    free = options.capacityBytes() > 0 ? Math.clamp(options.capacityBytes() - used, 0, free) : free;
+    String full = readOnly ? null : writer.capacity.fullWhenMeasured(1 << 20);
     DiskState now = full != null ? DiskState.FULL : DiskState.UP;
     if (failed != null) { // the blocks are not lost if the disk only has to be opened again
       now = failed.getCause() instanceof IndexException.Late ? DiskState.OPENING : DiskState.FAILED;
@@ -353,14 +377,31 @@ public final class DiskStore implements BlockStore {
         now,
         total,
         used,
-        failed == null ? free : 0,
+        failed == null && !readOnly ? free : 0,
         state.totals.blocks(),
         error,
         new DiskHistory(clusterId(), state.highestChunk(), stamp),
         fileSystem,
         null,
         false,
-        meter().condition(false, io.isHardDisk()));
+        meter().condition(readOnly, io.isHardDisk()));
+  }
+
+  @Override
+  public boolean isFailed() {
+    return failure != null;
+  }
+
+  @Override
+  public boolean canWrite() {
+    try {
+      requireHealthy();
+      directory.testWriting();
+      return true;
+    } catch (IOException e) {
+      LOG.debug("Disk {} still cannot be written", DiskName.id(diskId()), e);
+      return false;
+    }
   }
 
   @Override
@@ -383,6 +424,7 @@ public final class DiskStore implements BlockStore {
     if (failure == null) {
       try {
         directory.check();
+        writer.capacity.measure();
       } catch (AshlarException e) {
         // Not a disk fault, so leave the decision to the next check.
         LOG.warn("Disk {} cannot be checked now: {}", DiskName.id(diskId()), e.getMessage());
@@ -406,7 +448,7 @@ public final class DiskStore implements BlockStore {
         new AshlarException(ErrorCode.UNAVAILABLE, "Disk " + DiskName.id(diskId()) + " is closed"));
     if (!ended) {
       LOG.error(
-          "Disk {} at {} is not responding: its files stay open until the process ends",
+          "Disk {} at {} is not responding: its files stay open",
           DiskName.id(diskId()),
           directory.path());
       return false;
@@ -417,20 +459,32 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public void close() {
-    if (closed.getAndSet(true) || !ended()) {
+    if (closed.getAndSet(true)) {
       return;
     }
+    if (ended()) {
+      closeFiles();
+    } else { // the disk cannot be opened again while its lock is held
+      closer.start(() -> {
+        thread.joinUninterruptibly();
+        closeFiles();
+      });
+    }
+  }
+
+  private void closeFiles() {
     state.index.close();
     try (directory) {
       state.log.close();
     } catch (IOException e) {
-      LOG.warn("Disk {}: closing {} failed", DiskName.id(diskId()), directory.path(), e);
+      LOG.atLevel(isFailed() ? Level.DEBUG : Level.WARN)
+          .log("Disk {}: closing {} failed", DiskName.id(diskId()), directory.path(), e);
     }
   }
 
   /** Writes a last checkpoint, so that the next start has nothing to replay. */
   private synchronized void keepIndex() {
-    if (failure != null) {
+    if (failure != null || state.log.isReadOnly()) {
       return;
     }
     try {
@@ -449,10 +503,11 @@ public final class DiskStore implements BlockStore {
       return read.run();
     } catch (AshlarException e) {
       throw e;
-    } catch (IndexException e) {
-      AshlarException failed = fail(e);
-      throw new AshlarException(failed.code(), String.valueOf(failed.getMessage()), e);
     } catch (IOException e) {
+      if (e instanceof IndexException && !closed.get()) {
+        AshlarException failed = fail(e);
+        throw new AshlarException(failed.code(), String.valueOf(failed.getMessage()), e);
+      }
       throw new AshlarException(
           ErrorCode.RETRY,
           "A read of disk " + DiskName.id(diskId()) + " was interrupted: try again",
@@ -467,7 +522,7 @@ public final class DiskStore implements BlockStore {
     }
   }
 
-  /** Takes the disk out of service permanently. Returns the first recorded failure. */
+  /** Makes this store unusable. Returns the first recorded failure. */
   private synchronized AshlarException fail(Throwable cause) {
     AshlarException known = failure;
     if (known != null) {
@@ -487,15 +542,18 @@ public final class DiskStore implements BlockStore {
     failure = reason;
     meter().failed(null);
     queue.close(reason);
-    if (cause instanceof EnvironmentException) {
+    if (closed.get() || state.log.isReadOnly()) {
       return reason;
     }
+    // A failed write needs no mark: the next opening takes the last checkpoint from the device.
     try {
-      // After a failed sync the page cache may differ from the device, so the next start must
-      // rebuild the index from the log.
-      directory.invalidateIndex();
+      if (cause instanceof IndexException) {
+        directory.suspectIndex();
+      } else if (!(cause instanceof IOException)) {
+        directory.invalidateIndex(); // a bug, whose effects no check may find
+      }
     } catch (IOException e) {
-      LOG.warn("Disk {}: cannot mark its index for rebuilding", DiskName.id(diskId()), e);
+      LOG.warn("Disk {}: cannot mark its index as suspect", DiskName.id(diskId()), e);
     }
     return reason;
   }

@@ -48,6 +48,8 @@ import org.slf4j.LoggerFactory;
  *       and the affected blocks are reported.
  * </ol>
  *
+ * <p>A read-only log gets the same index, and is left as it is.
+ *
  * <p>Damage to the last acknowledged records looks like a torn tail. So the index remembers that
  * records were dropped, and {@link DiskJournals} tells the leader.
  */
@@ -130,10 +132,12 @@ final class Recovery {
     }
     boolean rebuilt = position == 0 && !files.isEmpty(); // the old index may have known of a tail
     if (rebuilt || dropsRecords || !rejected.isEmpty() || !damage.isEmpty()) {
-      rememberDroppedTail();
+      state.rememberDroppedTail(); // before the log changes, or a kill would leave no trace
     }
-    dropUnsynced();
-    finishRecovery(appender);
+    if (!log.isReadOnly()) {
+      dropUnsynced();
+      finishRecovery(appender);
+    }
     index.commit();
     load();
     state.checkpointer.checkpoint();
@@ -276,8 +280,14 @@ final class Recovery {
   /**
    * Syncs a segment and evicts it from the page cache, so that later reads come from the device.
    */
-  private static void reread(Segment segment) throws IOException {
-    segment.file().sync();
+  private void reread(Segment segment) throws IOException {
+    try {
+      segment.file().sync();
+    } catch (IOException e) {
+      if (!log.isReadOnly()) {
+        throw e;
+      }
+    }
     segment.file().evictFromCache(0, segment.file().size());
   }
 
@@ -348,18 +358,11 @@ final class Recovery {
     }
     if (!whole) {
       log.adopt(new Segment(segment.id(), segment.file(), true));
-    } else if (last && log.synced() <= LogRecord.align(LogAddress.of(segment.id(), end))) {
+    } else if (last
+        && !log.isReadOnly()
+        && log.synced() <= LogRecord.align(LogAddress.of(segment.id(), end))) {
       log.resume(segment, end);
     }
-  }
-
-  /** Must be durable before the log changes, or a kill would leave no trace of the records. */
-  private void rememberDroppedTail() throws IOException {
-    index.commit();
-    index.chunkAtDroppedTail(
-        Math.max(index.highestChunk(), index.chunkAtDroppedTail(index.committed())));
-    index.commit();
-    state.checkpointer.checkpoint();
   }
 
   /** Tells an unwritten part of a segment from a torn or damaged record. */

@@ -123,6 +123,15 @@ final class StoreState {
     return last == null ? 0 : last.getKey().chunk();
   }
 
+  /** Durably notes that the journals on this disk may have lost their last records. */
+  void rememberDroppedTail() throws IOException {
+    index.commit();
+    index.chunkAtDroppedTail(
+        Math.max(index.highestChunk(), index.chunkAtDroppedTail(index.committed())));
+    index.commit();
+    checkpointer.checkpoint();
+  }
+
   boolean stagedChunk(long chunk) {
     BlockKey next = staged.ceilingKey(new BlockKey(chunk, Long.MIN_VALUE, 0));
     return next != null && next.chunk() == chunk;

@@ -63,6 +63,7 @@ final class StoreWriter {
 
   /** Appends to a staged block; returns its length so far. Not durable. */
   long write(BlockWrite w, ByteBuffer... payload) throws IOException {
+    log.requireWritable();
     int bytes = BlockChecks.payload(w, payload);
     writes++;
     BlockKey key = w.block();
@@ -118,6 +119,7 @@ final class StoreWriter {
   /** Seals a staged block. The result may be acknowledged only after {@link #sync}. */
   Sealed seal(BlockKey key, long group, long epoch, long base, long keep, long length)
       throws IOException {
+    log.requireWritable();
     BlockChecks.key(key, epoch, base, keep);
     BlockRow row = index.row(index.pending(), key);
     fences.checkAndRaise(key.chunk(), epoch, row != null);
@@ -155,6 +157,7 @@ final class StoreWriter {
    * and the result may be acknowledged only after it.
    */
   Sealed replace(BlockWrite w, ByteBuffer... payload) throws IOException {
+    log.requireWritable();
     int bytes = BlockChecks.payload(w, payload);
     BlockKey key = w.block();
     BlockRow old = index.row(index.pending(), key);
@@ -192,6 +195,7 @@ final class StoreWriter {
 
   /** Deletes blocks, staged or sealed. Durable only after {@link #sync}. */
   void delete(List<BlockKey> keys) throws IOException {
+    log.requireWritable();
     state.checkpointer.requireBufferSpace();
     List<BlockRow> rows = new ArrayList<>();
     for (BlockKey key : keys) {

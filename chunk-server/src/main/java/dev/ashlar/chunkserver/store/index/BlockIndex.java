@@ -318,8 +318,10 @@ public final class BlockIndex {
 
   /** See {@link CheckpointedStore#checkpoint}. */
   public void checkpoint() throws IOException {
-    store.checkpoint(unstoredSummary().entries(store.checkpointed()));
-    correction = new IndexSummary();
+    if (!store.isReadOnly()) {
+      store.checkpoint(unstoredSummary().entries(store.checkpointed()));
+      correction = new IndexSummary();
+    }
   }
 
   public boolean digestMatches() {

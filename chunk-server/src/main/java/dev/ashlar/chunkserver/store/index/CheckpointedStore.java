@@ -161,6 +161,11 @@ final class CheckpointedStore implements OrderedStore {
     return durable.verified();
   }
 
+  @Override
+  public boolean isReadOnly() {
+    return durable.isReadOnly();
+  }
+
   /** Whether the durable store is exactly what a checkpoint wrote. */
   boolean digestMatches() {
     return digestMatches;

@@ -36,12 +36,17 @@ public final class IndexCheck implements LmdbFile.Visitor {
 
   /**
    * Describes the damage in an index file as a sentence fragment, or returns null if there is none.
+   *
+   * @param withDigest whether the file must also be exactly what one checkpoint wrote
    */
-  public static @Nullable String fault(Path file) throws AshlarException {
+  public static @Nullable String fault(Path file, boolean withDigest) throws AshlarException {
     try (LmdbFile open = new LmdbFile(file)) {
       IndexCheck check = new IndexCheck();
       for (LmdbFile.Tree table : open.tables()) {
         open.sweep(table, check, BATCH, () -> {});
+      }
+      if (withDigest) {
+        check.requireConsistent();
       }
       return check.difference == 0
           ? null

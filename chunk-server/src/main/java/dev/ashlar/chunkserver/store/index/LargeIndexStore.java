@@ -56,7 +56,7 @@ public final class LargeIndexStore implements OrderedStore {
    * @param path the data file in LMDB's directory
    * @throws IndexException if the pages that are needed at once are damaged
    */
-  public static LargeIndexStore open(Path directory, Path path) throws IOException {
+  public static LargeIndexStore open(Path path, boolean writable) throws IOException {
     PageProbe probe = null;
     LmdbFile file = null;
     try {
@@ -68,7 +68,7 @@ public final class LargeIndexStore implements OrderedStore {
       } catch (IOException e) {
         throw translated(path, e);
       }
-      return new LargeIndexStore(path, probe, file, table, LmdbStore.open(directory));
+      return new LargeIndexStore(path, probe, file, table, LmdbStore.open(path, writable));
     } catch (IOException | RuntimeException e) {
       try (PageProbe _ = probe;
           LmdbFile _ = file) {
@@ -120,7 +120,7 @@ public final class LargeIndexStore implements OrderedStore {
 
   @Override
   public void verifyNow() throws IOException {
-    String fault = IndexCheck.fault(path);
+    String fault = IndexCheck.fault(path, false);
     if (fault != null) {
       throw new IndexException(fault, null);
     }
@@ -242,6 +242,11 @@ public final class LargeIndexStore implements OrderedStore {
   @Override
   public View pending() {
     return new CheckedView(store.pending());
+  }
+
+  @Override
+  public boolean isReadOnly() {
+    return store.isReadOnly();
   }
 
   @Override

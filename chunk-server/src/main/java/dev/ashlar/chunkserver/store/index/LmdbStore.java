@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,9 +22,11 @@ public final class LmdbStore implements OrderedStore {
 
   private final Path directory;
   private final LmdbTable table;
+  private final boolean writable;
   private @Nullable LmdbUpdate changes;
 
-  private LmdbStore(Path directory, LmdbTable table) {
+  private LmdbStore(Path directory, LmdbTable table, boolean writable) {
+    this.writable = writable;
     this.directory = directory;
     this.table = table;
   }
@@ -31,12 +34,23 @@ public final class LmdbStore implements OrderedStore {
   /** Opens or creates the store in a directory. */
   public static LmdbStore open(Path directory) throws IOException {
     Files.createDirectories(directory);
-    return open(directory, directory.resolve("data.mdb"), true);
+    return open(directory.resolve("data.mdb"), true);
   }
 
-  static LmdbStore open(Path directory, Path file, boolean writable) throws IOException {
+  /** Creates a store in a file without a name, whose space returns when it is closed. */
+  public static LmdbStore temporary(Path directory) throws IOException {
+    Path file = Files.createTempFile(directory, "ashlar-index-", "");
     try {
-      return new LmdbStore(directory, LmdbTable.open(file, TABLE, writable));
+      return open(file, true);
+    } finally {
+      Files.delete(file);
+    }
+  }
+
+  public static LmdbStore open(Path file, boolean writable) throws IOException {
+    Path directory = Objects.requireNonNull(file.getParent());
+    try {
+      return new LmdbStore(directory, LmdbTable.open(file, TABLE, writable), writable);
     } catch (LmdbFile.Damaged e) {
       throw new IndexException(String.valueOf(e.getMessage()), e);
     } catch (IOException e) {
@@ -70,6 +84,11 @@ public final class LmdbStore implements OrderedStore {
   @Override
   public View pending() {
     return new TreeView(true);
+  }
+
+  @Override
+  public boolean isReadOnly() {
+    return !writable;
   }
 
   @Override

@@ -66,6 +66,11 @@ public interface OrderedStore extends AutoCloseable {
     return true;
   }
 
+  /** Whether changes are impossible. An index then keeps its own in memory. */
+  default boolean isReadOnly() {
+    return false;
+  }
+
   void put(byte[] key, byte[] value) throws IOException;
 
   void delete(byte[] key) throws IOException;

@@ -75,7 +75,7 @@ public final class LinuxFiles {
   /** The bytes allocated to a file, or {@code defaultValue} if the system does not report them. */
   public static long allocated(Path file, long defaultValue) throws IOException {
     long[] bytes = {defaultValue};
-    with(file, Libc.O_RDWR, fd -> bytes[0] = Libc.stat(fd).blocks() * 512);
+    with(file, Libc.O_RDONLY, fd -> bytes[0] = Libc.stat(fd).blocks() * 512);
     return bytes[0];
   }
 

@@ -10,6 +10,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,10 +46,13 @@ public final class RealSegmentFile implements SegmentFile {
   /** The zeros that the file was created with, while an appender can use them. */
   private long spareBytes;
 
-  private volatile @Nullable CachedReads cached; // this and the next three: guarded by this
+  /** Guards changes of the next three. It is held while a file is opened, which may hang. */
+  private final ReentrantLock opening = new ReentrantLock();
+
+  private volatile @Nullable CachedReads cached;
   private @Nullable FileChannel reader;
-  private int users;
-  private boolean closed;
+  private volatile boolean closed;
+  private final AtomicInteger users = new AtomicInteger();
 
   RealSegmentFile(Path path, RealDiskIo owner) {
     this.path = path;
@@ -178,7 +183,7 @@ public final class RealSegmentFile implements SegmentFile {
   public int read(ByteBuffer into, long position) throws IOException {
     int start = into.position();
     while (true) {
-      FileChannel channel = reader();
+      FileChannel channel = reader(false);
       try {
         while (into.hasRemaining()
             && channel.read(into, position + into.position() - start) >= 0) {}
@@ -262,49 +267,57 @@ public final class RealSegmentFile implements SegmentFile {
   }
 
   @Override
-  public synchronized FileChannel channel() throws IOException {
-    FileChannel channel = reader();
-    if (cached == null) {
-      cached = CachedReads.open(path); // a segment that was read once is likely to be read again
-    }
-    return channel;
+  public FileChannel channel() throws IOException {
+    return reader(true);
   }
 
-  private synchronized FileChannel reader() throws IOException {
-    if (closed) {
-      throw new ClosedChannelException();
+  private FileChannel reader(boolean withCachedReads) throws IOException {
+    opening.lock();
+    try {
+      if (closed) {
+        throw new ClosedChannelException();
+      }
+      FileChannel channel = reader;
+      if (channel == null || !channel.isOpen()) {
+        channel = LinuxFiles.open(path, StandardOpenOption.READ);
+        reader = channel;
+      }
+      if (withCachedReads && cached == null) {
+        cached = CachedReads.open(path); // a segment that was read once is likely to be read again
+      }
+      users.incrementAndGet();
+      return channel;
+    } finally {
+      opening.unlock();
     }
-    FileChannel channel = reader;
-    if (channel == null || !channel.isOpen()) {
-      channel = LinuxFiles.open(path, StandardOpenOption.READ);
-      reader = channel;
-    }
-    users++;
-    return channel;
   }
 
+  /** Never waits for a lock, because event loops call it. */
   @Override
   public void release() {
-    boolean unused;
-    synchronized (this) {
-      users--;
-      unused = users == 0 && !closed;
-    }
-    if (unused) {
+    if (users.decrementAndGet() == 0 && !closed) {
       owner.readers().unused(this);
     }
   }
 
   /** Closes the read channel unless it is in use again. */
-  synchronized void closeUnused() {
-    FileChannel channel = reader;
-    if (users > 0 || channel == null) {
-      return;
+  void closeUnused() {
+    if (opening.tryLock()) {
+      try {
+        if (users.get() == 0) {
+          closeReader();
+        }
+      } finally {
+        opening.unlock();
+      }
     }
+  }
+
+  private void closeReader() {
+    FileChannel channel = reader;
     reader = null;
     endCached();
-    try {
-      channel.close();
+    try (channel) {
     } catch (IOException e) {
       LOG.debug("Closing {} after reading failed", path, e);
     }
@@ -374,16 +387,14 @@ public final class RealSegmentFile implements SegmentFile {
 
   @Override
   public void close() throws IOException {
-    FileChannel channel;
-    synchronized (this) {
+    opening.lock();
+    try {
       closed = true;
-      channel = reader;
-      reader = null;
-      endCached();
+      closeReader();
+    } finally {
+      opening.unlock();
     }
     owner.readers().remove(this);
-    try (channel) {
-      endWriting();
-    }
+    endWriting();
   }
 }

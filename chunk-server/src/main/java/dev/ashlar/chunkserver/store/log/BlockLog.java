@@ -46,6 +46,7 @@ public final class BlockLog {
 
   private final DiskIo io;
   private final DiskMeter meter;
+  private final boolean readOnly;
   private final long disk;
   private final int segmentBytes;
   private final ConcurrentNavigableMap<Integer, Segment> segments = new ConcurrentSkipListMap<>();
@@ -57,16 +58,29 @@ public final class BlockLog {
   private int lowestNext = 1;
 
   public BlockLog(DiskIo io, long disk, int segmentBytes) {
-    this(io, disk, segmentBytes, new DiskMeter(System::nanoTime));
+    this(io, disk, segmentBytes, new DiskMeter(System::nanoTime), false);
   }
 
-  public BlockLog(DiskIo io, long disk, int segmentBytes, DiskMeter meter) {
+  public BlockLog(DiskIo io, long disk, int segmentBytes, DiskMeter meter, boolean readOnly) {
+    this.readOnly = readOnly;
     this.meter = meter;
     this.io = io;
     this.disk = disk;
     this.segmentBytes = segmentBytes;
     for (int i = 0; i < padding.length; i++) {
       padding[i] = ByteBuffer.allocateDirect(i);
+    }
+  }
+
+  /** Whether nothing may be appended, truncated or deleted. Any thread. */
+  public boolean isReadOnly() {
+    return readOnly;
+  }
+
+  public void requireWritable() throws AshlarException {
+    if (readOnly) {
+      throw new AshlarException(
+          ErrorCode.DISK_FAILED, "Disk " + DiskName.id(disk) + " is read-only: use another disk");
     }
   }
 

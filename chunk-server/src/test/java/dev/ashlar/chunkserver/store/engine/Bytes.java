@@ -69,7 +69,8 @@ public final class Bytes {
   }
 
   /** Reads a range and verifies every slice. A cached read must return the same bytes. */
-  static byte[] read(BlockStore store, BlockKey key, long offset, int length) throws IOException {
+  public static byte[] read(BlockStore store, BlockKey key, long offset, int length)
+      throws IOException {
     byte[] known = readNow(store, key, offset, Math.min(length, MOST_NOW));
     try {
       byte[] found = readLocated(store, key, offset, length);
@@ -121,11 +122,11 @@ public final class Bytes {
     }
   }
 
-  static byte[] read(BlockStore store, BlockKey key) throws IOException {
+  public static byte[] read(BlockStore store, BlockKey key) throws IOException {
     return read(store, key, 0, Integer.MAX_VALUE >> 1);
   }
 
-  static <T> T get(CompletableFuture<T> future) throws IOException {
+  public static <T> T get(CompletableFuture<T> future) throws IOException {
     try {
       return future.get(30, TimeUnit.SECONDS);
     } catch (ExecutionException e) {

@@ -8,21 +8,27 @@ import static dev.ashlar.chunkserver.store.engine.Bytes.read;
 import static dev.ashlar.chunkserver.store.engine.Bytes.write;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.FileExtent;
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.chunkserver.store.io.LinuxFiles;
 import dev.ashlar.chunkserver.store.io.RealDiskIo;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -31,6 +37,8 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Disks that fail, fill up or are slow, seen through the whole store. */
 class FaultTest {
@@ -72,6 +80,101 @@ class FaultTest {
       assertArrayEquals(a, read(store, A));
       put(store, B, b);
       assertArrayEquals(b, read(store, B));
+    }
+  }
+
+  /** A replay of the whole log would take hours on a large disk. */
+  @Test
+  void failedSyncKeepsTheCheckpoint() throws IOException {
+    try (DiskStore store = open(DiskOptions.DEFAULTS)) {
+      put(store, A, random(1, 100));
+    }
+    try (DiskStore store = open(DiskOptions.DEFAULTS)) {
+      faults.failSync = true;
+      refused(ErrorCode.DISK_FAILED, () -> put(store, B, random(2, 100)));
+    }
+    try (DiskHome home = DiskHome.of(dir.resolve("d"))) {
+      assertTrue(home.prepareIndex());
+    }
+  }
+
+  /** Cached pages may be those that a failed sync has dropped. */
+  @Test
+  void indexThatWasNotClosedCleanlyIsReadFromTheDevice() throws IOException {
+    open(DiskOptions.DEFAULTS).close();
+    Path index = dir.resolve("d/index/data.mdb");
+    LinuxFiles.evictFromCache(index, 0, 0);
+    assumeFalse(isCached(index), "needs a file system on a device");
+    try (DiskStore store = open(DiskOptions.DEFAULTS)) {
+      faults.failSync = true;
+      refused(ErrorCode.DISK_FAILED, () -> put(store, B, random(2, 100)));
+    }
+    try (RandomAccessFile file = new RandomAccessFile(index.toFile(), "rw")) {
+      file.read();
+      file.setLength(65 << 20); // too long to be read at a start
+    }
+    assertTrue(isCached(index));
+    try (DiskHome home = DiskHome.of(dir.resolve("d"))) {
+      assertTrue(home.prepareIndex());
+    }
+    assertFalse(isCached(index));
+  }
+
+  private static boolean isCached(Path file) throws IOException {
+    try (FileChannel channel = FileChannel.open(file);
+        Arena arena = Arena.ofConfined()) {
+      return channel.map(FileChannel.MapMode.READ_ONLY, 0, 4096, arena).isLoaded();
+    }
+  }
+
+  /** The file is so long that it would otherwise be verified only in the background. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void unreadableIndexFailsTheDiskAndIsKeptIfItVerifies(boolean returns) throws IOException {
+    byte[] a = random(1, 100);
+    try (DiskStore store = open(DiskOptions.DEFAULTS)) {
+      put(store, A, a);
+      List<CompletableFuture<?>> writes = new ArrayList<>();
+      for (int chunk = 10; chunk < 3_000; chunk++) { // more pages than are cached
+        writes.add(store.writeAndSeal(write(new BlockKey(chunk, 1, 0), 1, 0, 0, 0, a), direct(a)));
+      }
+      for (CompletableFuture<?> written : writes) {
+        get(written);
+      }
+    }
+    Path index = dir.resolve("d/index/data.mdb");
+    byte[] pages;
+    DiskHome home = DiskHome.of(dir.resolve("d"));
+    try (DiskStore store = DiskStore.open(home, DiskOptions.DEFAULTS, new TurnWorld())) {
+      pages = Files.readAllBytes(index);
+      Files.write(index, new byte[0]);
+      refused(ErrorCode.DISK_FAILED, () -> store.list(null, 10_000));
+      assertTrue(store.isFailed());
+    }
+    try (RandomAccessFile file = new RandomAccessFile(index.toFile(), "rw")) {
+      file.write(pages, 0, returns ? pages.length : 2 * 4096);
+      file.setLength(65 << 20);
+    }
+    try (DiskHome again = DiskHome.of(dir.resolve("d"))) {
+      assertEquals(returns, again.prepareIndex());
+    }
+    try (DiskStore store = open(DiskOptions.DEFAULTS)) {
+      assertArrayEquals(a, read(store, A));
+    }
+  }
+
+  /** Heartbeats call it, and statfs blocks on a disk that hangs. */
+  @Test
+  void reportDoesNotAskTheFileSystem() throws IOException {
+    DiskHome home =
+        DiskDirectory.open(dir.resolve("d"), path -> new FaultyIo(new RealDiskIo(path), faults));
+    try (DiskStore store = DiskStore.open(home, DiskOptions.DEFAULTS, new TurnWorld())) {
+      faults.usable = 0;
+      int queries = faults.spaceQueries.get();
+      assertEquals(DiskState.UP, store.report().state());
+      assertEquals(queries, faults.spaceQueries.get());
+      store.check();
+      assertEquals(DiskState.FULL, store.report().state());
     }
   }
 

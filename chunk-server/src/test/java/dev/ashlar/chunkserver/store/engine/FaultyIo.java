@@ -39,6 +39,7 @@ record FaultyIo(DiskIo real, Faults faults) implements DiskIo {
     volatile boolean noDescriptors;
     volatile int refusedPunches;
     volatile int channels;
+    final AtomicInteger spaceQueries = new AtomicInteger();
     private volatile CountDownLatch gate = new CountDownLatch(0);
     private volatile boolean held;
 
@@ -217,11 +218,13 @@ record FaultyIo(DiskIo real, Faults faults) implements DiskIo {
 
   @Override
   public long totalBytes() throws IOException {
+    faults.spaceQueries.incrementAndGet();
     return Math.min(faults.total, real.totalBytes());
   }
 
   @Override
   public long usableBytes() throws IOException {
+    faults.spaceQueries.incrementAndGet();
     return Math.min(faults.usable, real.usableBytes());
   }
 

@@ -199,7 +199,7 @@ class LargeIndexTest {
   }
 
   private void open() throws IOException {
-    index = new BlockIndex(LargeIndexStore.open(dir, dir.resolve("data.mdb")));
+    index = new BlockIndex(LargeIndexStore.open(dir.resolve("data.mdb"), true));
   }
 
   private void awaitVerification() throws IOException {
