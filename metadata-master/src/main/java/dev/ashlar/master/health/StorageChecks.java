@@ -1,5 +1,6 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.protocol.internal.SlowDisk;
 import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -7,19 +8,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers what the servers have last said about their storage, and reports a master without space
- * and a cluster that is only partly encrypted. Thread-safe.
+ * Remembers what the servers have last said about their storage, and reports a master whose disk is
+ * full or slow, and a cluster that is only partly encrypted. Thread-safe.
  */
 public final class StorageChecks {
-  private record Master(boolean encrypted, boolean diskFull) {}
+  private record Master(boolean encrypted, boolean diskFull, @Nullable SlowDisk slowDisk) {}
 
   private final Map<String, Master> masters = new ConcurrentHashMap<>();
   private final Map<String, Boolean> encryptedServers = new ConcurrentHashMap<>();
 
-  public void recordMaster(String name, boolean encrypted, boolean diskFull) {
-    masters.put(name, new Master(encrypted, diskFull));
+  public void recordMaster(
+      String name, boolean encrypted, boolean diskFull, @Nullable SlowDisk slowDisk) {
+    masters.put(name, new Master(encrypted, diskFull, slowDisk));
   }
 
   public void recordServer(String name, boolean encrypted) {
@@ -48,6 +51,14 @@ public final class StorageChecks {
                     "MASTER_DISK_FULL",
                     "The file system of master " + name + " is full or nearly so",
                     "Free space there, and start the master if it has stopped"));
+          }
+          if (master.slowDisk != null) {
+            reasons.add(
+                HealthReason.warn(
+                    "MASTER_DISK_SLOW",
+                    "Master %s needs about %d ms for each sync of its log in %s"
+                        .formatted(name, master.slowDisk.syncMs(), master.slowDisk.directory()),
+                    "Check that disk, and replace the master if it is failing. It leads only while the others have no faster majority"));
           }
         });
     encrypted.forEach((who, on) -> {

@@ -115,7 +115,8 @@ public final class Leader {
             toMasters,
             master -> {
               clusterClock.record("master " + master.name(), "", master.clockMs());
-              storage.recordMaster(master.name(), master.encrypted(), master.diskFull());
+              storage.recordMaster(
+                  master.name(), master.encrypted(), master.diskFull(), master.slowDisk());
             },
             clock);
     Consumer<List<String>> askClocks =
@@ -143,9 +144,13 @@ public final class Leader {
             metadata, liveness, timing, () -> new ClusterStatusBuilder(config, metadata).of(this));
     jobs = new JobBoard(config.name(), world);
     health.register(_ -> jobs.reasons());
-    storage.recordMaster(config.name(), config.requireEncryption(), false);
+    storage.recordMaster(config.name(), config.requireEncryption(), false, null);
     health.register(topology -> {
-      storage.recordMaster(config.name(), config.requireEncryption(), config.isDiskFull());
+      storage.recordMaster(
+          config.name(),
+          config.requireEncryption(),
+          config.isDiskFull(),
+          metadata.replicator().slowDisk());
       return storage.reasons(
           metadata.replicator().members().stream().map(Replicator.Member::name).toList(),
           topology.servers().keySet());

@@ -67,8 +67,8 @@ public record RaftSettings(
   }
 
   /**
-   * How long a leader's disk may stall commits before it transfers leadership. After three times as
-   * long, the process halts.
+   * How long a leader's disk may be slow before it transfers leadership. After a hang of three
+   * times as long, the process halts.
    */
   public Duration diskLimit() {
     return timeoutMax.multipliedBy(10);

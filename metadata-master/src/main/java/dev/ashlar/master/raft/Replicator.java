@@ -1,9 +1,11 @@
 package dev.ashlar.master.raft;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.SlowDisk;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One master's interface to the replicated log. Thread-safe.
@@ -50,6 +52,11 @@ public interface Replicator extends AutoCloseable {
 
   /** Returns the last known commit index of each member, which may lag slightly. */
   Map<String, Long> committed();
+
+  /** Describes the disk of this master's log while it is slow or hangs; otherwise null. */
+  default @Nullable SlowDisk slowDisk() {
+    return null;
+  }
 
   /**
    * Writes a snapshot and allows the log before it to be purged. Blocks.

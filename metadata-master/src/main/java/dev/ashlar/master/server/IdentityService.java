@@ -53,6 +53,7 @@ final class IdentityService {
         FeatureLevel.LATEST,
         node == null ? 0 : node.metadata().world().wallMs(),
         encrypted,
-        diskFull.getAsBoolean());
+        diskFull.getAsBoolean(),
+        node == null ? null : node.metadata().replicator().slowDisk());
   }
 }

@@ -1,7 +1,9 @@
 package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.internal.SlowDisk;
 import dev.ashlar.protocol.message.HealthReason;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -16,7 +18,7 @@ class StorageChecksTest {
 
   @Test
   void clusterIsMixedUntilItsUnencryptedServerIsRemoved() {
-    checks.recordMaster("m", true, false);
+    checks.recordMaster("m", true, false, null);
     checks.recordServer("a", true);
     checks.recordServer("b", false);
     assertEquals(List.of("ENCRYPTION_MIXED"), codes("a", "b"));
@@ -25,9 +27,18 @@ class StorageChecksTest {
 
   @Test
   void fullDiskIsRememberedUntilTheMasterAnswersAgain() {
-    checks.recordMaster("m", false, true);
+    checks.recordMaster("m", false, true, null);
     assertEquals(List.of("MASTER_DISK_FULL"), codes());
-    checks.recordMaster("m", false, false);
+    checks.recordMaster("m", false, false, null);
+    assertEquals(List.of(), codes());
+  }
+
+  @Test
+  void slowDiskIsNamedUntilItHasRecovered() {
+    checks.recordMaster("m", false, false, new SlowDisk("/srv/m", 3_000));
+    assertEquals(List.of("MASTER_DISK_SLOW"), codes());
+    assertTrue(checks.reasons(List.of("m"), List.of()).getFirst().message().contains("/srv/m"));
+    checks.recordMaster("m", false, false, null);
     assertEquals(List.of(), codes());
   }
 }

@@ -2,6 +2,7 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.internal.SlowDisk;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -153,6 +154,7 @@ public sealed interface MasterReply extends Message {
    * @param restoredFrom identifies the backup that a new directory holds; empty if it holds none
    * @param encrypted whether it refuses a directory that is not encrypted
    * @param diskFull whether its file system is nearly full
+   * @param slowDisk null unless the disk of its log is slow
    */
   @Tag(315)
   record Introduced(
@@ -166,8 +168,36 @@ public sealed interface MasterReply extends Message {
       int featureLevel,
       long clockMs,
       boolean encrypted,
-      boolean diskFull)
+      boolean diskFull,
+      @Nullable SlowDisk slowDisk)
       implements MasterReply {
+    public Introduced(
+        String name,
+        long incarnation,
+        boolean formed,
+        String raftGroup,
+        long callerKnownAs,
+        List<KnownMaster> founders,
+        String restoredFrom,
+        int featureLevel,
+        long clockMs,
+        boolean encrypted,
+        boolean diskFull) {
+      this(
+          name,
+          incarnation,
+          formed,
+          raftGroup,
+          callerKnownAs,
+          founders,
+          restoredFrom,
+          featureLevel,
+          clockMs,
+          encrypted,
+          diskFull,
+          null);
+    }
+
     public Introduced(
         String name,
         long incarnation,

@@ -1,43 +1,145 @@
 package dev.ashlar.master.raft.replication;
 
-import java.util.Arrays;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Detects a leader whose disk hangs. Ratis commits no entry that the leader itself has not synced,
- * and no follower takes over, because heartbeats need no disk.
+ * Detects that the disk of this master's log is slow or hangs, and decides what to do about it.
+ * Ratis commits no entry that the leader itself has not synced, and no follower takes over, because
+ * heartbeats need no disk.
  *
- * <p>A stall counts only if the followers alone form a majority that has synced further. If their
- * disks are equally slow or too few are up, another leader would do no better. Not thread-safe.
+ * <p>A disk is slow once its syncs have taken over half a second each for the limit, and until they
+ * have been quick for as long. A hang is one such sync, and a busy disk has many quick ones.
+ *
+ * <p>A slow leader hands over only if much faster followers form a majority by themselves.
+ * Otherwise another leader would do no better. One thread checks; any may read the verdict.
  */
 final class DiskStallDetector {
   /** A longer gap between two checks is a pause of the process, not of its disk. */
   private static final long MAX_STEP_NS = TimeUnit.SECONDS.toNanos(1);
 
-  private long checkedNs;
-  private long lastSynced;
-  private long stalledNs;
+  private static final long SLOW_SYNC_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
-  DiskStallDetector(long nowNs) {
+  /** A follower is much faster if its syncs take at most this fraction of the leader's. */
+  private static final int FASTER_DIVISOR = 4;
+
+  enum Action {
+    NONE,
+    /** Stand in no election for now, so that a master with a better disk can win. */
+    ABSTAIN,
+    HAND_OVER,
+    /** The disk hangs, and handing over has failed. */
+    HALT
+  }
+
+  /** Times the syncs of one master's log. */
+  private final class SyncTimer {
+    private long synced;
+    private long runningNs;
+    private long finishedNs;
+    private long averageNs;
+
+    SyncTimer(long averageNs) {
+      this.averageNs = averageNs;
+    }
+
+    void advance(long stepNs, long appended, long nowSynced) {
+      if (nowSynced != synced) {
+        finishedNs = Math.min(runningNs, limitNs / 2); // a hang that has ended is soon forgotten
+      }
+      runningNs = nowSynced == synced && appended > synced ? runningNs + stepNs : 0;
+      synced = nowSynced;
+      averageNs += (long) ((syncNs() - averageNs) * Math.min(1, 2.0 * stepNs / limitNs));
+    }
+
+    /** The duration of the last sync, or of the running one if that is longer. */
+    long syncNs() {
+      return Math.max(runningNs, finishedNs);
+    }
+  }
+
+  private final long limitNs;
+  private final SyncTimer own = new SyncTimer(0);
+  private final Map<String, SyncTimer> followers = new HashMap<>();
+  private long checkedNs;
+  private long slowNs;
+  private long leaderlessNs;
+
+  /** For how long another leader would have done better. */
+  private long replaceableNs;
+
+  private volatile long slowSyncNs;
+
+  /**
+   * @param limit see {@code RaftSettings#diskLimit}
+   */
+  DiskStallDetector(Duration limit, long nowNs) {
+    limitNs = limit.toNanos();
     checkedNs = nowNs;
   }
 
   /**
    * Must be called several times a second.
    *
-   * @param synced the last log index that this master has synced
-   * @param followers the same for each follower; null if this master is not the leader
-   * @return the nanoseconds for which this master alone has delayed the next commit
+   * @param appended the last index in this master's log
+   * @param synced the last index that this master has synced
+   * @param syncedByFollowers the same for each follower; empty if this master is not the leader
+   * @param hasLeader whether this master knows a leader
    */
-  long stalledNs(long nowNs, long synced, long @Nullable [] followers) {
-    boolean holds =
-        followers != null
-            && synced == lastSynced
-            && 2 * Arrays.stream(followers).filter(i -> i > synced).count() > followers.length + 1;
-    stalledNs = holds ? stalledNs + Math.min(nowNs - checkedNs, MAX_STEP_NS) : 0;
+  Action check(
+      long nowNs,
+      long appended,
+      long synced,
+      Map<String, Long> syncedByFollowers,
+      boolean hasLeader) {
+    long stepNs = Math.min(nowNs - checkedNs, MAX_STEP_NS);
     checkedNs = nowNs;
-    lastSynced = synced;
-    return stalledNs;
+    own.advance(stepNs, appended, synced);
+    followers.keySet().retainAll(syncedByFollowers.keySet());
+    syncedByFollowers.forEach((name, index) ->
+        followers
+            .computeIfAbsent(name, _ -> new SyncTimer(own.averageNs)) // no faster until measured
+            .advance(stepNs, appended, index));
+    slowNs = Math.clamp(slowNs + (own.syncNs() > SLOW_SYNC_NS ? stepNs : -stepNs), 0, limitNs);
+    boolean slow = slowNs == limitNs || slowSyncNs > 0 && slowNs > 0;
+    slowSyncNs = slow ? Math.max(own.averageNs, SLOW_SYNC_NS) : 0;
+    leaderlessNs = hasLeader ? 0 : leaderlessNs + stepNs;
+    if (!slow || 2 * fasterFollowers().size() <= followers.size() + 1) {
+      replaceableNs = 0;
+      // After a few election timeouts, this master may be the only one that can win.
+      return slow && leaderlessNs < limitNs / 3 ? Action.ABSTAIN : Action.NONE;
+    }
+    boolean due = replaceableNs == 0 || replaceableNs % (3 * limitNs) + stepNs >= 3 * limitNs;
+    replaceableNs += stepNs;
+    if (replaceableNs > 2 * limitNs && own.runningNs > 3 * limitNs) {
+      return Action.HALT;
+    }
+    return due ? Action.HAND_OVER : Action.ABSTAIN;
+  }
+
+  /** The followers whose disks are much faster than this leader's. */
+  List<String> fasterFollowers() {
+    return followersWithin(own.averageNs / FASTER_DIVISOR);
+  }
+
+  /** The followers that would not have to hand the leadership on at once. */
+  List<String> promptFollowers() {
+    return followersWithin(Math.max(SLOW_SYNC_NS, own.averageNs));
+  }
+
+  private List<String> followersWithin(long syncNs) {
+    return followers.entrySet().stream()
+        .filter(follower -> follower.getValue().averageNs <= syncNs)
+        .map(Map.Entry::getKey)
+        .sorted()
+        .toList();
+  }
+
+  /** About how long a sync takes while the disk is slow; 0 while it is not. */
+  long slowSyncNs() {
+    return slowSyncNs;
   }
 }

@@ -12,11 +12,13 @@ import dev.ashlar.master.raft.log.AcknowledgementFile;
 import dev.ashlar.master.raft.log.Entry;
 import dev.ashlar.master.raft.log.StartFailure;
 import dev.ashlar.master.raft.transport.ElectionTimeouts;
+import dev.ashlar.master.raft.transport.PeerRpc;
 import dev.ashlar.master.raft.transport.PeerRpcType;
 import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.SlowDisk;
 import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -46,6 +48,7 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.exceptions.NotLeaderException;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
@@ -84,11 +87,8 @@ public final class RatisReplicator implements Replicator {
   private final WorkerThread ticker;
   private final TickSchedule ticks = new TickSchedule(System.nanoTime());
 
-  /** Ticker thread only. */
-  private final DiskStallDetector disk = new DiskStallDetector(System.nanoTime());
-
-  /** Whether a transfer was attempted during the current disk stall. Ticker thread only. */
-  private boolean handedOver;
+  private final DiskStallDetector disk;
+  private final PeerRpc rpc;
 
   /** When a transfer was last attempted because the store was full. Ticker thread only. */
   private long fullNs = System.nanoTime() - FULL_TRANSFER_INTERVAL.toNanos();
@@ -224,6 +224,8 @@ public final class RatisReplicator implements Replicator {
             ProposalBatcher.BATCH_DELAY,
             fatal);
     admin = new RatisAdmin(server, division, machine, lease, setup.credentials());
+    rpc = (PeerRpc) server.getServerRpc();
+    disk = new DiskStallDetector(setup.settings().diskLimit(), System.nanoTime());
     ticker = new WorkerThread(setup.name() + "-tick");
     machine.snapshots().start(admin::offerSnapshot);
     ticker.every(RaftSettings.TICK, () -> tick(tick));
@@ -244,24 +246,26 @@ public final class RatisReplicator implements Replicator {
   }
 
   /**
-   * Checks that Ratis is alive and that the disk is not stalled. A stall first triggers a
-   * leadership transfer, which needs no disk and lets this master recover later. The process halts
-   * only if that fails.
+   * Checks that Ratis is alive and that the disk is not slow. A leadership transfer needs no disk,
+   * and lets this master recover later.
    */
   private void checkHealth(long now) {
     if (!division.getInfo().isAlive() && !closed) {
       machine.stoppedUnexpectedly("It closed itself");
     }
-    long limit = setup.settings().diskLimit().toNanos();
-    long held =
-        disk.stalledNs(now, log().getFlushIndex(), division.getInfo().getFollowerMatchIndices());
-    if (held == 0) {
-      handedOver = false;
-    } else if (held > 3 * limit) {
+    TermIndex last = log().getLastEntryTermIndex();
+    DiskStallDetector.Action action =
+        disk.check(
+            now,
+            last == null ? -1 : last.getIndex(),
+            log().getFlushIndex(),
+            rpc.syncedByFollowers(),
+            !leader().isEmpty());
+    rpc.abstain(action != DiskStallDetector.Action.NONE);
+    if (action == DiskStallDetector.Action.HALT) {
       machine.diskHangs();
-    } else if (held > limit && !handedOver) {
-      handedOver = true;
-      startHandOver("its disk hangs");
+    } else if (action == DiskStallDetector.Action.HAND_OVER) {
+      startHandOver("the disk of " + setup.dir() + " is slow or hangs", disk.fasterFollowers());
     }
   }
 
@@ -274,17 +278,18 @@ public final class RatisReplicator implements Replicator {
         && now - fullNs > FULL_TRANSFER_INTERVAL.toNanos()
         && !machine.store().full().isEmpty()) {
       fullNs = now;
-      startHandOver("its metadata store is full");
+      startHandOver("its metadata store is full", disk.promptFollowers());
     }
   }
 
-  private void startHandOver(String reason) {
-    new WorkerThread(setup.name() + "-hand-over").start(() -> handOver(reason));
+  private void startHandOver(String reason, List<String> candidates) {
+    new WorkerThread(setup.name() + "-hand-over").start(() -> handOver(reason, candidates));
   }
 
-  /** Transfers leadership to the first master that accepts, in name order after this one. */
-  private void handOver(String reason) {
+  /** Transfers leadership to the first candidate that accepts, in name order after this one. */
+  private void handOver(String reason, List<String> candidates) {
     List<String> successors = new ArrayList<>(reachable());
+    successors.retainAll(candidates);
     successors.sort(Comparator.comparing(successor -> successor.compareTo(setup.name()) < 0));
     for (String successor : successors) {
       if (division.getInfo().isLeader()) {
@@ -428,6 +433,15 @@ public final class RatisReplicator implements Replicator {
   @Override
   public Map<String, Long> committed() {
     return admin.committed();
+  }
+
+  @Override
+  public @Nullable SlowDisk slowDisk() {
+    long syncNs = disk.slowSyncNs();
+    return syncNs == 0
+        ? null
+        : new SlowDisk(
+            setup.dir().toAbsolutePath().toString(), TimeUnit.NANOSECONDS.toMillis(syncNs));
   }
 
   @Override

@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -92,6 +93,7 @@ public final class PeerRpc implements RaftServerRpc {
   private final Set<Object> unwritten = ConcurrentHashMap.newKeySet();
 
   private final WorkerThread watcher;
+  private volatile boolean abstaining;
 
   public PeerRpc(RaftServer raft, PeerRpcType type, PeerRpcType.Self self) throws IOException {
     this.raft = raft;
@@ -256,6 +258,11 @@ public final class PeerRpc implements RaftServerRpc {
 
   // Outgoing requests.
 
+  /** While this is set, this master asks for no votes. It still gives them. */
+  public void abstain(boolean on) {
+    abstaining = on;
+  }
+
   /**
    * Refuses to request votes while entries from an earlier leader are still being written. A leader
    * counts its own log by the flush index of Ratis, which is unreliable during such writes (see
@@ -265,6 +272,9 @@ public final class PeerRpc implements RaftServerRpc {
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
     if (!unwritten.isEmpty()) {
       throw new IOException("Entries from the previous leader are not written yet");
+    }
+    if (abstaining) {
+      throw new IOException("The disk of " + self.name() + " is slow, so others stand first");
     }
     return RequestVoteReplyProto.parseFrom(
         call(request.getServerRequest(), PeerMessage.VOTE, request, TIMEOUT));
@@ -390,6 +400,16 @@ public final class PeerRpc implements RaftServerRpc {
   /** Registers the appender that replicates this leader's log to a follower. */
   public void registerAppender(LogAppender appender) {
     appenders.put(appender.getFollowerId(), appender);
+  }
+
+  /** The last index that each voting follower has synced; empty unless this master leads. */
+  public Map<String, Long> syncedByFollowers() {
+    return appenders.values().stream()
+        .filter(a -> a.getServer().getInfo().isLeader())
+        .filter(a -> a.getServer().getRaftConf().getPeer(a.getFollowerId()) != null)
+        .collect(
+            Collectors.toMap(
+                a -> a.getFollowerId().toString(), a -> a.getFollower().getMatchIndex()));
   }
 
   /**

@@ -1,49 +1,158 @@
 package dev.ashlar.master.raft.replication;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.util.concurrent.TimeUnit;
+import dev.ashlar.master.raft.RaftSettings;
+import dev.ashlar.master.raft.replication.DiskStallDetector.Action;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Detecting that the leader's own disk is the reason why nothing commits. */
+/** Runs the detector on a model of logs whose syncs take a given time. */
 class DiskStallDetectorTest {
-  private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
+  private static final long HANGS = Long.MAX_VALUE / 2;
+  private static final long STEP_MS = 10;
 
-  private long now;
-  private final DiskStallDetector detector = new DiskStallDetector(now);
+  private final DiskStallDetector detector =
+      new DiskStallDetector(RaftSettings.DEFAULT.diskLimit(), 0);
+  private final Log[] logs = {new Log(), new Log(), new Log(), new Log(), new Log()};
+  private long nowMs;
+  private long appended;
+  private long entryEveryMs = STEP_MS;
+  private boolean leads = true;
+  private boolean hasLeader = true;
 
-  /** Polls the detector for ten seconds, five times a second. Returns the last stall time. */
-  private long poll(long synced, long... followers) {
-    long held = 0;
-    for (int i = 0; i < 50; i++) {
-      now += SECOND / 5;
-      held = detector.stalledNs(now, synced, followers);
+  /** Each sync covers the entries that were appended before it began. */
+  private final class Log {
+    long synced;
+    long syncing;
+    long startMs;
+
+    void advance(long syncMs) {
+      if (nowMs - startMs >= syncMs) {
+        synced = syncing;
+      }
+      if (synced == syncing) {
+        syncing = appended;
+        startMs = nowMs;
+      }
     }
-    return held;
+  }
+
+  /** Returns the action of each check. The first sync time is that of this master. */
+  private List<Action> run(int seconds, long... syncMs) {
+    List<Action> actions = new ArrayList<>();
+    for (long endMs = nowMs + seconds * 1_000L; nowMs < endMs; ) {
+      nowMs += STEP_MS;
+      appended += nowMs % entryEveryMs == 0 ? 1 : 0;
+      Map<String, Long> followers = new HashMap<>();
+      for (int i = 0; i < syncMs.length; i++) {
+        logs[i].advance(syncMs[i]);
+        if (leads && i > 0) {
+          followers.put("m" + i, logs[i].synced);
+        }
+      }
+      if (nowMs % RaftSettings.TICK.toMillis() == 0) {
+        actions.add(
+            detector.check(nowMs * 1_000_000, appended, logs[0].synced, followers, hasLeader));
+      }
+    }
+    return actions;
+  }
+
+  private boolean isSlow() {
+    return detector.slowSyncNs() > 0;
   }
 
   @Test
-  void leaderThatLagsBehindItsFollowersIsDetected() {
-    assertTrue(poll(7, 8, 8) > 9 * SECOND);
-    assertEquals(0, detector.stalledNs(now, 8, new long[] {9, 9}), "it got on");
-    assertTrue(poll(8, 9, 9, 9, 8) > 9 * SECOND, "three of five need it no more");
-    assertEquals(0, detector.stalledNs(now, 8, null), "another leads");
+  void slowLeaderHandsOverToTheFasterFollowers() {
+    assertEquals(1, Collections.frequency(run(20, 3_000, 10, 2_000, 10, 100), Action.HAND_OVER));
+    assertEquals(List.of("m1", "m3", "m4"), detector.fasterFollowers());
+    assertEquals(3e9, (double) detector.slowSyncNs(), 1e9);
+    List<Action> later = run(70, 3_000, 10, 2_000, 10, 100);
+    assertEquals(2, Collections.frequency(later, Action.HAND_OVER), "it tries again");
+    assertFalse(later.contains(Action.HALT));
   }
 
   @Test
-  void noStallIsReportedIfAnotherLeaderWouldDoNoBetter() {
-    assertEquals(0, poll(7), "it is alone");
-    assertEquals(0, poll(7, 7, 7), "nothing to do");
-    assertEquals(0, poll(7, 8, 7), "one follower is as slow");
-    assertEquals(0, poll(7, 8), "one of two decides nothing");
-    assertEquals(0, poll(7, 8, 8, 7, 7));
+  void hangingLeaderHandsOverAndHaltsIfThatFails() {
+    assertFalse(run(10, HANGS, 10, 10).contains(Action.HAND_OVER));
+    assertTrue(run(3, HANGS, 10, 10).contains(Action.HAND_OVER));
+    assertFalse(run(19, HANGS, 10, 10).contains(Action.HALT));
+    assertTrue(run(3, HANGS, 10, 10).contains(Action.HALT));
+  }
+
+  @Test
+  void slowLeaderStaysIfAnotherWouldDoNoBetter() {
+    for (long[] syncMs :
+        new long[][] {
+          {3_000},
+          {3_000, 10},
+          {3_000, 2_500, 1_500},
+          {3_000, 10, HANGS},
+          {3_000, 10, 10, 3_000, 3_000},
+          {HANGS, HANGS, HANGS}
+        }) {
+      DiskStallDetectorTest fresh = new DiskStallDetectorTest();
+      List<Action> actions = fresh.run(120, syncMs);
+      assertFalse(actions.contains(Action.HAND_OVER) || actions.contains(Action.HALT));
+      assertTrue(fresh.isSlow(), "health still tells");
+    }
+  }
+
+  @Test
+  void busyDiskIsNotSlow() {
+    for (int i = 0; i < 10; i++) {
+      assertEquals(List.of(Action.NONE), run(20, 300, 10, 10).stream().distinct().toList());
+      assertEquals(List.of(Action.NONE), run(4, HANGS, 10, 10).stream().distinct().toList());
+    }
+  }
+
+  @Test
+  void idleFollowerIsSlowUntilItsSyncsAreQuickAgain() {
+    leads = false;
+    entryEveryMs = RaftSettings.IDLE_TICK.toMillis();
+    run(20, 1_000);
+    assertEquals(List.of(Action.ABSTAIN), run(60, 1_000).stream().distinct().toList());
+    run(5, 10);
+    assertTrue(isSlow());
+    run(15, 10);
+    assertFalse(isSlow());
+  }
+
+  @Test
+  void slowMasterStandsOnlyIfNoOtherWins() {
+    leads = false;
+    run(20, 3_000);
+    hasLeader = false;
+    assertFalse(run(3, 3_000).contains(Action.NONE));
+    assertEquals(Action.NONE, run(1, 3_000).getLast());
+  }
+
+  @Test
+  void slowMasterThatWasElectedMeasuresItsFollowersFirst() {
+    leads = false;
+    run(20, 3_000, 3_000, 3_000);
+    leads = true;
+    assertFalse(run(60, 3_000, 3_000, 3_000).contains(Action.HAND_OVER));
+    assertTrue(run(20, 3_000, 10, 10).contains(Action.HAND_OVER));
+  }
+
+  @Test
+  void fullLeaderDoesNotHandOverToASlowFollower() {
+    run(20, 10, 3_000, 10);
+    assertEquals(List.of("m2"), detector.promptFollowers());
   }
 
   @Test
   void processPauseIsNotADiskStall() {
-    detector.stalledNs(now, 7, new long[] {8, 8});
-    detector.stalledNs(now, 7, new long[] {8, 8});
-    assertTrue(detector.stalledNs(now + 3600 * SECOND, 7, new long[] {8, 8}) <= SECOND);
+    run(1, HANGS, 10, 10);
+    nowMs += 3_600_000;
+    assertEquals(List.of(Action.NONE), run(1, HANGS, 10, 10).stream().distinct().toList());
   }
 }
