@@ -55,7 +55,9 @@ final class HardDiskTest {
     assumeTrue(
         (HardDiskCase.isSupported() && Fio.isInstalled()) || "true".equals(System.getenv("CI")),
         "needs root, FUSE, loop devices and fio");
-    String program = JavaProcess.writeScript(dir.resolve("ashlar")).toString();
+    // The probe times the disks, which an overloaded machine distorts.
+    String program =
+        JavaProcess.writeScript(dir.resolve("ashlar"), "-Dashlar.hardDisks=true").toString();
     return new Settings(
         program,
         dir.resolve("cluster"),

@@ -22,6 +22,11 @@ public record DriveFinder(Path root) {
   private static final int SECTORS_PER_MIB = 2048;
   private static final int MAX_TEXT_LENGTH = 64;
 
+  /** In the vendor or model of a virtual or remote disk, or of a RAID controller's volume. */
+  private static final Pattern VIRTUAL =
+      Pattern.compile(
+          "(?i)virtual|qemu|vbox|persistentdisk|block ?(store|volume)|lio-org|logical|perc|raid");
+
   /**
    * Returns the drives, or none for a file system that names no block device, such as ZFS or NFS.
    * Without udev, this asks a virtio drive itself, and so can hang with it.
@@ -29,6 +34,42 @@ public record DriveFinder(Path root) {
    * @param directory a real path
    */
   public List<Drive> find(Path directory) throws IOException {
+    return drivesBelow(directory).stream().limit(Drive.MAX_PER_DISK).map(this::describe).toList();
+  }
+
+  /** The kind of the drives below a directory or a block device. It asks no drive. */
+  public Medium medium(Path path) {
+    try {
+      Path real = path.toRealPath();
+      Set<Path> drives = new TreeSet<>();
+      if (Files.isDirectory(real)) {
+        drives.addAll(drivesBelow(real));
+      } else {
+        collect(List.of(root.resolve("sys/class/block/" + real.getFileName())), drives);
+      }
+      List<Medium> media = drives.stream().map(DriveFinder::mediumOf).distinct().toList();
+      return media.size() == 1 ? media.getFirst() : Medium.UNKNOWN;
+    } catch (IOException e) {
+      return Medium.UNKNOWN; // missing or dead, which others report
+    }
+  }
+
+  private static Medium mediumOf(Path drive) {
+    if (ProcFs.read(drive.resolve("queue/zoned")).startsWith("host-managed")) {
+      return Medium.ZONED;
+    }
+    // Loop devices, and those of virtio and Xen, have no model.
+    String model = ProcFs.read(drive.resolve("device/model"));
+    if (model.isBlank()
+        || VIRTUAL.matcher(ProcFs.read(drive.resolve("device/vendor")) + model).find()) {
+      return Medium.UNKNOWN;
+    }
+    return ProcFs.read(drive.resolve("queue/rotational")).startsWith("1")
+        ? Medium.ROTATING
+        : Medium.SOLID_STATE;
+  }
+
+  private Set<Path> drivesBelow(Path directory) throws IOException {
     Set<Path> drives = new TreeSet<>();
     for (MountEntry mount :
         MountEntry.parse(ProcFs.read(root.resolve("proc/self/mountinfo"))).reversed()) {
@@ -37,7 +78,7 @@ public record DriveFinder(Path root) {
         break;
       }
     }
-    return drives.stream().limit(Drive.MAX_PER_DISK).map(this::describe).toList();
+    return drives;
   }
 
   /** The reads, writes and MiB that a drive has served since the boot; 0 if that is unknown. */

@@ -168,4 +168,20 @@ final class DriveFinderTest {
     write("sys/block/sda/diskseq", "10\n");
     assertNull(find("/d").getFirst().smart());
   }
+
+  @Test
+  void mediumIsKnownOnlyForPhysicalDrives() throws IOException {
+    DriveFinder finder = new DriveFinder(root);
+    write("dev/sda1", "");
+    link("sys/class/block/sda1", "sda/sda1");
+    write("sys/block/sda/queue/rotational", "1\n");
+    write("sys/block/sda/queue/zoned", "none\n");
+    assertEquals(Medium.SOLID_STATE, finder.medium(root));
+    assertEquals(Medium.ROTATING, finder.medium(root.resolve("dev/sda1")));
+    write("sys/block/sda/device/model", "QEMU HARDDISK");
+    assertEquals(Medium.UNKNOWN, finder.medium(root.resolve("dev/sda1")));
+    write("sys/block/sda/queue/zoned", "host-managed\n");
+    assertEquals(Medium.ZONED, finder.medium(root.resolve("dev/sda1")));
+    assertEquals(Medium.UNKNOWN, finder.medium(root.resolve("missing")));
+  }
 }

@@ -77,6 +77,11 @@ final class Cluster implements AutoCloseable {
     terminal.err().println("ashlar: warning: " + Terminal.harmless(text));
   }
 
+  void print(String text) {
+    terminal.out().println(Terminal.harmless(text));
+    terminal.out().flush();
+  }
+
   Masters masters() {
     return masters;
   }
@@ -101,6 +106,15 @@ final class Cluster implements AutoCloseable {
     return masters.inventory().disks().stream()
         .filter(disk -> disk.server().equals(server))
         .toList();
+  }
+
+  /** The present state of a disk. */
+  Inventory.Disk current(Inventory.Disk disk) throws IOException {
+    return masters.inventory().disks().stream()
+        .filter(known -> known.id().equals(disk.id()))
+        .findAny()
+        .orElseThrow(
+            () -> new FailedException("The cluster no longer knows the disk " + disk.id()));
   }
 
   /** The name of the master at an address, if one runs there and has found this cluster. */

@@ -17,19 +17,28 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar disk add} and {@code replace}, which change the disks of this host's server. */
 public final class DiskActions {
+  /** A drain reports its progress at this interval. */
+  private static final Duration DRAIN_ROUND = Duration.ofSeconds(15);
+
+  /** For how many rounds data may be unreadable while its disk is silent, as after a restart. */
+  private static final int SILENT_ROUNDS = 4;
+
   public static final List<Action> ALL = new DiskActions(Host.LOCAL).actions();
 
   private final Host host;
+  private final Duration drainRound;
 
   /**
    * The operand, path and class of the disk that is being replaced, whose names vanish on the way.
@@ -37,6 +46,11 @@ public final class DiskActions {
   private final Path replacedDisk;
 
   DiskActions(Host host) {
+    this(host, DRAIN_ROUND);
+  }
+
+  DiskActions(Host host, Duration drainRound) {
+    this.drainRound = drainRound;
     this.host = host;
     replacedDisk = host.pending.resolve("replaced-disk");
   }
@@ -200,8 +214,8 @@ public final class DiskActions {
             if (disk.path().equals(old.path().toString())
                 && !disk.id().isEmpty()
                 && !disk.mode().equals("removed")) {
-              if (disk.state().matches("up|full|suspect") && !disk.mode().equals("failed")) {
-                cluster.run("disk", "drain", disk.id(), "--wait");
+              if (!hasFailed(disk)) {
+                drain(cluster, disk);
               }
               cluster.run("disk", "remove", disk.id());
             }
@@ -217,6 +231,42 @@ public final class DiskActions {
                   host.edit(host.serverConfig, line::equals);
                   host.run("systemctl", "reload", Host.SERVER_UNIT);
                 }));
+  }
+
+  private static boolean hasFailed(Inventory.Disk disk) {
+    return disk.state().matches("failed|held") || disk.mode().equals("failed");
+  }
+
+  /**
+   * Returns when a disk is empty or has failed. One that is still opening, or hangs, stays until
+   * its blocks have been rebuilt from the others.
+   */
+  private void drain(Cluster cluster, Inventory.Disk old)
+      throws UsageException, IOException, InterruptedException {
+    cluster.run("disk", "drain", old.id());
+    Predicate<Inventory.Disk> ended = disk -> hasFailed(disk) || !disk.mode().equals("draining");
+    int silentRounds = 0;
+    while (!Cluster.await(drainRound, () -> ended.test(cluster.current(old)))) {
+      Inventory.Disk disk = cluster.current(old);
+      String obstacle = disk.drain() == null ? "" : disk.drain().blockedBy();
+      cluster.print(
+          "%s: %s left to move%s"
+              .formatted(
+                  old.id(),
+                  Plural.of(disk.blocks(), "block"),
+                  obstacle.isEmpty() ? "" : ", but " + obstacle));
+      boolean stuck =
+          disk.state().matches("suspect|down") && cluster.status().redundancy().away() > 0;
+      silentRounds = stuck ? silentRounds + 1 : 0;
+      if (silentRounds == SILENT_ROUNDS) {
+        throw new FailedException(
+            "%s does not answer, and may hold the last copy of some data, so it stays. Its drain goes on when it answers: see 'ashlar health'"
+                .formatted(old.path()));
+      }
+    }
+    if (cluster.current(old).mode().matches("active|maintenance")) {
+      throw new FailedException("The drain of " + old.path() + " was cancelled");
+    }
   }
 
   /** Removes the disks that a dead host of the same name had. The leader refuses a loss of data. */

@@ -58,6 +58,7 @@ public final class Host {
 
   final Path knownMasters;
   final Path fstab;
+  final Path crypttab;
 
   Host(Machine machine) {
     this.machine = machine;
@@ -69,6 +70,7 @@ public final class Host {
     pending = etc.resolve("pending");
     knownMasters = path(HostDefaults.KNOWN_MASTERS.toString());
     fstab = path("/etc/fstab");
+    crypttab = path("/etc/crypttab");
   }
 
   /** Resolves an absolute path against the machine's root directory. */

@@ -46,6 +46,7 @@ final class HostChecks {
 
   private final Host host;
   private final Terminal terminal;
+  private final StorageAdvice advice;
   private final List<Finding> findings = new ArrayList<>();
   private final Set<String> addresses = new TreeSet<>();
   private String check = "";
@@ -56,6 +57,7 @@ final class HostChecks {
   HostChecks(Host host, Terminal terminal) {
     this.host = host;
     this.terminal = terminal;
+    advice = new StorageAdvice(host, this::problem);
   }
 
   List<Finding> run() throws InterruptedException {
@@ -215,16 +217,18 @@ final class HostChecks {
   }
 
   private void checkDirectories() throws UsageException, IOException {
+    advice.checkBootEntries();
+    advice.checkClasses(server == null ? List.of() : server.disks());
     if (master != null && !Files.isDirectory(master.dir())) {
       problem(
           master.dir() + " does not exist: its device is missing, locked or dead",
           "Mount it, or join again with another --master-disk");
     } else if (master != null) {
-      checkDirectory(master.dir(), "ext4|xfs");
+      checkDirectory(master.dir(), Host.MASTER_UNIT);
     }
     for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
       if (DiskHome.exists(disk.path())) {
-        checkDirectory(disk.path(), "ext4|xfs|btrfs");
+        checkDirectory(disk.path(), Host.SERVER_UNIT);
       } else if (host.machine.isMounted(disk.path())) {
         problem(
             disk.path() + " is mounted, but holds no disk",
@@ -252,17 +256,15 @@ final class HostChecks {
     }
   }
 
-  private void checkDirectory(Path directory, String types) throws UsageException, IOException {
+  private void checkDirectory(Path directory, String unit) throws UsageException, IOException {
     if (!host.isAllowed("-w", directory)) {
       problem(
           "The services cannot write to " + directory,
           "Mount its disk for writing, and run 'chown -R " + Host.USER + ": " + directory + "'");
       return;
     }
+    advice.checkFileSystem(directory, unit);
     FileStore store = Files.getFileStore(directory);
-    if (!store.type().matches(types)) {
-      problem(directory + " is on " + store.type(), "Use " + types.replace("|", " or "));
-    }
     if (store.getUsableSpace() < store.getTotalSpace() / 100 * MIN_FREE_PERCENT) {
       problem(
           directory + " has only " + Sizes.human(store.getUsableSpace()) + " free",

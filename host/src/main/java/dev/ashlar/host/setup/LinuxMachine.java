@@ -1,5 +1,8 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.chunkserver.drive.DriveFinder;
+import dev.ashlar.chunkserver.drive.Medium;
+import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
@@ -22,6 +25,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeoutException;
 
 /** The machine that this process runs on. */
 final class LinuxMachine implements Machine {
@@ -35,6 +39,23 @@ final class LinuxMachine implements Machine {
   @Override
   public Programs.Result run(List<String> command) throws IOException {
     return Programs.run(command);
+  }
+
+  @Override
+  public boolean succeedsWithin(Duration timeout, String... command) throws IOException {
+    try {
+      return Programs.run(List.of(command), timeout).exitCode() == 0;
+    } catch (IOException e) {
+      if (e.getCause() instanceof TimeoutException) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  @Override
+  public Medium medium(Path path) {
+    return new DriveFinder(root()).medium(Mount.nearestExisting(path));
   }
 
   @Override

@@ -1,5 +1,6 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.chunkserver.drive.Medium;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.linux.Programs;
@@ -20,6 +21,9 @@ interface Machine {
 
   /** Runs a program to its end. */
   Programs.Result run(List<String> command) throws IOException;
+
+  /** Runs a program that may hang with a disk, and returns whether it has succeeded in time. */
+  boolean succeedsWithin(Duration timeout, String... command) throws IOException;
 
   /** Replaces a file durably. It never has more rights than {@code mode}. */
   void write(Path file, byte[] content, int mode) throws IOException;
@@ -54,6 +58,9 @@ interface Machine {
   boolean isEncrypted(Path path) throws IOException;
 
   String fileSystemType(Path path) throws IOException;
+
+  /** The kind of a block device, or of the drives below a directory. */
+  Medium medium(Path path);
 
   long usableBytes(Path path) throws IOException;
 }

@@ -28,6 +28,12 @@ final class Plan {
   private record Step(String description, Work work) {}
 
   private final List<Step> steps = new ArrayList<>();
+  private final List<String> warnings = new ArrayList<>();
+
+  /** Adds a warning, which is printed before the steps. */
+  void warn(String problem, String remedy) {
+    warnings.add("ashlar: warning: " + Terminal.harmless(problem + ". " + remedy));
+  }
 
   /**
    * @param description an imperative sentence without its period
@@ -37,6 +43,7 @@ final class Plan {
   }
 
   void execute(Invocation in) throws UsageException, IOException, InterruptedException {
+    warnings.forEach(in.terminal().err()::println);
     PrintStream out = in.terminal().out();
     for (Step step : steps) {
       out.println((steps.indexOf(step) + 1) + ". " + Terminal.harmless(step.description) + ".");

@@ -1,9 +1,11 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.chunkserver.drive.Medium;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.directory.BlankPath;
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
@@ -21,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +40,6 @@ import org.jspecify.annotations.Nullable;
 record Storage(Host host, Plan plan, String label, boolean encrypted) {
   private static final String MOUNT_POINTS = "/srv/ashlar";
   private static final String STATE = "/var/lib/ashlar";
-  private static final String CRYPTTAB = "/etc/crypttab";
   private static final String MASTER_IMAGE = "/var/lib/ashlar-master.luks";
   private static final long MAX_IMAGE_BYTES = 32L << 30;
   private static final long MIN_BYTES = 512L << 20;
@@ -50,11 +52,13 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   private static final String GENERATOR =
       "/lib/systemd/system-generators/systemd-cryptsetup-generator";
 
-  private static final String UNSAFE_TYPES = "tmpfs|ramfs|nfs4?|cifs|fuse\\.ashlar";
   private static final String LUKS = "crypto_LUKS";
 
   /** The boot waits this long for a device, and then goes on without it. */
   private static final String OPTIONAL = "nofail,x-systemd.device-timeout=30s";
+
+  /** A damaged file system becomes read-only, so that its disk still serves reads. */
+  static final String ON_ERRORS = "errors=remount-ro";
 
   private record Signature(String type, String uuid, String label) {}
 
@@ -91,7 +95,12 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
       }
       disks.add(new DiskDir(directory, source.capacityBytes(), source.ssd()));
     }
+    advice().checkClasses(Stream.concat(sources.stream(), configured.stream()).distinct().toList());
     return disks;
+  }
+
+  private StorageAdvice advice() {
+    return new StorageAdvice(host, plan::warn);
   }
 
   static void requireApart(Path directory, List<DiskDir> disks) throws FailedException {
@@ -123,6 +132,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     Path state = host.path(STATE);
     Path image = host.path(MASTER_IMAGE);
     if (!encrypted || host.machine.isEncrypted(state)) {
+      advice().checkFileSystem(Mount.nearestExisting(state), Host.MASTER_UNIT);
       return state;
     }
     long bytes = Math.min(MAX_IMAGE_BYTES, host.machine.usableBytes(state) / 4) & -(1 << 20);
@@ -145,6 +155,10 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
 
   private Path add(Path source, String unit, List<DiskDir> configured) throws IOException {
     if (host.machine.isBlockDevice(source)) {
+      if (host.machine.medium(source) == Medium.ZONED) {
+        throw new FailedException(
+            source + " is a zoned drive, which cannot hold ext4: use a conventional one");
+      }
       List<Signature> found = signatures(host, source);
       if (found.stream().noneMatch(signature -> signature.label.equals(label))) {
         host.machine.requireUnused(source, MIN_BYTES);
@@ -173,12 +187,10 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     }
     String type =
         host.machine.fileSystemType(Files.exists(real) ? real : real.resolve("..").normalize());
-    if (type.matches(UNSAFE_TYPES)) {
+    if (!type.matches(StorageAdvice.fileSystems(unit))) {
       throw new FailedException(
-          source
-              + " is on "
-              + type
-              + ", which cannot keep a server's data: choose a directory on a local disk");
+          "%s is on %s, which is not supported: choose a blank device, or a directory on %s"
+              .formatted(source, type, StorageAdvice.fileSystems(unit).replace("|", " or ")));
     }
     plan.add(
         "Give the directory " + source + " to the user " + Host.USER,
@@ -223,8 +235,21 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
 
   /** The mount point of a device that has been prepared, or else null. */
   static @Nullable Path mountPointOf(Host host, Path device) throws IOException {
-    List<Signature> found =
-        host.machine.isBlockDevice(device) ? signatures(host, device) : List.of();
+    if (!host.machine.isBlockDevice(device)) {
+      return null;
+    }
+    // The mount table comes first, because a failing device may hang or return nothing.
+    List<String> mounted =
+        host.machine
+            .run(List.of("lsblk", "--noheadings", "--output=MOUNTPOINT", device.toString()))
+            .output()
+            .lines()
+            .filter(point -> isMountPoint(host, point))
+            .toList();
+    if (mounted.size() == 1) {
+      return Path.of(mounted.getFirst());
+    }
+    List<Signature> found = signatures(host, device);
     return found.size() == 1 && found.getFirst().label.startsWith("ashlar-")
         ? mountPoint(host, found.getFirst().uuid)
         : null;
@@ -235,7 +260,12 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     return directory.startsWith(Objects.requireNonNullElse(mountPointOf(host, source), source));
   }
 
-  private static Path mountPoint(Host host, String uuid) {
+  /** Whether a path is one at which this class mounts devices. */
+  static boolean isMountPoint(Host host, String path) {
+    return path.matches(Pattern.quote(host.path(MOUNT_POINTS) + "/") + "\\p{XDigit}{8}");
+  }
+
+  static Path mountPoint(Host host, String uuid) {
     return host.path(MOUNT_POINTS).resolve(uuid.substring(0, 8));
   }
 
@@ -271,7 +301,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     }
     if (encrypted
         && !Files.exists(key())
-        && Host.lines(host.path(CRYPTTAB)).stream()
+        && Host.lines(host.crypttab).stream()
             .anyMatch(line -> hasField(line, 2, key().toString()))) {
       throw new FailedException(
           key()
@@ -338,11 +368,14 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   /** Unlocks a device as the boot will, and returns the decrypted one. */
   private String unlock(Path device, String uuid) throws IOException {
     Path point = mountPoint(host, uuid);
-    String source = device.equals(host.path(MASTER_IMAGE)) ? device.toString() : "UUID=" + uuid;
+    boolean image = device.equals(host.path(MASTER_IMAGE));
+    String source = image ? device.toString() : "UUID=" + uuid;
+    // A trim would release the space that is reserved for the image.
+    String options = (image ? "luks,headless," : "luks,discard,headless,") + OPTIONAL;
     host.edit(
-        host.path(CRYPTTAB),
+        host.crypttab,
         line -> hasField(line, 0, mapping(point)),
-        String.join(" ", mapping(point), source, key().toString(), "luks,headless," + OPTIONAL));
+        String.join(" ", mapping(point), source, key().toString(), options));
     host.run("systemctl", "daemon-reload");
     host.run("systemctl", "start", unlockUnit(point));
     Path decrypted = host.path("/dev/mapper/" + mapping(point));
@@ -360,8 +393,8 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     host.edit(
         host.fstab,
         line -> hasField(line, 1, point.toString()),
-        "%s %s ext4 noatime,nosuid,nodev,%s,x-systemd.before=%s 0 0"
-            .formatted(source, point, OPTIONAL, unit));
+        "%s %s ext4 noatime,nosuid,nodev,%s,%s,x-systemd.before=%s 0 2"
+            .formatted(source, point, ON_ERRORS, OPTIONAL, unit));
     host.run("systemctl", "daemon-reload");
     if (!host.machine.isMounted(point)) {
       host.run(
@@ -389,27 +422,39 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
    */
   static void release(Host host, Path point, Plan.Work stopUsing)
       throws UsageException, IOException, InterruptedException {
-    if (!host.path(MOUNT_POINTS).equals(point.getParent())
-        || !point.getFileName().toString().matches("\\p{XDigit}{8}")) {
+    if (!isMountPoint(host, point.toString())) {
       stopUsing.run();
       return;
     }
     boolean encrypted = Files.exists(host.path("/dev/mapper/" + mapping(point)));
-    if (Files.exists(host.path(CRYPTTAB))) {
-      host.edit(host.path(CRYPTTAB), line -> hasField(line, 0, mapping(point)));
+    if (Files.exists(host.crypttab)) {
+      host.edit(host.crypttab, line -> hasField(line, 0, mapping(point)));
     }
     host.edit(host.fstab, line -> hasField(line, 1, point.toString()));
     stopUsing.run();
-    Deadline deadline = new Deadline(RealWorld.INSTANCE, UNMOUNT_TIMEOUT);
-    while (host.machine.isMounted(point) && !host.succeeds("umount", point.toString())) {
-      if (!deadline.pause()) {
-        host.run("umount", "--lazy", point.toString()); // a failing disk may hang
-      }
-    }
-    if (encrypted) {
+    boolean released = unmount(host, point);
+    if (encrypted && released) {
       host.run("systemctl", "stop", unlockUnit(point));
+    } else if (encrypted) {
+      var _ = host.machine.succeedsWithin(UNMOUNT_TIMEOUT, "systemctl", "stop", unlockUnit(point));
     }
     host.run("systemctl", "daemon-reload");
     Files.deleteIfExists(point);
+  }
+
+  /** Returns false if the device may still be in use, as one that hangs is until it is pulled. */
+  private static boolean unmount(Host host, Path point) throws IOException {
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, UNMOUNT_TIMEOUT);
+    boolean released = true;
+    while (host.machine.isMounted(point)) {
+      released = host.machine.succeedsWithin(UNMOUNT_TIMEOUT, "umount", point.toString());
+      if (host.machine.isMounted(point) && !released && !deadline.pause()) {
+        var _ = host.machine.succeedsWithin(UNMOUNT_TIMEOUT, "umount", "--lazy", point.toString());
+        if (host.machine.isMounted(point)) {
+          throw new FailedException("Cannot unmount " + point + ": see 'dmesg'");
+        }
+      }
+    }
+    return released;
   }
 }

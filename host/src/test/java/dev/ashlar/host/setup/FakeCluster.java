@@ -27,7 +27,9 @@ import java.util.function.Consumer;
  * master HOST     the name of the host's master
  * member NAME     the host of a master that votes
  * server HOST     active or drained
- * disk HOST PATH  active, drained or removed
+ * disk HOST PATH  active, draining, drained or removed
+ * state PATH      of a disk that is not as its server
+ * away            if a silent disk has the last copy of a chunk
  * maintenance HOST, revoked HOST, policy, backup
  * </pre>
  *
@@ -96,7 +98,8 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
         List.of(),
         List.of(),
         List.of(),
-        null,
+        new ClusterStatus.Redundancy(
+            1, 0, 0, 0, 0, 0, List.of(), facts().containsKey("away") ? 1 : 0),
         null,
         0,
         0,
@@ -132,7 +135,16 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
               .forEach((path, use) ->
                   disks.add(
                       new Inventory.Disk(
-                          diskId(host, path), host, path, state, use, 0, 0, 0, "", null)));
+                          diskId(host, path),
+                          host,
+                          path,
+                          facts().getOrDefault("state " + path, state),
+                          use,
+                          0,
+                          0,
+                          0,
+                          "",
+                          null)));
         });
     return new Inventory(servers, disks, new Inventory.Movement(0, 0));
   }
@@ -192,9 +204,11 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
     switch (command.name() + " " + words.getFirst()) {
       case "policy default" -> change("policy", operand);
       case "security revoke" -> change("revoked " + operand, "");
-      case "disk drain" -> change(disk(operand), "drained");
+      case "disk drain" ->
+          change(disk(operand), facts().containsKey("away") ? "draining" : "drained");
       case "disk remove" -> {
-        assertEquals("drained", facts().get(disk(operand)));
+        assertEquals(
+            facts().containsValue("failed") ? "active" : "drained", facts().get(disk(operand)));
         change(disk(operand), "removed");
       }
       case "server drain" -> change("server " + operand, "drained");

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.chunkserver.drive.Medium;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
@@ -14,11 +15,13 @@ import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.protocol.security.PemFiles;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.channels.Channels;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -51,11 +54,13 @@ final class FakeMachine implements Machine {
    * subsystem DEVICE   of a LUKS header
    * mount POINT        the device
    * unmounted DEVICE   the names of the files on it
+   * medium PATH, type PATH, hangs DEVICE
    * running HOST UNIT, enabled UNIT
    * </pre>
    */
   final Map<String, String> facts = new TreeMap<>();
 
+  final ByteArrayOutputStream warnings = new ByteArrayOutputStream();
   final Host host;
   final Terminal terminal;
   private final Path root;
@@ -95,7 +100,7 @@ final class FakeMachine implements Machine {
             InputStream.nullInputStream(),
             steps,
             Channels.newChannel(nowhere),
-            new PrintStream(nowhere),
+            new PrintStream(warnings, true, StandardCharsets.UTF_8),
             false,
             false,
             Map.of());
@@ -138,7 +143,16 @@ final class FakeMachine implements Machine {
     String last = command.getLast();
     switch (command.getFirst()) {
       case "setpriv", "sh" -> {}
+      case "lsblk" -> {
+        return output(
+            all("mount").entrySet().stream()
+                .filter(mount -> mount.getValue().equals(last))
+                .map(Map.Entry::getKey)
+                .findAny()
+                .orElse(""));
+      }
       case "wipefs" -> {
+        assertFalse(facts.containsKey("hangs " + last), "reads a device that hangs");
         return output(facts.getOrDefault("signature " + last, ""));
       }
       case "systemctl" -> {
@@ -159,10 +173,25 @@ final class FakeMachine implements Machine {
               command.get(command.indexOf("-U") + 1),
               command.get(command.indexOf("-L") + 1));
       case "mount" -> mount(command.get(command.size() - 2), last);
-      case "umount" -> unmount(last);
       default -> throw new AssertionError("Not modelled: " + command);
     }
     return output("");
+  }
+
+  /** The unmount of a device that hangs detaches it, and never ends. */
+  @Override
+  public boolean succeedsWithin(Duration timeout, String... command) throws IOException {
+    if (!command[0].equals("umount")) {
+      return host.succeeds(command);
+    }
+    boolean hangs = facts.containsKey("hangs " + facts.get("mount " + command[1]));
+    unmount(command[1]);
+    return !hangs;
+  }
+
+  @Override
+  public Medium medium(Path path) {
+    return Medium.valueOf(facts.getOrDefault("medium " + path, "UNKNOWN"));
   }
 
   private static Programs.Result output(String text) {
@@ -381,7 +410,7 @@ final class FakeMachine implements Machine {
 
   @Override
   public String fileSystemType(Path path) {
-    return "ext4";
+    return facts.getOrDefault("type " + path, "ext4");
   }
 
   @Override

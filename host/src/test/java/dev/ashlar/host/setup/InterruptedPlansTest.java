@@ -16,8 +16,10 @@ import dev.ashlar.cli.command.DiskCommand;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.security.PemFiles;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -108,6 +110,71 @@ class InterruptedPlansTest {
     assertEquals(List.of("[disk.identity]"), List.copyOf(machine.all("unmounted").values()));
     assertEquals(1, host.requireServer(machine.terminal).disks().size());
     assertFalse(Files.readString(host.fstab).contains(old.toString()));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"suspect", "down", "failed"})
+  void diskThatHangsIsReplacedWithoutTouchingIt(String state) throws Exception {
+    joinFourHosts(false);
+    Path old = host.requireServer(machine.terminal).disks().getFirst().path();
+    machine.facts.putAll(Map.of("state " + old, state, "hangs " + host.path("/dev/sdb"), ""));
+    run("disk replace /dev/sdb /dev/sdc");
+    assertEquals("removed", machine.facts.get("disk h1 " + old));
+    assertFalse(machine.isMounted(old));
+  }
+
+  @Test
+  void silentDiskWithALastCopyStaysUntilItAnswers() throws Exception {
+    joinFourHosts(false);
+    Path old = host.requireServer(machine.terminal).disks().getFirst().path();
+    machine.facts.putAll(Map.of("state " + old, "suspect", "away", ""));
+    assertThrows(FailedException.class, () -> run("disk replace /dev/sdb /dev/sdc"));
+    assertEquals("draining", machine.facts.get("disk h1 " + old));
+    assertTrue(machine.isMounted(old));
+    machine.facts.keySet().removeAll(Set.of("state " + old, "away"));
+    run("disk replace /dev/sdb /dev/sdc");
+    assertEquals("removed", machine.facts.get("disk h1 " + old));
+  }
+
+  @Test
+  void unsuitableStorageIsRefusedOrGetsAWarning() throws Exception {
+    joinFourHosts(false);
+    for (String type : List.of("zfs", "overlay", "fuse.sshfs", "vfat")) {
+      machine.facts.put("type " + host.path("/srv"), type);
+      assertThrows(FailedException.class, () -> run("disk add /srv/disk"));
+    }
+    machine.facts.put("medium " + host.path("/dev/sdc"), "ZONED");
+    assertThrows(FailedException.class, () -> run("disk add /dev/sdc"));
+    machine.facts.put("medium " + host.path("/dev/sdc"), "ROTATING");
+    machine.facts.put("medium " + host.path("/dev/sdd"), "SOLID_STATE");
+    assertEquals(List.of(), warnedOf("disk add /dev/sdc --ssd /dev/sdd"));
+    assertEquals(List.of(), warnedOf("disk add /dev/sdd"));
+    assertEquals(List.of("sdc"), warnedOf("disk add --ssd /dev/sdc"));
+    assertEquals(List.of("sdd"), warnedOf("disk add /dev/sdc /dev/sdd"));
+  }
+
+  private List<String> warnedOf(String command) throws Exception {
+    machine.warnings.reset();
+    run(command + " --dry-run");
+    String text = machine.warnings.toString(StandardCharsets.UTF_8);
+    return Stream.of("sdb", "sdc", "sdd").filter(name -> text.contains("/dev/" + name)).toList();
+  }
+
+  @Test
+  void doctorObjectsOnlyToTheBootEntriesOfAnOlderRelease() throws Exception {
+    run("init --address 127.0.0.1 --disk /dev/sdb --encrypt");
+    List<String> problems = new ArrayList<>();
+    StorageAdvice advice = new StorageAdvice(host, (problem, _) -> problems.add(problem));
+    advice.checkBootEntries();
+    assertEquals(List.of(), problems);
+    assertEquals(1, Host.lines(host.crypttab).stream().filter(l -> l.contains("discard")).count());
+    for (Path file : List.of(host.fstab, host.crypttab)) {
+      host.write(
+          file,
+          Files.readString(file).replaceAll(",errors=[^,]*|,discard", "").replace(" 0 2", " 0 0"));
+    }
+    advice.checkBootEntries();
+    assertEquals(3, problems.size(), problems::toString);
   }
 
   @Test
@@ -214,7 +281,7 @@ class InterruptedPlansTest {
           case "join" -> new JoinCommand(host);
           case "leave" -> new LeaveCommand(host);
           case "cluster" -> new ClusterCommand(host);
-          default -> new DiskCommand(new DiskActions(host).actions());
+          default -> new DiskCommand(new DiskActions(host, Duration.ZERO).actions());
         };
     assertEquals(
         0,

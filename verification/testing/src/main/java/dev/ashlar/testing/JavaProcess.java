@@ -44,8 +44,10 @@ public final class JavaProcess {
   }
 
   /** Writes a script that does what bin/ashlar does, and returns its path. */
-  public static Path writeScript(Path file) throws IOException {
-    String command = String.join("' '", ashlar("-XX:TieredStopAtLevel=1"));
+  public static Path writeScript(Path file, String... jvmOptions) throws IOException {
+    List<String> options = new ArrayList<>(List.of(jvmOptions));
+    options.add("-XX:TieredStopAtLevel=1");
+    String command = String.join("' '", ashlar(options.toArray(String[]::new)));
     Files.writeString(file, "#!/bin/sh\nexec '" + command + "' \"$@\"\n");
     return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwx------"));
   }

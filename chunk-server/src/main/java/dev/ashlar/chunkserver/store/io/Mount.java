@@ -30,6 +30,11 @@ public record Mount(String point, String type, String pool) {
     return UUID.nameUUIDFromBytes(pool.getBytes(StandardCharsets.UTF_8)).getMostSignificantBits();
   }
 
+  /** False for copy-on-write file systems, where zeros that are written in advance gain nothing. */
+  boolean overwritesInPlace() {
+    return !type.matches("btrfs|zfs|bcachefs");
+  }
+
   public static Path nearestExisting(Path path) {
     Path at = path.toAbsolutePath();
     while (!Files.exists(at, LinkOption.NOFOLLOW_LINKS) && at.getParent() != null) {

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Segment files in a directory of the real file system. */
 public final class RealDiskIo implements DiskIo {
@@ -29,10 +30,11 @@ public final class RealDiskIo implements DiskIo {
   private final Path directory;
   private final FileStore space;
   private final SpareSegments spares;
-  private final boolean holesFreeSpace;
+  private final Mount mount;
+  private final @Nullable Boolean hardDisk;
   private final DirectAppender.Memory memory = new DirectAppender.Memory();
   private final IdleReadChannels readers = new IdleReadChannels(OPEN_READERS);
-  private volatile boolean direct = true;
+  private volatile boolean direct;
   private volatile Free free = new Free(0, 0);
 
   /** The directory, kept open so that it can be synced even when no descriptors are left. */
@@ -42,15 +44,16 @@ public final class RealDiskIo implements DiskIo {
   private record Free(long bytes, long askedNs) {}
 
   public RealDiskIo(Path directory) throws IOException {
-    this(directory, new SpareSegments(directory, null));
+    this(directory, HardDiskProbe.run(directory, Mount.of(directory)));
   }
 
-  RealDiskIo(Path directory, SpareSegments spares) throws IOException {
-    this.spares = spares;
+  RealDiskIo(Path directory, @Nullable Boolean hardDisk) throws IOException {
+    this.hardDisk = hardDisk;
+    this.spares = new SpareSegments(directory);
     this.directory = directory;
     this.space = Files.getFileStore(directory);
-    // Btrfs frees an extent only when all of it is punched, yet reports the file as smaller.
-    this.holesFreeSpace = !Mount.of(directory).type().equals("btrfs");
+    this.mount = Mount.of(directory);
+    this.direct = !mount.type().equals("zfs"); // its preallocation succeeds, but reserves nothing
     this.names = LinuxFiles.open(directory, StandardOpenOption.READ);
   }
 
@@ -91,10 +94,20 @@ public final class RealDiskIo implements DiskIo {
     return file;
   }
 
-  /** Zeros do not help on btrfs, which never overwrites in place. */
   @Override
   public boolean prepareFiles(int bytes) throws IOException {
-    return direct && holesFreeSpace && spares.step(bytes, usableBytes());
+    return direct
+        && overwritesInPlace()
+        && spares.step(bytes, usableBytes(), Boolean.TRUE.equals(hardDisk));
+  }
+
+  @Override
+  public @Nullable Boolean isHardDisk() {
+    return hardDisk;
+  }
+
+  boolean overwritesInPlace() {
+    return mount.overwritesInPlace();
   }
 
   @Override
@@ -114,7 +127,8 @@ public final class RealDiskIo implements DiskIo {
 
   @Override
   public boolean holesFreeSpace() {
-    return holesFreeSpace;
+    // Btrfs frees an extent only when all of it is punched, yet reports the file as smaller.
+    return !mount.type().equals("btrfs");
   }
 
   @Override

@@ -220,8 +220,7 @@ public final class RealSegmentFile implements SegmentFile {
   private void sync(DirectAppender direct) throws IOException {
     long filled = direct.filled();
     long size = zeros.beforeSync(direct.end(), filled, System.currentTimeMillis());
-    // Zeros do not help on btrfs, which never overwrites in place.
-    if (size > filled && owner.holesFreeSpace() && owner.usableBytes() > ZEROS_FREE_BYTES) {
+    if (size > filled && owner.overwritesInPlace() && owner.usableBytes() > ZEROS_FREE_BYTES) {
       direct.fillTo(tryReserve(size) ? size : 0);
     }
     direct.flush();

@@ -1,7 +1,6 @@
 package dev.ashlar.chunkserver.store.io;
 
 import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import java.io.IOException;
@@ -13,7 +12,6 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -47,17 +45,11 @@ final class SpareSegments {
 
   private final Path directory;
   private final List<Path> files;
-  private final HardDiskProbe probe = new HardDiskProbe();
-  private @Nullable Boolean hardDisk;
   private int stepsToSkip;
   private boolean warned;
 
-  /**
-   * @param hardDisk null to measure it when that is first needed
-   */
-  SpareSegments(Path directory, @Nullable Boolean hardDisk) {
+  SpareSegments(Path directory) {
     this.directory = directory;
-    this.hardDisk = hardDisk;
     files = IntStream.range(0, COUNT).mapToObj(i -> directory.resolve(PREFIX + i)).toList();
   }
 
@@ -78,8 +70,12 @@ final class SpareSegments {
     }
   }
 
-  /** Writes some zeros. Returns false if there was nothing to do. */
-  boolean step(long segmentBytes, long usableBytes) {
+  /**
+   * Writes some zeros. Returns false if there was nothing to do.
+   *
+   * @param wanted if not, spares of an earlier run are only deleted when space gets short
+   */
+  boolean step(long segmentBytes, long usableBytes, boolean wanted) {
     long allowedBytes = usableBytes / FREE_SPACE_DIVISOR;
     stepsToSkip = Math.max(0, stepsToSkip - 1);
     try {
@@ -89,8 +85,8 @@ final class SpareSegments {
         } else if (size(file) < segmentBytes
             && COUNT * segmentBytes <= allowedBytes
             && stepsToSkip == 0
-            && !Boolean.FALSE.equals(hardDisk)) {
-          return hardDisk == null ? measure() : extend(file, segmentBytes);
+            && wanted) {
+          return extend(file, segmentBytes);
         }
       }
     } catch (IOException e) { // the next real write reports a fault of the disk
@@ -100,7 +96,7 @@ final class SpareSegments {
       stepsToSkip = STEPS_AFTER_ERROR;
     } catch (UnsupportedOperationException e) {
       LOG.debug("No spare segments in {}", directory, e);
-      hardDisk = false;
+      stepsToSkip = Integer.MAX_VALUE;
     }
     return false;
   }
@@ -117,21 +113,5 @@ final class SpareSegments {
 
   private static long size(Path file) {
     return file.toFile().length();
-  }
-
-  /** Returns whether the disk is a hard disk, or still may be one. */
-  private boolean measure() throws IOException {
-    try (FileChannel file =
-        LinuxFiles.open(directory.resolve(PREFIX + "probe"), CREATE, WRITE, DELETE_ON_CLOSE)) {
-      hardDisk = probe.round(page -> timeSync(file, page));
-    }
-    return !Boolean.FALSE.equals(hardDisk);
-  }
-
-  private static long timeSync(FileChannel file, long page) throws IOException {
-    long startNs = System.nanoTime();
-    file.write(ByteBuffer.allocate(DirectAppender.PAGE), page * DirectAppender.PAGE);
-    file.force(false);
-    return System.nanoTime() - startNs;
   }
 }

@@ -126,7 +126,7 @@ class RealSegmentFileTest {
         file.sync();
         sizes.add(file.size());
       }
-      assumeTrue(io.direct() && io.holesFreeSpace(), "needs overwrites in place");
+      assumeTrue(io.direct() && io.overwritesInPlace(), "needs overwrites in place");
       assertTrue(sizes.size() <= 20, "It had " + sizes.size() + " sizes");
       assertTrue(Math.abs(file.allocated() - 200 * 8192) < 64 << 10, "The zeros count as used");
     }

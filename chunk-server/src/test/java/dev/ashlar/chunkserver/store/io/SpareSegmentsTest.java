@@ -41,7 +41,7 @@ final class SpareSegmentsTest {
   }
 
   private RealDiskIo prepared() throws IOException {
-    RealDiskIo io = new RealDiskIo(dir, new SpareSegments(dir, true));
+    RealDiskIo io = new RealDiskIo(dir, true);
     while (io.prepareFiles(SEGMENT)) {}
     assertEquals(ALL_SPARES, bytes(dir));
     return io;
@@ -71,7 +71,7 @@ final class SpareSegmentsTest {
     List<BlockKey> keys = new ArrayList<>();
     try (DiskStore store =
         DiskStore.open(
-            DiskDirectory.open(disk, log -> new RealDiskIo(log, new SpareSegments(log, true))),
+            DiskDirectory.open(disk, log -> new RealDiskIo(log, true)),
             options,
             RealWorld.INSTANCE)) {
       Until.holds(() -> bytes(disk.resolve("log")) == ALL_SPARES);
@@ -137,11 +137,11 @@ final class SpareSegmentsTest {
 
   @Test
   void sparesResumeAfterAnIoError() throws IOException {
-    SpareSegments spares = new SpareSegments(dir.resolve("log"), true);
-    assertFalse(spares.step(SEGMENT, Long.MAX_VALUE), "The directory is missing");
+    SpareSegments spares = new SpareSegments(dir.resolve("log"));
+    assertFalse(spares.step(SEGMENT, Long.MAX_VALUE, true), "The directory is missing");
     Files.createDirectory(dir.resolve("log"));
     for (int i = 0; i < 1_000; i++) {
-      var _ = spares.step(SEGMENT, Long.MAX_VALUE);
+      var _ = spares.step(SEGMENT, Long.MAX_VALUE, true);
     }
     assertEquals(ALL_SPARES, bytes(dir.resolve("log")));
   }
@@ -167,15 +167,17 @@ final class SpareSegmentsTest {
 
   @Test
   void sparesNeedAHardDiskAndAmpleSpace() throws IOException {
-    assertFalse(new SpareSegments(dir, false).step(SEGMENT, Long.MAX_VALUE));
-    SpareSegments spares = new SpareSegments(dir, true);
-    assertFalse(spares.step(SEGMENT, 7 * ALL_SPARES));
+    try (RealDiskIo ssd = new RealDiskIo(dir, false)) {
+      assertFalse(ssd.prepareFiles(SEGMENT));
+    }
+    SpareSegments spares = new SpareSegments(dir);
+    assertFalse(spares.step(SEGMENT, 7 * ALL_SPARES, true));
     assertEquals(0, bytes(dir));
 
     prepared().close();
-    assertFalse(spares.step(SEGMENT, 5 * ALL_SPARES));
+    assertFalse(spares.step(SEGMENT, 5 * ALL_SPARES, true));
     assertEquals(ALL_SPARES, bytes(dir));
-    assertFalse(spares.step(SEGMENT, 3 * ALL_SPARES));
+    assertFalse(spares.step(SEGMENT, 3 * ALL_SPARES, true));
     assertEquals(0, bytes(dir));
   }
 }

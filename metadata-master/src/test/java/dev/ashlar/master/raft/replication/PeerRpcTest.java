@@ -473,6 +473,26 @@ public final class PeerRpcTest {
     }
   }
 
+  @Test
+  void abstainingMasterAsksForNoVotes() throws Exception {
+    String voterAddress = "127.0.0.1:" + Ports.free();
+    RequestVoteRequestProto request =
+        RequestVoteRequestProto.newBuilder()
+            .setServerRequest(
+                RaftRpcRequestProto.newBuilder().setReplyId(ByteString.copyFromUtf8("n2")))
+            .build();
+    RequestVoteReplyProto reply = RequestVoteReplyProto.newBuilder().setTerm(7).build();
+    try (PeerServer voter = new PeerServer("n2", address(voterAddress), _ -> reply, null);
+        PeerRpc rpc = rpc("127.0.0.1:" + Ports.free(), Map.of())) {
+      voter.start();
+      rpc.addRaftPeers(List.of(RatisAdmin.peer(new Replicator.Member("n2", voterAddress))));
+      rpc.abstain(true);
+      assertThrows(IOException.class, () -> rpc.requestVote(request));
+      rpc.abstain(false);
+      assertEquals(reply, rpc.requestVote(request));
+    }
+  }
+
   /** It still sends heartbeats, because they need no disk. */
   @Test
   void leaderWithAHangingDiskIsReplaced() throws Exception {

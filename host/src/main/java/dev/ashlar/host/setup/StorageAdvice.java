@@ -1,0 +1,79 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.chunkserver.drive.Medium;
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.BiConsumer;
+
+/**
+ * Finds storage that works, but is unsuitable. The set-up commands warn of it, and {@code ashlar
+ * doctor} reports it.
+ *
+ * @param problems receives each problem and its remedy
+ */
+record StorageAdvice(Host host, BiConsumer<String, String> problems) {
+  /** The supported file systems, as a pattern. */
+  static String fileSystems(String unit) {
+    return unit.equals(Host.MASTER_UNIT) ? "ext4|xfs" : "ext4|xfs|btrfs";
+  }
+
+  /** Checks the file system of a server's directory. */
+  void checkFileSystem(Path directory, String unit) throws IOException {
+    String type = host.machine.fileSystemType(directory);
+    if (!type.matches(fileSystems(unit))) {
+      problems.accept(
+          directory + " is on " + type, "Use " + fileSystems(unit).replace("|", " or "));
+    }
+  }
+
+  /** Compares the class of a host's disks with their drives. */
+  void checkClasses(List<DiskDir> disks) {
+    String change = " A disk keeps its class until it is drained, removed and erased";
+    boolean hasHardDisks =
+        disks.stream()
+            .anyMatch(disk -> !disk.ssd() && host.machine.medium(disk.path()) == Medium.ROTATING);
+    for (DiskDir disk : disks) {
+      Medium medium = host.machine.medium(disk.path());
+      if (medium == Medium.ZONED) {
+        problems.accept(disk.path() + " is on a zoned drive", "Use a conventional drive");
+      } else if (medium == Medium.ROTATING && disk.ssd()) {
+        problems.accept(
+            disk.path() + " is given as an SSD, but its drive rotates, which slows all journals",
+            "Add it without --ssd." + change);
+      } else if (medium == Medium.SOLID_STATE && !disk.ssd() && hasHardDisks) {
+        problems.accept(
+            disk.path() + " is an SSD among hard disks, which set its pace",
+            "Add it with --ssd." + change);
+      }
+    }
+  }
+
+  /** Checks the lines that {@link Storage} has written; those of 0.5.0 lack some options. */
+  void checkBootEntries() throws IOException {
+    for (String line : Host.lines(host.fstab)) {
+      String[] fields = line.strip().split("\\s+", -1);
+      if (Storage.hasField(line, 2, "ext4")
+          && Storage.isMountPoint(host, fields[1])
+          && !(line.contains("errors=") && fields.length > 5 && !fields[5].equals("0"))) {
+        problems.accept(
+            "After damage, " + fields[1] + " would still be written to, or never be checked",
+            "In its line in %s, add the option %s and set the last field to 2. That takes effect at the next boot"
+                .formatted(host.fstab, Storage.ON_ERRORS));
+      }
+    }
+    for (String line : Host.lines(host.crypttab)) {
+      if (line.matches("ashlar_\\p{XDigit}{8}\\s+UUID=.*") && !line.contains("discard")) {
+        String id = line.split("[_\\s]", -1)[1];
+        Path point = Storage.mountPoint(host, id);
+        if (host.machine.medium(point) != Medium.ROTATING) {
+          problems.accept(
+              "The encrypted device of " + point + " is never trimmed",
+              "In its line in %s, add the option discard. That takes effect at the next boot"
+                  .formatted(host.crypttab));
+        }
+      }
+    }
+  }
+}
