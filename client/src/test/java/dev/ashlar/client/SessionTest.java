@@ -2,6 +2,7 @@ package dev.ashlar.client;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -130,6 +131,20 @@ class SessionTest {
           assertThrows(AshlarException.class, () -> FakeCluster.put(fs, "f", new byte[100]));
       assertEquals(ErrorCode.TIMEOUT, e.code(), e.getMessage());
       assertEquals(1, cluster.state.count("Commit"));
+    }
+  }
+
+  @Test
+  void onlyAChangeHasAnUnknownOutcome() throws Exception {
+    try (FakeCluster cluster = new FakeCluster(3, POLICY);
+        AshlarFileSystem fs =
+            AshlarFileSystem.connect(cluster.config().withMasterDeadline(Duration.ofMillis(300)))) {
+      cluster.masterFault = _ -> new AshlarException(ErrorCode.TIMEOUT, "no answer");
+      AshlarException query = assertThrows(AshlarException.class, fs::statfs);
+      assertFalse(query.getMessage().contains("happened"), query.getMessage());
+      AshlarException change =
+          assertThrows(AshlarException.class, () -> fs.mkdir(Attr.ROOT, "d", 0755));
+      assertTrue(change.getMessage().contains("happened"), change.getMessage());
     }
   }
 

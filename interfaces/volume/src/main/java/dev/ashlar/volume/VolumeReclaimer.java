@@ -150,8 +150,8 @@ public final class VolumeReclaimer {
       LOG.debug("Cleaning volume {} stopped: {}", entry.name, e.getMessage());
       ErrorCode code = e instanceof AshlarException known ? known.code() : ErrorCode.INTERNAL;
       entry.failure = code == ErrorCode.LEASE_LOST ? null : e; // a gateway cleans it now
-      boolean permanent =
-          code == ErrorCode.DATA_LOST || code == ErrorCode.TOO_LARGE || code == ErrorCode.INTERNAL;
+      // Data that is lost returns with its disks.
+      boolean permanent = code == ErrorCode.TOO_LARGE || code == ErrorCode.INTERNAL;
       dueNs.put(inode, world.nanoTime() + (permanent ? ABANDONED_NS : RETRY_NS));
       return false;
     }

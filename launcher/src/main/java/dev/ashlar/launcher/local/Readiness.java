@@ -7,6 +7,8 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.security.Credentials;
@@ -49,7 +51,8 @@ public final class Readiness {
       while (true) {
         String missing = poll(fs, settings, (System.nanoTime() - start) / 1_000_000);
         if (missing.isEmpty()) {
-          return fs.statfs().policy();
+          // A master that has just started can miss the short deadline of a single call.
+          return new Retry(RealWorld.INSTANCE, TIMEOUT).call(fs::statfs).policy();
         }
         heldPolls = missing.startsWith(HELD) ? heldPolls + 1 : 0;
         if (heldPolls > MAX_HELD_POLLS) {

@@ -288,7 +288,7 @@ final class SimNetwork {
     /** Fails the call with an unknown outcome. */
     void lost(String reason) {
       unregister();
-      fail(ErrorCode.TIMEOUT, reason + ": it may or may not have happened");
+      fail(ErrorCode.TIMEOUT, reason);
     }
 
     private void fail(ErrorCode code, String reason) {

@@ -390,6 +390,9 @@ public final class MasterClient implements AutoCloseable {
     /** Whether a master may have applied the command without confirming it. */
     private boolean outcomeUnknown;
 
+    /** Whether the request is a change that is not always safe to repeat. */
+    private boolean isChange;
+
     Attempts(Duration limit) {
       this(limit, false);
     }
@@ -401,6 +404,8 @@ public final class MasterClient implements AutoCloseable {
     }
 
     Message run(MasterRequest request) throws AshlarException {
+      isChange =
+          request instanceof MasterRequest.Submit || request instanceof MasterRequest.Administer;
       while (true) {
         if (closed && !closing) {
           AshlarException over =
@@ -429,7 +434,11 @@ public final class MasterClient implements AutoCloseable {
               request instanceof MasterRequest.Submit
                   && (e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.RETRY);
           if (e.code() == ErrorCode.TIMEOUT && Thread.currentThread().isInterrupted()) {
-            throw e; // the master is not at fault, so other requests stay with it
+            // The master is not at fault, so other requests stay with it.
+            throw isChange
+                ? new AshlarException(
+                    e.code(), e.getMessage() + ", so it may or may not have happened", e)
+                : e;
           }
           lastFailure = e;
           checkRefused(master, e);
@@ -561,13 +570,13 @@ public final class MasterClient implements AutoCloseable {
         case TIMEOUT ->
             new AshlarException(
                 ErrorCode.TIMEOUT,
-                "No master confirmed the result within "
+                (isChange ? "No master confirmed the result within " : "No master answered within ")
                     + applied.toSeconds()
-                    + " s, so the operation may or may not have happened ("
+                    + (isChange ? " s, so the operation may or may not have happened (" : " s (")
                     + (String.valueOf(last.getMessage()).isBlank()
                         ? last.code()
                         : last.getMessage())
-                    + "): check before retrying",
+                    + (isChange ? "): check before retrying" : "): try again"),
                 last);
         case NOT_LEADER ->
             new AshlarException(

@@ -105,9 +105,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
     }
     for (long id : expired) {
       PendingRequest request = waiting.remove(id);
-      request.fail(
-          ErrorCode.TIMEOUT,
-          slot + " did not answer " + request.name() + " in time: it may or may not have happened");
+      request.fail(ErrorCode.TIMEOUT, slot + " did not answer " + request.name() + " in time");
     }
     unanswered |= !expired.isEmpty();
     if (!expired.isEmpty() && nowNs - silentSinceNs > slot.options().silence().toNanos()) {
@@ -321,7 +319,7 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
                   + slot
                   + " was lost during "
                   + request.name()
-                  + ", which may or may not have happened: "
+                  + ": "
                   + cause.getMessage(),
               cause));
     }

@@ -48,19 +48,12 @@ public interface RpcSender {
           ErrorCode.INTERNAL, requestName + " failed unexpectedly: " + e.getCause(), e);
     } catch (TimeoutException e) {
       discard(answer);
-      throw new AshlarException(
-          ErrorCode.TIMEOUT,
-          requestName + " was not answered in time: it may or may not have happened",
-          e);
+      throw new AshlarException(ErrorCode.TIMEOUT, requestName + " was not answered in time", e);
     } catch (InterruptedException e) {
       discard(answer);
       Thread.currentThread().interrupt();
       throw new AshlarException(
-          ErrorCode.TIMEOUT,
-          "Interrupted while waiting for the answer to "
-              + requestName
-              + ": it may or may not have happened",
-          e);
+          ErrorCode.TIMEOUT, "Interrupted while waiting for the answer to " + requestName, e);
     }
   }
 

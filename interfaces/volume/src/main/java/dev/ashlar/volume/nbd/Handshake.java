@@ -3,7 +3,6 @@ package dev.ashlar.volume.nbd;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.engine.BlockDevice;
 import java.io.IOException;
 import java.net.ProtocolException;
@@ -14,9 +13,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The fixed newstyle negotiation of one connection. It owns the export that it opens. */
 final class Handshake implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Handshake.class);
   private static final int MAX_OPTION_BYTES = 64 << 10;
   private static final int SERVER_FLAGS = Nbd.FLAG_FIXED_NEWSTYLE | Nbd.FLAG_NO_ZEROES;
   private static final int EXPORT_NAME_PADDING = 124;
@@ -134,11 +136,16 @@ final class Handshake implements AutoCloseable {
     } catch (BufferUnderflowException e) {
       refuse(Nbd.REP_ERR_INVALID, "Option " + option + " has the wrong length");
     } catch (AshlarException e) {
-      boolean denied =
-          e.code() == ErrorCode.LEASE_LOST
-              || e.code() == ErrorCode.TOO_LARGE
-              || e.code() == ErrorCode.PERMISSION;
-      refuse(denied ? Nbd.REP_ERR_POLICY : Nbd.REP_ERR_UNKNOWN, e.getMessage());
+      String reason = String.valueOf(e.getMessage());
+      // Clients print "no export named" for UNKNOWN, and NBD has no reply for a temporary failure.
+      switch (e.code()) {
+        case NOT_FOUND, INVALID -> refuse(Nbd.REP_ERR_UNKNOWN, reason);
+        case LEASE_LOST, TOO_LARGE, PERMISSION -> refuse(Nbd.REP_ERR_POLICY, reason);
+        default -> {
+          LOG.warn("Cannot serve an export: {}", reason); // not every client shows it
+          refuse(Nbd.REP_ERR_POLICY, reason);
+        }
+      }
     }
   }
 

@@ -59,6 +59,9 @@ final class NbdServerTest {
 
         @Override
         public Description describe(String name) throws AshlarException {
+          if (name.equals("stuck")) {
+            throw new AshlarException(ErrorCode.DATA_AWAY, name);
+          }
           if (!names().contains(name)) {
             throw new AshlarException(ErrorCode.NOT_FOUND, name);
           }
@@ -103,6 +106,13 @@ final class NbdServerTest {
   private int committedByte(long offset) throws IOException {
     try (RawClient client = connect().go("v@committed", false)) {
       return client.call(Nbd.CMD_READ, 0, offset, 1).data().get();
+    }
+  }
+
+  @Test
+  void unavailableVolumeIsNotCalledUnknown() throws IOException {
+    try (RawClient client = connect()) {
+      assertEquals(Nbd.REP_ERR_POLICY, client.option(Nbd.OPT_GO, "stuck", (short) 0));
     }
   }
 

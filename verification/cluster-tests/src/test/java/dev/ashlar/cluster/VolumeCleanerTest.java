@@ -1,0 +1,88 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.Inventory;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReclaimer;
+import dev.ashlar.volume.Volumes;
+import java.lang.reflect.Proxy;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("slow")
+class VolumeCleanerTest {
+  private volatile long skippedNs;
+  private final World world =
+      (World)
+          Proxy.newProxyInstance(
+              getClass().getClassLoader(),
+              new Class<?>[] {World.class},
+              (_, method, arguments) ->
+                  method.getName().equals("nanoTime")
+                      ? System.nanoTime() + skippedNs
+                      : method.invoke(RealWorld.INSTANCE, arguments));
+
+  @Test
+  void failureEndsSoonAfterTheDisksHaveReturned(@TempDir Path dir) throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty()) {
+      cluster.start();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+        VolumeName snapshot = new VolumeName("v", "s");
+        VolumeName name = new VolumeName("v", "");
+        volumes.create(name, 64 << 20, "");
+        byte[] ones = new byte[2 << 20];
+        Arrays.fill(ones, (byte) 1);
+        try (AttachedVolume volume = volumes.attach(name, () -> 16 << 20)) {
+          for (int i = 0; i < 2; i++) {
+            volume.write(0, ByteBuffer.wrap(ones));
+            volume.flush();
+          }
+        }
+        volumes.snapshot(snapshot); // keeps the garbage
+        VolumeReclaimer cleaner = new VolumeReclaimer(fs, world);
+        cleaner.round();
+        assertEquals(Map.of(), cleaner.failures());
+
+        volumes.remove(snapshot);
+        changeAllDisks(fs, "disk-fail", "failed");
+        cleaner.round();
+        assertEquals(
+            ErrorCode.DATA_LOST, ((AshlarException) cleaner.failures().get("volume v")).code());
+
+        changeAllDisks(fs, "disk-resume", "up");
+        skippedNs = Duration.ofSeconds(30).toNanos();
+        InProcessCluster.await(
+            "the failure to end",
+            () -> {
+              cleaner.round();
+              return cleaner.failures().isEmpty();
+            });
+      }
+    }
+  }
+
+  private static void changeAllDisks(AshlarFileSystem fs, String action, String state)
+      throws AshlarException {
+    for (Inventory.Disk disk : fs.admin().inventory().disks()) {
+      fs.admin().administer(action, List.of(disk.id(), "force"));
+    }
+    InProcessCluster.await(
+        "all disks to be " + state,
+        () -> fs.admin().inventory().disks().stream().allMatch(disk -> disk.state().equals(state)));
+  }
+}
