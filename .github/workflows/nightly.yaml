@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [modules, crashes, volumes, guests, clusters, torture, csi, bench, packages, hosts, seeds,
+        part: [modules, crashes, xfs, volumes, guests, clusters, torture, csi, bench, packages, hosts, seeds,
                cluster-seeds, simulation, plants]
     uses: ./.github/workflows/debian.yaml
     with:
