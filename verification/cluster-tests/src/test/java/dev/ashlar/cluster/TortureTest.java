@@ -1,6 +1,9 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
 import dev.ashlar.testing.Seed;
+import dev.ashlar.torture.faultfs.FaultFs;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,6 +22,12 @@ class TortureTest {
   @Test
   void oneRoundOfTolerableFaultsLosesNothing() throws IOException {
     torture(0, "--tolerable");
+  }
+
+  @Test
+  void ailingDisksAreNamedAndDelayNoOperation() throws IOException {
+    assumeTrue(FaultFs.unavailableReason().isEmpty(), "needs FUSE");
+    torture(0, "--ailments", "all");
   }
 
   /** Runs for {@code -Dashlar.rounds=N} minutes. */

@@ -49,7 +49,7 @@ public abstract class CheckedClient implements AutoCloseable {
   final String path;
   final Random random;
   private final AtomicLong answered;
-  private final Set<ErrorCode> allowedErrors;
+  private volatile Set<ErrorCode> allowedErrors;
   private long unknown;
   private volatile boolean faultFree;
   private boolean wasFaultFree;
@@ -80,6 +80,11 @@ public abstract class CheckedClient implements AutoCloseable {
       allowedErrors.addAll(DISK_FAULT_ERRORS);
     }
     files.mkdirs(path, 0755);
+  }
+
+  /** Makes all other errors violations. Thread-safe. */
+  final void allowOnly(Set<ErrorCode> errors) {
+    allowedErrors = errors;
   }
 
   /** While set, only {@link #OVERLOAD_ERRORS} is allowed. Thread-safe. */

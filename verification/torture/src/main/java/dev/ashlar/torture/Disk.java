@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param layer the fault-injecting file system, or null if that is unavailable
  * @param data the directory that the server uses, below the layer's mount point
  */
-record Disk(@Nullable FaultFs layer, Path data) implements AutoCloseable {
+record Disk(String name, @Nullable FaultFs layer, Path data) implements AutoCloseable {
   /**
    * Creates the disk's directory, and mounts the fault layer.
    *
@@ -28,7 +28,7 @@ record Disk(@Nullable FaultFs layer, Path data) implements AutoCloseable {
   static Disk create(Path dir, String name, boolean withLayer) throws IOException {
     Path lower = Files.createDirectories(dir.resolve("disks").resolve(name));
     FaultFs layer = withLayer ? FaultFs.mount(lower, dir.resolve("mounts").resolve(name)) : null;
-    return new Disk(layer, (layer == null ? lower : layer.mountPoint()).resolve("data"));
+    return new Disk(name, layer, (layer == null ? lower : layer.mountPoint()).resolve("data"));
   }
 
   /** Releases hanging I/O, because a process that waits for it cannot exit. */

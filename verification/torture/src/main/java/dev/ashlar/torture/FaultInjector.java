@@ -183,8 +183,7 @@ record FaultInjector(TortureCluster cluster, Workload workload, Random random) {
    * Restores links, resumes paused processes, clears disk faults and starts stopped servers. Lost
    * data stays lost.
    *
-   * @param damaged the servers whose disk failed; they are restarted, because they do not reuse it
-   *     by themselves
+   * @param damaged the servers whose disk failed; they are restarted
    */
   void heal(Set<ServerProcess> damaged) throws IOException {
     cluster.network().heal();
@@ -211,12 +210,12 @@ record FaultInjector(TortureCluster cluster, Workload workload, Random random) {
   }
 
   /**
-   * After a failed sync, the state of the disk is unknown. The process may exit or continue without
-   * the disk, but must not write or sync to it again.
+   * After a failed sync, the state of the disk is unknown. A master must not write or sync to it
+   * again. A chunk server may open it again, and fsck shows whether it trusts what was dropped.
    */
   private static void mustNotUseFailedDisk(ServerProcess m) {
     FaultFs disk = m.faultDisk().layer();
-    if (disk == null || disk.activity().failedSyncs() == 0 || !m.running()) {
+    if (!m.master || disk == null || disk.activity().failedSyncs() == 0 || !m.running()) {
       return;
     }
     long[] last = {-1, System.nanoTime()};

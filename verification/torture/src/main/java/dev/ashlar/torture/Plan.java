@@ -12,6 +12,8 @@ import java.util.SplittableRandom;
  *     give them several chunks
  * @param tolerated how many chunk servers may be damaged at a time
  * @param withTwoDisks how many chunk servers have two disks rather than one
+ * @param ailments whether the run tests {@link DiskAilment}s, with an SSD in each chunk server and
+ *     the default timeouts
  */
 record Plan(
     long seed,
@@ -20,14 +22,23 @@ record Plan(
     String policy,
     String replacedPolicy,
     int tolerated,
-    int withTwoDisks) {
+    int withTwoDisks,
+    boolean ailments) {
   static Plan of(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
     String code =
         List.of("rs-3-2", "rs-4-2", "rs-2-1", "xor-2-1", "mirror-3").get(random.nextInt(5));
     String small = code + "-16k-128k";
     String policy = random.nextBoolean() ? code : small;
-    return new Plan(seed, 3, 7, policy, small, Policy.parse(code).m(), random.nextInt(5));
+    return new Plan(seed, 3, 7, policy, small, Policy.parse(code).m(), random.nextInt(5), false);
+  }
+
+  /** A small cluster, in which every disk matters. The replaced files are on its SSDs. */
+  static Plan forAilments(long seed) {
+    SplittableRandom random = new SplittableRandom(seed);
+    String policy = List.of("rs-2-1", "rs-4-2", "mirror-3").get(random.nextInt(3));
+    int servers = 3 + random.nextInt(2);
+    return new Plan(seed, 3, servers, policy, "mirror-2-16k-128k@ssd", 1, servers, true);
   }
 
   /** The chunk size of the replaced files. */

@@ -3,15 +3,18 @@ package dev.ashlar.torture;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.torture.faultfs.FaultFs;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -46,6 +49,42 @@ public final class Torture {
    */
   public boolean run(long seed, Duration time, boolean exceedTolerance) throws IOException {
     Plan plan = Plan.of(seed);
+    return run(
+        plan,
+        (cluster, workload, health, random) ->
+            faults(cluster, plan, workload, health, random, time, exceedTolerance));
+  }
+
+  /** Tests each ailment at least once, and all of them again until the time is up. */
+  boolean runAilments(long seed, Duration time, List<DiskAilment> ailments) throws IOException {
+    Optional<String> noLayer = FaultFs.unavailableReason();
+    if (noLayer.isPresent()) {
+      throw new IOException("Ailing disks need the fault-injecting file system: " + noLayer.get());
+    }
+    return run(
+        Plan.forAilments(seed),
+        (cluster, workload, health, random) -> {
+          workload.allowOnly(Set.of(ErrorCode.CONFLICT)); // a write whose disks were replaced
+          AilmentRounds rounds = new AilmentRounds(cluster, workload, health, random, out);
+          long startNs = System.nanoTime();
+          do {
+            for (DiskAilment ailment : ailments) {
+              rounds.run(ailment);
+            }
+          } while (System.nanoTime() - startNs < time.toNanos());
+          stopAndVerify(workload, health);
+          rounds.requireNoFindings();
+        });
+  }
+
+  /** The faults and checks of a run, on a cluster whose workload has started. */
+  private interface Scenario {
+    void run(TortureCluster cluster, Workload workload, Health health, Random random)
+        throws Exception;
+  }
+
+  private boolean run(Plan plan, Scenario scenario) throws IOException {
+    long seed = plan.seed();
     Optional<String> noLayer = FaultFs.unavailableReason();
     out.println("seed " + seed + ": " + plan);
     out.println(
@@ -59,7 +98,7 @@ public final class Torture {
     try (Network network = network(plan)) {
       out.println("network: " + network.description());
       try (TortureCluster cluster = TortureCluster.create(dir, network, program, plan, noLayer)) {
-        return runAndReport(seed, () -> rounds(cluster, plan, time, exceedTolerance), cluster);
+        return runAndReport(seed, () -> startAndRun(cluster, plan, scenario), cluster);
       }
     } finally {
       done.countDown();
@@ -116,8 +155,7 @@ public final class Torture {
     }
   }
 
-  private void rounds(TortureCluster cluster, Plan plan, Duration time, boolean exceedTolerance)
-      throws Exception {
+  private void startAndRun(TortureCluster cluster, Plan plan, Scenario scenario) throws Exception {
     Random random = new Random(plan.seed());
     cluster.start();
     int disks = TortureCluster.disks(cluster.servers());
@@ -127,34 +165,51 @@ public final class Torture {
     }
     try (Workload workload = new Workload(cluster.address(), plan, random)) {
       Health health = new Health(workload.adminClient(), terminal, disks);
-      long startNs = System.nanoTime();
       workload.start();
-      FaultRounds rounds = new FaultRounds(cluster, plan, workload, health, random, out);
-      do {
-        rounds.run();
-      } while (System.nanoTime() - startNs < time.toNanos());
-      workload.stop();
-      workload.verify();
-      health.awaitFullRedundancy(() -> {});
-      health.awaitClean(() -> {});
-      out.println("all acknowledged data is intact and fully redundant");
-      if (exceedTolerance) {
-        BeyondTolerance end = new BeyondTolerance(cluster, plan, workload, health, random, out);
-        end.stopTooMany();
-        end.destroyTooMany();
-        for (ServerProcess m : cluster.all()) {
-          m.requireNoLoggedErrors();
-        }
-      }
-      out.printf(
-          Locale.ROOT,
-          "%d rounds in %.1f minutes: %d operations, %d unknown outcomes, %d histories; %s%n",
-          rounds.rounds(),
-          (System.nanoTime() - startNs) / 60e9,
-          workload.answered(),
-          workload.unknown(),
-          workload.histories(),
-          rounds.counts());
+      scenario.run(cluster, workload, health, random);
     }
+  }
+
+  private void stopAndVerify(Workload workload, Health health)
+      throws IOException, InterruptedException {
+    workload.stop();
+    workload.verify();
+    health.awaitFullRedundancy(() -> {});
+    health.awaitClean(() -> {});
+    out.println("all acknowledged data is intact and fully redundant");
+  }
+
+  private void faults(
+      TortureCluster cluster,
+      Plan plan,
+      Workload workload,
+      Health health,
+      Random random,
+      Duration time,
+      boolean exceedTolerance)
+      throws Exception {
+    long startNs = System.nanoTime();
+    FaultRounds rounds = new FaultRounds(cluster, plan, workload, health, random, out);
+    do {
+      rounds.run();
+    } while (System.nanoTime() - startNs < time.toNanos());
+    stopAndVerify(workload, health);
+    if (exceedTolerance) {
+      BeyondTolerance end = new BeyondTolerance(cluster, plan, workload, health, random, out);
+      end.stopTooMany();
+      end.destroyTooMany();
+      for (ServerProcess m : cluster.all()) {
+        m.requireNoLoggedErrors();
+      }
+    }
+    out.printf(
+        Locale.ROOT,
+        "%d rounds in %.1f minutes: %d operations, %d unknown outcomes, %d histories; %s%n",
+        rounds.rounds(),
+        (System.nanoTime() - startNs) / 60e9,
+        workload.answered(),
+        workload.unknown(),
+        workload.histories(),
+        rounds.counts());
   }
 }

@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * The server processes of a torture run, with fault-injecting disks and a partitionable network.
  */
 final class TortureCluster implements AutoCloseable {
+  private static final String SSD_SUFFIX = "-ssd";
+
   private final Path dir;
   private final Network network;
   private final ServerCommandFactory program;
@@ -72,6 +74,9 @@ final class TortureCluster implements AutoCloseable {
     if (!master && server < plan.withTwoDisks()) {
       disks.add(Disk.create(dir, name + "-second", layer));
     }
+    if (!master && plan.ailments()) {
+      disks.add(Disk.create(dir, name + SSD_SUFFIX, layer));
+    }
     List<String> flags = master ? masterFlags(index, disks.getFirst()) : serverFlags(index, disks);
     return new ServerProcess(name, index, master, disks, log(index), command(name, index, flags));
   }
@@ -124,7 +129,7 @@ final class TortureCluster implements AutoCloseable {
         "--policy",
         plan.policy(),
         "--down-after",
-        "6s",
+        plan.ailments() ? "10m" : "6s",
         "--report-period",
         "30s",
         "--snapshot-entries",
@@ -140,10 +145,12 @@ final class TortureCluster implements AutoCloseable {
                 "--masters",
                 address(),
                 "--disk-hang",
-                "8s",
+                plan.ailments() ? "2m" : "8s",
                 "--scrub-period", // damage in unread data must be found within the round
                 "30s"));
-    disks.forEach(d -> arguments.addAll(List.of("--disk", d.data().toString())));
+    disks.forEach(d ->
+        arguments.addAll(
+            List.of(d.name().endsWith(SSD_SUFFIX) ? "--ssd" : "--disk", d.data().toString())));
     return arguments;
   }
 

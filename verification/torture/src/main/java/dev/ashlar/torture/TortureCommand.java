@@ -11,6 +11,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Options;
 
@@ -19,12 +22,14 @@ public final class TortureCommand extends DescribedCommand {
   private static final int MAX_MINUTES = 60 * 24 * 30;
   private static final int FIRST_PORT = 21_000;
   private static final int LAST_PORT = 65_000;
+  private static final String AILMENTS =
+      Stream.of(DiskAilment.values()).map(DiskAilment::label).collect(Collectors.joining(", "));
 
   private final ServerCommandFactory program;
 
   public TortureCommand(ServerCommandFactory program) {
     super(
-        "torture [--minutes M] [--seed S] [--dir D] [--port P] [--tolerable]",
+        "torture [--minutes M] [--seed S] [--dir D] [--port P] [--tolerable] [--ailments LIST]",
         "inject faults into a local test cluster and verify its data",
         """
         Starts 3 masters and 7 chunk servers as separate processes. Clients put, replace, append, overwrite,
@@ -33,13 +38,16 @@ public final class TortureCommand extends DescribedCommand {
         disks, and network partitions. After each round the faults are cleared and the cluster must recover.
         The final phase destroys more disks than the policy tolerates and checks that the loss is reported.
 
+        With --ailments, a smaller cluster with SSDs gets one kind of ailing disk at a time instead. No operation
+        may then take over 15 s, and health must name the disk.
         Disk faults need /dev/fuse and partitions need network namespaces, so run as root or with user
         namespaces enabled. Unavailable fault types are reported and skipped.
         The seed determines the faults, but not their exact timing. The exit code is 0 only if every check
         passed; the directory is then removed, unless it was given with --dir.
         """,
         "bin/ashlar torture --minutes 30",
-        "bin/ashlar torture --minutes 5 --seed 42");
+        "bin/ashlar torture --minutes 5 --seed 42",
+        "bin/ashlar torture --ailments hang,slow --minutes 0");
     this.program = program;
   }
 
@@ -62,7 +70,21 @@ public final class TortureCommand extends DescribedCommand {
         .addOption(
             CommandOptions.flag(
                 "tolerable",
-                "skip the final phase, which destroys more disks than the policy tolerates"));
+                "skip the final phase, which destroys more disks than the policy tolerates"))
+        .addOption(CommandOptions.value("ailments", "LIST", "all, or some of " + AILMENTS));
+  }
+
+  private static List<DiskAilment> ailments(String list) throws UsageException {
+    List<DiskAilment> chosen = new ArrayList<>();
+    for (String label : (list.equals("all") ? AILMENTS : list).split(", ?", -1)) {
+      chosen.add(
+          Stream.of(DiskAilment.values())
+              .filter(ailment -> ailment.label().equals(label))
+              .findFirst()
+              .orElseThrow(() ->
+                  new UsageException("--ailments: '" + label + "' is not one of " + AILMENTS)));
+    }
+    return chosen;
   }
 
   @Override
@@ -72,6 +94,8 @@ public final class TortureCommand extends DescribedCommand {
     int seed =
         in.integer("seed", (int) (System.nanoTime() & Integer.MAX_VALUE), 0, Integer.MAX_VALUE);
     int port = in.integer("port", FIRST_PORT, 1024, LAST_PORT);
+    String list = in.text("ailments");
+    List<DiskAilment> ailments = list == null ? List.of() : ailments(list);
     if (UserNamespace.isNeeded()) {
       return UserNamespace.reexecute();
     }
@@ -81,9 +105,12 @@ public final class TortureCommand extends DescribedCommand {
     if (!isEmpty(dir)) {
       throw new FailedException(dir + " is not an empty directory: choose another with --dir");
     }
+    Torture torture = new Torture(program, dir, port, in.terminal());
+    Duration time = Duration.ofMinutes(minutes);
     boolean good =
-        new Torture(program, dir, port, in.terminal())
-            .run(seed, Duration.ofMinutes(minutes), !in.has("tolerable"));
+        ailments.isEmpty()
+            ? torture.run(seed, time, !in.has("tolerable"))
+            : torture.runAilments(seed, time, ailments);
     if (good && given == null) {
       LocalFiles.delete(dir);
     }

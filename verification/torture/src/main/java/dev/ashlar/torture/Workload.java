@@ -14,8 +14,11 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -48,6 +51,8 @@ final class Workload implements AutoCloseable {
   private final AtomicLong answered = new AtomicLong();
   private final AtomicInteger histories = new AtomicInteger();
   private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+  private final Map<Thread, Long> operationStartsNs = new ConcurrentHashMap<>();
+  private final AtomicLong longestNs = new AtomicLong();
   private volatile boolean actionPending;
   private volatile boolean stopping;
 
@@ -76,7 +81,7 @@ final class Workload implements AutoCloseable {
       connections.add(AshlarFileSystem.connect(config));
     }
     for (CheckedClient client : clients) {
-      add("client-" + clients.indexOf(client), client::step);
+      add("client-" + clients.indexOf(client), () -> timed(client::step));
     }
     Random names = new Random(random.nextLong());
     add("history", () -> history(names));
@@ -85,6 +90,30 @@ final class Workload implements AutoCloseable {
   /** One iteration of a client's loop. */
   private interface Step {
     void run() throws IOException;
+  }
+
+  private void timed(Step operation) throws IOException {
+    long startNs = System.nanoTime();
+    operationStartsNs.put(Thread.currentThread(), startNs);
+    try {
+      operation.run();
+    } finally {
+      longestNs.accumulateAndGet(System.nanoTime() - startNs, Math::max);
+      operationStartsNs.remove(Thread.currentThread());
+    }
+  }
+
+  /** The longest operation that has ended since the last call, or is still running. */
+  Duration takeLongestWait() {
+    long nowNs = System.nanoTime();
+    long runningNs =
+        operationStartsNs.values().stream().mapToLong(ns -> nowNs - ns).max().orElse(0);
+    return Duration.ofNanos(Math.max(runningNs, longestNs.getAndSet(0)));
+  }
+
+  /** Makes all other errors violations. */
+  void allowOnly(Set<ErrorCode> errors) {
+    clients.forEach(client -> client.allowOnly(errors));
   }
 
   private void add(String name, Step step) {
@@ -125,7 +154,7 @@ final class Workload implements AutoCloseable {
       Step steps =
           () -> {
             for (int n = 0; n < HISTORY_EACH && !stopping; n++) {
-              history.once(client, connections.get(client), threadRandom);
+              timed(() -> history.once(client, connections.get(client), threadRandom));
               answered.incrementAndGet();
             }
           };

@@ -23,7 +23,9 @@ public record Fault(Set<Action> on, Predicate<String> path, Effect effect, int t
     /** Preallocates or deallocates space. */
     ALLOCATE,
     /** Creates, renames or removes a name. */
-    NAME
+    NAME,
+    /** Opens a file for writing. */
+    OPEN_TO_WRITE
   }
 
   /** The effect on a request. */
@@ -32,16 +34,23 @@ public record Fault(Set<Action> on, Predicate<String> path, Effect effect, int t
     IO_ERROR,
     /** ENOSPC. */
     NO_SPACE,
+    /** EROFS. */
+    READ_ONLY,
     /** A read returns one flipped bit; the media are unchanged. */
     FLIP,
     /** The request takes {@link #DELAY} longer. */
     SLOW,
+    /** The request takes {@link #LONG_DELAY} longer. */
+    VERY_SLOW,
     /** The request blocks until {@link FaultFs#heal}, and then completes. */
     HANG
   }
 
   /** How much longer a slow request takes. */
   public static final Duration DELAY = Duration.ofMillis(200);
+
+  /** A hundred times the latency of a hard disk. */
+  public static final Duration LONG_DELAY = Duration.ofMillis(800);
 
   /** Keeps a copy of the set. */
   public Fault {

@@ -108,7 +108,13 @@ final class Faults {
     if (hits(action, Effect.SLOW, name)) {
       LockSupport.parkNanos(Fault.DELAY.toNanos());
     }
+    if (hits(action, Effect.VERY_SLOW, name)) {
+      LockSupport.parkNanos(Fault.LONG_DELAY.toNanos());
+    }
     hangIfHit(action, name);
+    if (hits(action, Effect.READ_ONLY, name)) {
+      throw new Errno(Errno.EROFS, "a fault on " + name);
+    }
     if (hits(action, Effect.IO_ERROR, name)) {
       throw new Errno(Errno.EIO, "a fault on " + name);
     }

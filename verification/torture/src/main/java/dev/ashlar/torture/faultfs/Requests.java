@@ -28,6 +28,7 @@ import java.util.stream.Stream;
 record Requests(DirectoryTree names, Contents contents, Faults faults, Path lower)
     implements NameOperations, AttributeOperations, DirectoryOperations, FileOperations {
   private static final int READERS = 5;
+  private static final int ACCESS_MODE = 3; // O_ACCMODE; O_RDONLY is 0
   private static final Duration TTL = Duration.ofSeconds(1);
   private static final FileStat.Time UTIME_OMIT = new FileStat.Time(0, (1 << 30) - 2);
   private static final long UNKNOWN_INO = 0xffffffffL;
@@ -158,6 +159,9 @@ record Requests(DirectoryTree names, Contents contents, Faults faults, Path lowe
   /** Keeps cached pages, because files change only through this mount. */
   @Override
   public OpenReply open(long node, int flags) {
+    if ((flags & ACCESS_MODE) != 0) {
+      faults.before(Fault.Action.OPEN_TO_WRITE, () -> names.relative(names.node(node)));
+    }
     contents.open(names.node(node));
     return new OpenReply(node, PageCache.KEEP);
   }
