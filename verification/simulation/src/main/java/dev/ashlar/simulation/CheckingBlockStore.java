@@ -228,7 +228,10 @@ final class CheckingBlockStore implements BlockStore {
       @Override
       public CompletableFuture<ChunkReply.JournalEnd> fence(long journal) {
         machine.scheduler().trace().count(Coverage.JOURNAL_FENCE);
-        return durable("A fence", real.fence(journal));
+        // A read-only store writes no fence, and takes no records either.
+        return store.report().measured().readOnly()
+            ? real.fence(journal)
+            : durable("A fence", real.fence(journal));
       }
 
       @Override

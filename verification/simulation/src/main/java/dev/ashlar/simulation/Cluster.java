@@ -264,6 +264,10 @@ final class Cluster {
   }
 
   /** Returns the storage hosts, without a spare one that has not been added yet. */
+  List<MasterMachine> masters() {
+    return masters;
+  }
+
   List<ServerMachine> servers() {
     return servers.stream().filter(ServerMachine::installed).toList();
   }
@@ -487,6 +491,7 @@ final class Cluster {
     }
     servers.forEach(s -> s.slots().forEach(b -> b.disk().faults().end()));
     for (MasterMachine m : masters) {
+      m.disk().slow = false;
       SimRaft raft = m.raft();
       if (raft != null) {
         raft.dropReplies(false);

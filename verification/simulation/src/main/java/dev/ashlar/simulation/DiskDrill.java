@@ -24,9 +24,9 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Puts one disk, or all disks of one server, into a bad condition under load. No request may fail
- * or wait for over 15 s, no acknowledged byte may be lost, and health must name these disks within
- * a minute, and no others.
+ * Puts one disk, all disks of one server, or the disk of the leading master into a bad condition
+ * under load. No request may fail or wait for over 15 s, no acknowledged byte may be lost, and
+ * health must name these disks within a minute, and no others.
  */
 final class DiskDrill {
   private static final long SECOND = 1_000_000_000L;
@@ -39,7 +39,13 @@ final class DiskDrill {
   enum Condition {
     HANGS(faults -> faults.hangs = true, "DISK_UNRESPONSIVE", "SSD_UNRESPONSIVE"),
     SLOW(faults -> faults.slow = true, "DISK_SLOW"),
-    READ_ERRORS(faults -> faults.failReads = true, "DISK_ERRORS", "DISK_FAILED");
+    READ_ERRORS(faults -> faults.failReads = true, "DISK_ERRORS", "DISK_FAILED"),
+    READ_ONLY(faults -> faults.failWrites = true, "DISK_READ_ONLY"),
+    /** Ends once health has named the disk, which must then return by itself. */
+    FAILS_FOR_A_WHILE(faults -> faults.failSync = true, "DISK_READ_ONLY"),
+    UNREADABLE_INDEX(faults -> faults.failIndexReads = true, "DISK_READ_ONLY", "DISK_FAILED"),
+    /** The disk of the leading master's log. */
+    SLOW_LEADER(_ -> {}, "MASTER_DISK_SLOW");
 
     @SuppressWarnings("ImmutableEnumChecker")
     private final Consumer<SimDisk.Faults> start;
@@ -92,10 +98,9 @@ final class DiskDrill {
     ClientMachine client = cluster.auditor(this::work);
     client.start();
     pass(3 * SECOND);
-    List<DiskSlot> victims = victims();
-    List<String> ids = victims.stream().map(slot -> DiskName.id(slot.disk().disk())).toList();
+    MasterMachine leader = leader();
+    List<String> ids = begin(leader);
     scheduler.note("DISK DRILL: " + condition + " " + ids);
-    victims.forEach(slot -> condition.start.accept(cluster.damage(slot)));
 
     long startNs = scheduler.nowNs();
     List<String> unnamed = new ArrayList<>(ids);
@@ -107,7 +112,16 @@ final class DiskDrill {
         throw violation("health does not name " + unnamed + ": " + reasons);
       }
     }
+    if (condition == Condition.FAILS_FOR_A_WHILE) {
+      cluster.clearFaults();
+    }
     pass(AFTER_NAMING_NS);
+    if (condition == Condition.SLOW_LEADER && leader.leads() && cluster.masters().size() > 2) {
+      throw violation(leader.name() + " still leads");
+    }
+    if (condition == Condition.FAILS_FOR_A_WHILE) {
+      awaitReturn(ids);
+    }
     stopping = true;
     while (threads > 0) {
       pass(SECOND);
@@ -116,6 +130,36 @@ final class DiskDrill {
     cluster.clearFaults();
     if (auditor.runJob((fs, _) -> readAndRemove(fs), 120 * SECOND) == null) {
       throw violation("its files cannot be read and removed");
+    }
+  }
+
+  private MasterMachine leader() {
+    return cluster.masters().stream()
+        .filter(MasterMachine::leads)
+        .findFirst()
+        .orElseThrow(() -> violation("no master leads"));
+  }
+
+  /** Starts the condition, and returns the names that health must give. */
+  private List<String> begin(MasterMachine leader) {
+    if (condition == Condition.SLOW_LEADER) {
+      leader.disk().slow = true;
+      return List.of("Master " + leader.name());
+    }
+    List<DiskSlot> victims = victims();
+    victims.forEach(slot -> condition.start.accept(cluster.damage(slot)));
+    return victims.stream().map(slot -> DiskName.id(slot.disk().disk())).toList();
+  }
+
+  private void awaitReturn(List<String> ids) {
+    long startNs = scheduler.nowNs();
+    while (health().reasons().stream()
+        .anyMatch(
+            r -> r.code().startsWith("DISK_") && ids.stream().anyMatch(r.message()::contains))) {
+      pass(2 * SECOND);
+      if (scheduler.nowNs() - startNs > NAMED_WITHIN_NS) {
+        throw violation(ids + " is not back in service: " + health().reasons());
+      }
     }
   }
 

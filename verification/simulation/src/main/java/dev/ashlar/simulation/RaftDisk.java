@@ -22,6 +22,7 @@ final class RaftDisk {
   private MemoryStore checkpoint = new MemoryStore();
   private long synced;
   long term;
+  boolean slow;
   String votedFor = "";
   LogApplier applier = new BoundedApplier(Changes.ENTRY_BUDGET);
 

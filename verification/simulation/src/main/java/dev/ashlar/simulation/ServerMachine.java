@@ -215,13 +215,23 @@ final class ServerMachine extends Machine {
 
     @Override
     public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
+      return open(dir, known, false);
+    }
+
+    @Override
+    public BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+      return open(dir, known, true);
+    }
+
+    private BlockStore open(DiskDir dir, LongConsumer known, boolean readOnly) throws IOException {
       DiskSlot slot = slots.get(config.disks().indexOf(dir));
       SimDisk disk = slot.disk;
       known.accept(disk.disk());
       SimIo io =
           new SimIo(disk, world, slot.ssd() ? 0 : options.segmentBytes(), ServerMachine.this::io);
       try {
-        BlockStore opened = DiskStore.open(new SimHome(disk, io, dir.path()), options, world);
+        BlockStore opened =
+            DiskStore.open(new SimHome(disk, io, dir.path(), readOnly), options, world);
         BlockStore watched = watch.wrap(ServerMachine.this, disk, opened, io);
         slot.store = watched;
         slot.refused = "";

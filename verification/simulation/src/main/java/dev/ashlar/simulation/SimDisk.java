@@ -35,6 +35,7 @@ final class SimDisk {
     boolean failReads;
     boolean failWrites;
     boolean failSync;
+    boolean failIndexReads;
 
     /** The probability that a read returns a flipped bit. */
     double flipReads;
@@ -51,6 +52,7 @@ final class SimDisk {
       failReads = false;
       failWrites = false;
       failSync = false;
+      failIndexReads = false;
       flipReads = 0;
       loseWrites = 0;
       misdirectWrites = 0;
@@ -124,7 +126,7 @@ final class SimDisk {
   SimIndex index() {
     SimIndex i = index;
     if (i == null) {
-      i = new SimIndex();
+      i = new SimIndex(faults);
       index = i;
     }
     return i;

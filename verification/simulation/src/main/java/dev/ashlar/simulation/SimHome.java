@@ -13,11 +13,14 @@ final class SimHome implements DiskHome {
   private final SimDisk disk;
   private final SimIo io;
   private final Path path;
+  private final boolean readOnly;
+  private boolean temporaryIndex;
 
   /**
    * @param path must not exist on the real machine
    */
-  SimHome(SimDisk disk, SimIo io, Path path) {
+  SimHome(SimDisk disk, SimIo io, Path path, boolean readOnly) {
+    this.readOnly = readOnly;
     this.disk = disk;
     this.io = io;
     this.path = path;
@@ -31,6 +34,16 @@ final class SimHome implements DiskHome {
   @Override
   public long disk() {
     return disk.disk();
+  }
+
+  @Override
+  public boolean isReadOnly() {
+    return readOnly;
+  }
+
+  @Override
+  public void testWriting() throws IOException {
+    io.testWriting();
   }
 
   @Override
@@ -56,13 +69,17 @@ final class SimHome implements DiskHome {
     if (disk.trustedIndex() != null) {
       return true;
     }
-    disk.resetIndex();
+    resetIndex();
     return false;
   }
 
   @Override
   public void resetIndex() {
-    disk.resetIndex();
+    if (readOnly) {
+      temporaryIndex = true;
+    } else {
+      disk.resetIndex();
+    }
   }
 
   @Override
@@ -83,7 +100,7 @@ final class SimHome implements DiskHome {
 
   @Override
   public OrderedStore openIndex() {
-    return disk.index();
+    return temporaryIndex ? new SimIndex(new SimDisk.Faults()) : disk.index().open(readOnly);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.chunkserver.store.index.IndexException;
 import dev.ashlar.chunkserver.store.index.OrderedStore;
 import java.io.IOException;
 import java.util.Arrays;
@@ -21,6 +22,29 @@ final class SimIndex implements OrderedStore {
   /** The entries that the last commit overwrote, with {@link #GONE} for new keys. */
   private final NavigableMap<byte[], byte[]> undo = new TreeMap<>(Arrays::compareUnsigned);
 
+  private final SimDisk.Faults faults;
+  private boolean readOnly;
+
+  SimIndex(SimDisk.Faults faults) {
+    this.faults = faults;
+  }
+
+  SimIndex open(boolean onlyToRead) {
+    readOnly = onlyToRead;
+    return this;
+  }
+
+  @Override
+  public boolean isReadOnly() {
+    return readOnly;
+  }
+
+  private void checkReadable() throws IndexException {
+    if (faults.failIndexReads) {
+      throw new IndexException("Input/output error", null);
+    }
+  }
+
   /** Reverts a random part of the last commit, as a drive that ignores flushes might. */
   void tear(Random random) {
     undo.forEach((k, v) -> {
@@ -28,7 +52,7 @@ final class SimIndex implements OrderedStore {
         changes.put(k, v);
       }
     });
-    commit();
+    apply();
   }
 
   @Override
@@ -43,7 +67,8 @@ final class SimIndex implements OrderedStore {
     }
     return new View() {
       @Override
-      public byte @Nullable [] get(byte[] key) {
+      public byte @Nullable [] get(byte[] key) throws IOException {
+        checkReadable();
         byte[] own = changes.get(key);
         byte[] value = own == null ? committed.get(key) : own;
         return value == null || value == GONE ? null : value.clone();
@@ -77,7 +102,17 @@ final class SimIndex implements OrderedStore {
   }
 
   @Override
-  public void commit() {
+  public void commit() throws IOException {
+    if (readOnly) {
+      throw new Violation("A read-only index is changed");
+    }
+    if (faults.failWrites || faults.failSync) {
+      throw new IOException("Input/output error");
+    }
+    apply();
+  }
+
+  private void apply() {
     undo.clear();
     changes.forEach((k, v) -> {
       undo.put(k, committed.getOrDefault(k, GONE));
@@ -105,15 +140,23 @@ final class SimIndex implements OrderedStore {
     rollback();
   }
 
-  private record MapView(NavigableMap<byte[], byte[]> map) implements View {
+  private final class MapView implements View {
+    private final NavigableMap<byte[], byte[]> map;
+
+    MapView(NavigableMap<byte[], byte[]> map) {
+      this.map = map;
+    }
+
     @Override
-    public byte @Nullable [] get(byte[] key) {
+    public byte @Nullable [] get(byte[] key) throws IOException {
+      checkReadable();
       byte[] value = map.get(key);
       return value == null ? null : value.clone();
     }
 
     @Override
     public void scan(byte[] from, Visitor visitor) throws IOException {
+      checkReadable();
       for (Map.Entry<byte[], byte[]> e : map.tailMap(from, true).entrySet()) {
         if (!visitor.visit(e.getKey().clone(), e.getValue().clone())) {
           return;

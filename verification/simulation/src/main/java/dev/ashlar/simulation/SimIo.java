@@ -130,6 +130,13 @@ final class SimIo implements DiskIo {
     disk.syncNames();
   }
 
+  void testWriting() throws IOException {
+    spend(SYNC_NS);
+    if (disk.faults().failWrites || disk.faults().failSync) {
+      throw new IOException("Input/output error");
+    }
+  }
+
   private void failWrites() throws IOException {
     if (disk.faults().failWrites) {
       throw new IOException("Input/output error");

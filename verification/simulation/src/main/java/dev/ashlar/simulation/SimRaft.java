@@ -1,11 +1,14 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.raft.replication.DiskStallDetector;
 import dev.ashlar.master.raft.replication.ReadLease;
 import dev.ashlar.master.server.EmbeddedMaster;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.internal.SlowDisk;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -31,6 +34,7 @@ final class SimRaft implements Replicator {
   private static final long ELECTION_NS = 1_000 * MS;
   private static final long BATCH_DELAY_NS = 200_000;
   private static final long SYNC_NS = 1_000_000;
+  private static final long SLOW_SYNC_NS = 800 * MS;
   private static final int BATCH = 64;
 
   private enum Role {
@@ -50,6 +54,7 @@ final class SimRaft implements Replicator {
   private final ReplicationChecker agreement;
   private final Random random;
   private final Runnable io;
+  private final DiskStallDetector stalls;
 
   private final ReadLease lease = new ReadLease(() -> ELECTION_NS * 7 / 10, true);
   private final List<Proposal> waiting = new ArrayList<>();
@@ -93,6 +98,7 @@ final class SimRaft implements Replicator {
     this.agreement = agreement;
     this.random = random;
     committed = Math.max(0, disk.store().applied().index());
+    stalls = new DiskStallDetector(RaftSettings.DEFAULT.diskLimit(), now());
     running.put(name, this);
     resetElectionTimer();
     tick();
@@ -133,7 +139,16 @@ final class SimRaft implements Replicator {
   private void tick() {
     later(TICK_NS, this::tick);
     long now = now();
-    if (role == Role.LEADER) {
+    DiskStallDetector.Action action =
+        stalls.check(
+            now,
+            disk.last(),
+            disk.synced(),
+            role == Role.LEADER ? matchIndex : Map.of(),
+            !leader.isEmpty());
+    if (action == DiskStallDetector.Action.HAND_OVER) {
+      becomeFollower(disk.term, "");
+    } else if (role == Role.LEADER) {
       if (now - lastHeartbeatNs >= HEARTBEAT_NS) {
         lastHeartbeatNs = now;
         others()
@@ -154,8 +169,21 @@ final class SimRaft implements Replicator {
         becomeFollower(disk.term, "");
       }
     } else if (now - lastLeaderContactNs >= electionTimeoutNs) {
-      startElection();
+      leader = "";
+      if (action == DiskStallDetector.Action.NONE) {
+        startElection();
+      }
     }
+  }
+
+  /** A slow disk runs one sync after another, and a new entry waits for the next to begin. */
+  private long syncNs() {
+    return disk.slow ? 2 * SLOW_SYNC_NS - Math.floorMod(now(), SLOW_SYNC_NS) : SYNC_NS;
+  }
+
+  @Override
+  public @Nullable SlowDisk slowDisk() {
+    return stalls.slowSyncNs() == 0 ? null : new SlowDisk("/" + name, stalls.slowSyncNs() / MS);
   }
 
   private List<String> others() {
@@ -277,7 +305,7 @@ final class SimRaft implements Replicator {
     submitted.put(index, now());
     long term = disk.term;
     later(
-        SYNC_NS,
+        syncNs(),
         () -> {
           if (disk.term == term && role == Role.LEADER && survivesIo()) {
             disk.synced(index);
@@ -348,7 +376,7 @@ final class SimRaft implements Replicator {
     }
     long reached = index;
     later(
-        SYNC_NS,
+        syncNs(),
         () -> {
           if (disk.term != term || disk.last() < reached || !survivesIo()) {
             return;
@@ -384,7 +412,8 @@ final class SimRaft implements Replicator {
     List<Long> reached = new ArrayList<>(List.of(disk.synced()));
     others().forEach(o -> reached.add(matchIndex.getOrDefault(o, 0L)));
     reached.sort(null);
-    long majority = reached.get((members.size() - 1) / 2);
+    // Like Ratis, a leader commits only what it has synced itself.
+    long majority = Math.min(disk.synced(), reached.get((members.size() - 1) / 2));
     if (majority > committed && disk.termAt(majority) == disk.term) {
       commit(majority);
     }

@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  * <p>A slow leader hands over only if much faster followers form a majority by themselves.
  * Otherwise another leader would do no better. One thread checks; any may read the verdict.
  */
-final class DiskStallDetector {
+public final class DiskStallDetector {
   /** A longer gap between two checks is a pause of the process, not of its disk. */
   private static final long MAX_STEP_NS = TimeUnit.SECONDS.toNanos(1);
 
@@ -26,7 +26,7 @@ final class DiskStallDetector {
   /** A follower is much faster if its syncs take at most this fraction of the leader's. */
   private static final int FASTER_DIVISOR = 4;
 
-  enum Action {
+  public enum Action {
     NONE,
     /** Stand in no election for now, so that a master with a better disk can win. */
     ABSTAIN,
@@ -76,7 +76,7 @@ final class DiskStallDetector {
   /**
    * @param limit see {@code RaftSettings#diskLimit}
    */
-  DiskStallDetector(Duration limit, long nowNs) {
+  public DiskStallDetector(Duration limit, long nowNs) {
     limitNs = limit.toNanos();
     checkedNs = nowNs;
   }
@@ -89,7 +89,7 @@ final class DiskStallDetector {
    * @param syncedByFollowers the same for each follower; empty if this master is not the leader
    * @param hasLeader whether this master knows a leader
    */
-  Action check(
+  public Action check(
       long nowNs,
       long appended,
       long synced,
@@ -139,7 +139,7 @@ final class DiskStallDetector {
   }
 
   /** About how long a sync takes while the disk is slow; 0 while it is not. */
-  long slowSyncNs() {
+  public long slowSyncNs() {
     return slowSyncNs;
   }
 }
