@@ -212,8 +212,9 @@ final class DiskLedgerTest {
     report(1, 101, 1);
     LogCommand.DiskBlock damaged = block(100, 0);
     done(w.apply(new LogCommand.BlocksMissing(List.of(damaged))));
+    var evacuating = new Lifecycle.DiskModeRow(101, Lifecycle.DiskMode.EVACUATING, 0);
     var removed = new Lifecycle.DiskModeRow(100, Lifecycle.DiskMode.REMOVED, 0);
-    done(w.apply(new LogCommand.SetModes(List.of(), List.of(removed))));
+    done(w.apply(new LogCommand.SetModes(List.of(), List.of(removed, evacuating))));
     flush();
     assertEquals(2, w.rows(Table.DISK_LEDGER.key()), "it is listed until its blocks are rebuilt");
 
