@@ -37,6 +37,7 @@ public record DiskChecks(
     DiskCondition c = conditions.apply(disk);
     String check = "Check the kernel's log on " + topology.host(disk) + ", and the cable. ";
     String replace = replacement.apply(disk);
+    String orReplace = Character.toLowerCase(replace.charAt(0)) + replace.substring(1);
     return switch (view.disk(disk).ailment()) {
       case HUNG ->
           warn(
@@ -44,7 +45,7 @@ public record DiskChecks(
               disk,
               "has not responded for %d s. Its data is not lost, and is used again when it answers"
                   .formatted(c.stalledMs() / 1000),
-              check + "If it does not come back: " + replace);
+              check + "If it does not come back, " + orReplace);
       case SLOW ->
           warn(
               "DISK_SLOW",
@@ -54,7 +55,7 @@ public record DiskChecks(
                       millis(Math.max(c.readMicros(), c.writeMicros())),
                       millis(peerMicros.applyAsLong(disk)),
                       treatment(disk)),
-              check + "If no other program keeps it busy: " + replace);
+              check + "If no other program keeps it busy, " + orReplace);
       case ERRORS ->
           warn(
               "DISK_ERRORS",
@@ -67,7 +68,7 @@ public record DiskChecks(
               "DISK_READ_ONLY",
               disk,
               "cannot be written, and serves only reads. " + treatment(disk),
-              check + "It is used again once its file system is writable. Otherwise: " + replace);
+              check + "It is used again once its file system is writable. Otherwise " + orReplace);
       case NONE ->
           view.disk(disk).health().readable()
               ? warn(
