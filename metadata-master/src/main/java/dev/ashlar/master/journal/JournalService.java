@@ -63,6 +63,7 @@ public final class JournalService {
   private static final class Progress {
     final long seenNs;
     CompletableFuture<?> continuation = CompletableFuture.completedFuture(true);
+    boolean foldBegun;
     boolean failing;
     long failingSinceNs;
     long retryAtNs;
@@ -201,6 +202,7 @@ public final class JournalService {
   synchronized CompletableFuture<?> fold(JournalRow journal) {
     Progress state = progressOf(journal);
     if (state.continuation.isDone() && world.nanoTime() - state.retryAtNs >= 0) {
+      state.foldBegun = true;
       CompletableFuture<Boolean> done = new CompletableFuture<>();
       try {
         pool.execute(() -> {
@@ -326,11 +328,17 @@ public final class JournalService {
     JournalRow journal = read(t -> Journals.find(t, id));
     if (journal == null
         || isReadOnly()
+        || hasFoldBegun(journal)
         || !read(t -> Journals.isOpen(t, journal) && Journals.writer(t, journal) != 0)) {
       throw new AshlarException(
           ErrorCode.CONFLICT, "Journal " + Long.toHexString(id) + " or its lease has ended");
     }
     return new MasterReply.Done();
+  }
+
+  /** A fold may find only empty replicas on read-only disks, which it cannot fence. */
+  private synchronized boolean hasFoldBegun(JournalRow journal) {
+    return progressOf(journal).foldBegun;
   }
 
   private JournalReply.JournalInfo describe(JournalRow journal) {

@@ -173,6 +173,19 @@ class JournalFolderTest {
   }
 
   @Test
+  void noFirstRecordIsConfirmedOnceAFoldHasBegun() throws Exception {
+    JournalService service = j.service(inlineWorld(new AtomicLong()));
+    var confirm = new JournalRequest.ConfirmJournal(j.journal.id());
+    var _ = service.answer(confirm);
+    j.dropped = _ -> true;
+    var _ = service.fold(j.journal);
+    assertTrue(j.isOpen());
+    assertEquals(
+        ErrorCode.CONFLICT,
+        assertThrows(AshlarException.class, () -> service.answer(confirm)).code());
+  }
+
+  @Test
   void noOtherFoldStartsDuringASalvage() throws Exception {
     writeThreeRecords();
     become("tornAfterLast LOST LOST");
