@@ -232,6 +232,11 @@ final class DiskOpening {
     return disk == 0 && failure == null ? gate.report() : null;
   }
 
+  private String opening() {
+    String cause = previous == null ? "" : previous.store().report().error();
+    return cause.isEmpty() ? "is being opened" : cause + "; it is being opened again";
+  }
+
   DiskReport report() {
     Throwable known = failure;
     DiskState state = isAway() ? DiskState.OPENING : DiskState.FAILED;
@@ -239,7 +244,7 @@ final class DiskOpening {
         known != null
             ? String.valueOf(known.getMessage())
             : blank() == null
-                ? "is being opened"
+                ? opening()
                 : "is blank and waits for the leader's consent to be formatted";
     return previous != null && previous.id() == disk
         ? previous.report(state, description)

@@ -173,6 +173,7 @@ class DiskOpeningTest {
     assertRefused(DiskState.OPENING, ErrorCode.RETRY);
     heartbeat();
     assertRefused(DiskState.OPENING, ErrorCode.RETRY);
+    assertTrue(heartbeat().error().contains("failed"), "the report keeps the cause");
     gate.complete(null);
     awaitService(false);
     assertEquals(LogCondition.TAIL_DROPPED, Bytes.get(disks.serving(id).journals().fence(7)).log());
