@@ -185,8 +185,7 @@ final class DiskOpening {
         readOnly = true;
         return opened;
       } catch (IOException other) {
-        e.addSuppressed(other);
-        throw e;
+        throw isEnvironmental(other) ? other : e;
       }
     }
   }

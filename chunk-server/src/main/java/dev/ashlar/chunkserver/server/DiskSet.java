@@ -195,7 +195,10 @@ final class DiskSet implements AutoCloseable {
         openings.add(next); // first, so that no request finds the disk in neither list
         withdraw(d);
         serveWhenOpen(next);
-        next.start(() -> release.accept(d));
+        next.start(() -> {
+          release.accept(d);
+          d.store().awaitRelease();
+        });
       }
     }
   }
@@ -364,9 +367,20 @@ final class DiskSet implements AutoCloseable {
     return inService(disk).store();
   }
 
-  /** As {@link #inService}, but refuses a disk that hangs. Reads may still try such a disk. */
+  /**
+   * As {@link #inService}, for writers, who must not wait for a disk that hangs or is recovering
+   * from a failure. Reads may still try such a disk.
+   */
   ServedDisk responsive(long disk) throws AshlarException {
-    ServedDisk served = inService(disk);
+    ServedDisk served;
+    try {
+      served = inService(disk);
+    } catch (AshlarException e) {
+      boolean starting = openings.stream().anyMatch(o -> o.disk() == disk && !o.wasServed());
+      throw e.code() == ErrorCode.RETRY && !starting
+          ? new AshlarException(ErrorCode.DATA_AWAY, String.valueOf(e.getMessage()), e)
+          : e;
+    }
     served.hang().requireResponsive();
     return served;
   }

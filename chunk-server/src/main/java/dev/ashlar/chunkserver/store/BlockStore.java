@@ -198,4 +198,7 @@ public interface BlockStore extends AutoCloseable {
    */
   @Override
   void close();
+
+  /** Waits until a closed store has released its disk, which one that hangs does late. */
+  default void awaitRelease() {}
 }

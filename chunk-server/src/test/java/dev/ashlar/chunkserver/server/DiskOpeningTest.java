@@ -173,6 +173,9 @@ class DiskOpeningTest {
     assertRefused(DiskState.OPENING, ErrorCode.RETRY);
     heartbeat();
     assertRefused(DiskState.OPENING, ErrorCode.RETRY);
+    assertEquals(
+        ErrorCode.DATA_AWAY,
+        assertThrows(AshlarException.class, () -> disks.responsive(id)).code());
     assertTrue(heartbeat().error().contains("failed"), "the report keeps the cause");
     gate.complete(null);
     awaitService(false);

@@ -64,6 +64,7 @@ public final class DiskDirectory implements DiskHome {
   private static final String LOST_AND_FOUND = "lost+found";
 
   private static final int SECTOR_BYTES = 512;
+  private static final long KEEP_FREE_BYTES = 4L << 30;
 
   static final String IDENTITY = "disk.identity";
   private static final String STAMP = "masters.stamp";
@@ -446,8 +447,9 @@ public final class DiskDirectory implements DiskHome {
   public OrderedStore openIndex() throws IOException {
     if (temporaryIndex) { // it may be larger than the memory
       String temporary = System.getProperty("java.io.tmpdir");
+      Path place = Path.of(System.getenv().getOrDefault("STATE_DIRECTORY", temporary));
       return LmdbStore.temporary(
-          Path.of(System.getenv().getOrDefault("STATE_DIRECTORY", temporary)));
+          place, Math.min(KEEP_FREE_BYTES, Files.getFileStore(place).getTotalSpace() / 10));
     }
     Path data = index().resolve(DATA);
     OrderedStore store =

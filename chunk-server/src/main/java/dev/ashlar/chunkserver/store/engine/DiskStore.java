@@ -472,6 +472,11 @@ public final class DiskStore implements BlockStore {
     }
   }
 
+  @Override
+  public void awaitRelease() {
+    closer.joinUninterruptibly();
+  }
+
   private void closeFiles() {
     state.index.close();
     try (directory) {

@@ -25,6 +25,9 @@ public final class LmdbStore implements OrderedStore {
   private final boolean writable;
   private @Nullable LmdbUpdate changes;
 
+  /** The space that a temporary store leaves to others, such as a master. */
+  private long keepFreeBytes;
+
   private LmdbStore(Path directory, LmdbTable table, boolean writable) {
     this.writable = writable;
     this.directory = directory;
@@ -38,10 +41,12 @@ public final class LmdbStore implements OrderedStore {
   }
 
   /** Creates a store in a file without a name, whose space returns when it is closed. */
-  public static LmdbStore temporary(Path directory) throws IOException {
+  public static LmdbStore temporary(Path directory, long keepFreeBytes) throws IOException {
     Path file = Files.createTempFile(directory, "ashlar-index-", "");
     try {
-      return open(file, true);
+      LmdbStore store = open(file, true);
+      store.keepFreeBytes = keepFreeBytes;
+      return store;
     } finally {
       Files.delete(file);
     }
@@ -105,6 +110,12 @@ public final class LmdbStore implements OrderedStore {
   public void commit() throws IOException {
     LmdbUpdate update = changes;
     changes = null;
+    if (keepFreeBytes > 0 && Files.getFileStore(directory).getUsableSpace() < keepFreeBytes) {
+      throw new EnvironmentException(
+          "There is no room in " + directory + " for the index of a read-only disk",
+          "free some space there, or make the disk writable",
+          null);
+    }
     if (update != null) {
       write(update::commit);
     }

@@ -12,9 +12,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.chunkserver.store.index.LmdbStore;
 import dev.ashlar.chunkserver.store.log.SegmentName;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ChunkReply.JournalEnd;
@@ -62,6 +64,14 @@ class ReadOnlyDiskTest {
 
   private DiskStore readOnly() throws IOException {
     return DiskStore.open(DiskHome.readOnly(dir, false), DiskOptions.DEFAULTS, RealWorld.INSTANCE);
+  }
+
+  @Test
+  void temporaryIndexLeavesSpaceToOthers() throws IOException {
+    try (LmdbStore index = LmdbStore.temporary(dir, Long.MAX_VALUE)) {
+      index.put(new byte[1], new byte[1]);
+      assertThrows(EnvironmentException.class, index::commit);
+    }
   }
 
   private Map<Path, Integer> contents() throws IOException {
