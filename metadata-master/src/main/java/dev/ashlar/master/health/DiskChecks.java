@@ -3,6 +3,7 @@ package dev.ashlar.master.health;
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.Slowness;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle.DiskMode;
 import dev.ashlar.protocol.DiskName;
@@ -12,19 +13,17 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.LongFunction;
-import java.util.function.LongUnaryOperator;
 
 /**
  * Names the disks that have an {@link Ailment}, or were drained for one.
  *
- * @param peerMicros the usual latency of a slow disk's peers
  * @param replacement gives the {@link DriveRemedy} of a disk
  */
 public record DiskChecks(
     Topology topology,
     ClusterView view,
     LongFunction<DiskCondition> conditions,
-    LongUnaryOperator peerMicros,
+    LongFunction<Slowness> slowness,
     LongFunction<String> replacement) {
   public List<HealthReason> reasons() {
     return topology.disks().keySet().stream()
@@ -50,11 +49,7 @@ public record DiskChecks(
           warn(
               "DISK_SLOW",
               disk,
-              "is slow: a request now takes %s, and on its peers %s. %s"
-                  .formatted(
-                      millis(Math.max(c.readMicros(), c.writeMicros())),
-                      millis(peerMicros.applyAsLong(disk)),
-                      treatment(disk)),
+              describe(c, slowness.apply(disk)) + ". " + treatment(disk),
               check + "If no other program keeps it busy, " + orReplace);
       case ERRORS ->
           warn(
@@ -79,6 +74,14 @@ public record DiskChecks(
                       .formatted(replace, DiskName.id(disk)))
               : Optional.empty();
     };
+  }
+
+  private static String describe(DiskCondition c, Slowness slow) {
+    return slow.hangs() > 0
+        ? "has stopped responding for a while " + slow.hangs() + " times in a row"
+        : "is slow: a request now takes %s, and on its peers %s"
+            .formatted(
+                millis(Math.max(c.readMicros(), c.writeMicros())), millis(slow.peerMicros()));
   }
 
   private boolean isEvacuated(long disk) {

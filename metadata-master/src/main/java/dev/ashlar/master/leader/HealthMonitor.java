@@ -96,7 +96,7 @@ public final class HealthMonitor {
     checks.add(_ -> liveness.healthReasons());
     checks.add(topology ->
         new DiskChecks(
-                topology, liveness, liveness::condition, liveness::peerMicros, this::replacement)
+                topology, liveness, liveness::condition, liveness::slowness, this::replacement)
             .reasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
     checks.add(_ -> metadata.read(AbandonedReceives::reasons));

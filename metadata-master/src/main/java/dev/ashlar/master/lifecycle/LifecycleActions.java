@@ -35,6 +35,9 @@ import java.util.stream.Stream;
  * action can be repeated safely.
  */
 public final class LifecycleActions {
+  /** A drain that nobody has asked for must leave room for new data and for rebuilds. */
+  private static final double MAX_FILL_BY_EVACUATION = 0.85;
+
   private static final Duration MAX_MAINTENANCE = Duration.ofDays(30);
 
   /** A command to propose, and the message for the operator once it is applied. */
@@ -155,7 +158,7 @@ public final class LifecycleActions {
   public Optional<Decision> evacuateDisk(long disk) {
     if (topology.level() < FeatureLevel.EVACUATION
         || lifecycle.draining(disk)
-        || !MovePlanner.forecastDrain(topology, view, Set.of(disk))
+        || !MovePlanner.forecastDrain(topology, view, Set.of(disk), MAX_FILL_BY_EVACUATION)
             .equals(MovePlanner.DrainForecast.HARMLESS)) {
       return Optional.empty();
     }
@@ -277,7 +280,8 @@ public final class LifecycleActions {
 
   /** Refuses a drain that cannot finish. Returns a warning to append to the message, or nothing. */
   private String checkDrain(String subject, Set<Long> disks) throws AshlarException {
-    MovePlanner.DrainForecast forecast = MovePlanner.forecastDrain(topology, view, disks);
+    MovePlanner.DrainForecast forecast =
+        MovePlanner.forecastDrain(topology, view, disks, Double.MAX_VALUE);
     if (!forecast.obstacle().isEmpty()) {
       refuse(
           "drain " + subject,

@@ -113,13 +113,18 @@ public final class MovePlanner {
         && (topology.countsOf(group).chunks() == 0 || inService.size() == topology.disks().size());
   }
 
-  /** Plans a complete drain of these disks, and of those already draining, without starting it. */
-  public static DrainForecast forecastDrain(Topology topology, ClusterView view, Set<Long> disks) {
+  /**
+   * Plans a complete drain of these disks, and of those already draining, without starting it.
+   *
+   * @param maxFill the share of a disk's capacity that the drain may fill
+   */
+  public static DrainForecast forecastDrain(
+      Topology topology, ClusterView view, Set<Long> disks, double maxFill) {
     long lessEven = 0;
     for (boolean ssd : List.of(false, true)) {
       Placement placement = new Placement(topology, view).ofClass(ssd);
       DrainForecast forecast =
-          new MovePlanner(placement, Map.of(), Integer.MAX_VALUE).forecast(disks);
+          new MovePlanner(placement, Map.of(), Integer.MAX_VALUE).forecast(disks, maxFill);
       if (!forecast.obstacle.isEmpty()) {
         return forecast;
       }
@@ -128,7 +133,7 @@ public final class MovePlanner {
     return new DrainForecast("", lessEven);
   }
 
-  private DrainForecast forecast(Set<Long> disks) {
+  private DrainForecast forecast(Set<Long> disks, double maxFill) {
     long lessEven = 0;
     for (GroupRow group : topology.groups().values()) {
       boolean affected = false;
@@ -143,7 +148,12 @@ public final class MovePlanner {
         DiskLoad target =
             loads
                 .byFill()
-                .best(loads.neighbors(current, i), d -> !disks.contains(d.id) && d.fits(slot));
+                .best(
+                    loads.neighbors(current, i),
+                    d ->
+                        !disks.contains(d.id)
+                            && d.fits(slot)
+                            && d.fillWith(slot.bytes()) <= maxFill);
         if (target != null) {
           batch.add(slot, target);
         } else if (affected && topology.inUse(group)) {

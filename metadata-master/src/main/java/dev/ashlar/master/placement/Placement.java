@@ -390,7 +390,8 @@ public final class Placement {
    * The best disk outside the group to rebuild a slot onto. A caller that uses it must {@link
    * #reserve} it.
    *
-   * @param bytes free space required, 0 to accept any writable disk, and at need an ailing one
+   * @param bytes free space required, 0 to accept any writable disk, and at need one that ails or
+   *     was drained for that
    */
   public OptionalLong replacement(GroupRow group, int index, long bytes) {
     DiskLoad disk =
@@ -402,7 +403,8 @@ public final class Placement {
     if (disk != null) {
       return OptionalLong.of(disk.id);
     }
-    return expectedDisks().stream()
+    return topology.disks().keySet().stream()
+        .filter(d -> !topology.lifecycle().drainedByOperator(d))
         .filter(d -> bytes == 0 && !group.has(d) && view.disk(d).writableAtNeed())
         .mapToLong(d -> d)
         .findFirst();

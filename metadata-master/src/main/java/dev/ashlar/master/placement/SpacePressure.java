@@ -31,7 +31,8 @@ public record SpacePressure(Topology topology, ClusterView view) {
       return disk;
     }
     long capacity = Objects.requireNonNull(topology.disks().get(id)).capacityBytes();
-    return new DiskView(Health.UP, "absent", capacity, capacity);
+    long used = disk.health() == Health.AILING ? disk.usedBytes() : 0; // it still reports that
+    return new DiskView(Health.UP, "absent", capacity, Math.max(0, capacity - used));
   }
 
   private boolean hasNearlyFullDisk() {

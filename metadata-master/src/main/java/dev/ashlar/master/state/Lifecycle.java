@@ -66,6 +66,7 @@ public final class Lifecycle {
   private final Map<String, ServerModeRow> servers = new HashMap<>();
   private final Map<Long, DiskModeRow> disks = new HashMap<>();
   private final Set<Long> draining = new TreeSet<>();
+  private final Set<Long> drainedByOperator = new TreeSet<>();
 
   private Lifecycle(
       List<ServerModeRow> serverModes,
@@ -75,7 +76,10 @@ public final class Lifecycle {
     diskModes.forEach(row -> disks.put(row.disk(), row));
     for (DiskRow d : registered) {
       DiskMode mode = disk(d.id()).mode();
-      if (mode == DiskMode.DRAINING || mode == DiskMode.EVACUATING || serverDraining(d.server())) {
+      if (mode == DiskMode.DRAINING || serverDraining(d.server())) {
+        drainedByOperator.add(d.id());
+      }
+      if (mode == DiskMode.EVACUATING || drainedByOperator(d.id())) {
         draining.add(d.id());
       }
     }
@@ -99,6 +103,10 @@ public final class Lifecycle {
   /** Whether the disk, or its whole server, is being drained or has been drained. */
   public boolean draining(long disk) {
     return draining.contains(disk);
+  }
+
+  public boolean drainedByOperator(long disk) {
+    return drainedByOperator.contains(disk);
   }
 
   public Set<Long> drainingDisks() {

@@ -6,7 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.lifecycle.LifecycleActions;
+import dev.ashlar.master.placement.Ailment;
+import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.MovePlanner;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpacePressure;
@@ -15,6 +18,7 @@ import dev.ashlar.master.state.table.Tables;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** Placement, rebuilds and drains around a slow disk. */
@@ -101,6 +105,59 @@ final class AilingDiskTest {
     assertEquals(Optional.empty(), evacuation());
     assertEquals(2, cluster.mostBlocksOnOneHost());
     assertEquals(0, cluster.topology().missingBlocks());
+  }
+
+  private void fillTo(double share) throws Exception {
+    long wanted = (long) (share * cluster.topology().disks().size() * 4 * PlannedCluster.GIB);
+    while (cluster.topology().disks().keySet().stream()
+            .mapToLong(disk -> cluster.view().disk(disk).usedBytes())
+            .sum()
+        < wanted) {
+      cluster.write(10);
+    }
+  }
+
+  @Test
+  void itIsNotDrainedIfThatWouldFillTheOthers() throws Exception {
+    start("rs-4-2", 3, 3);
+    cluster.health.clear();
+    fillTo(0.6);
+    cluster.health.put(slow, Health.AILING);
+    assertEquals(Optional.empty(), evacuation());
+    assertEquals(
+        MovePlanner.DrainForecast.HARMLESS,
+        MovePlanner.forecastDrain(cluster.topology(), cluster.view(), Set.of(slow), 1));
+  }
+
+  @Test
+  void itDoesNotHideThatTheClusterIsFull() throws Exception {
+    start("rs-4-2", 3, 2);
+    ClusterView full =
+        disk ->
+            new ClusterView.DiskView(
+                disk == slow ? Health.AILING : Health.FULL,
+                "address",
+                4 * PlannedCluster.GIB,
+                0,
+                4 * PlannedCluster.GIB,
+                0,
+                0,
+                Ailment.NONE);
+    assertTrue(new SpacePressure(cluster.topology(), full).isShort());
+  }
+
+  @Test
+  void aDrainedDiskTakesARebuildThatNoOtherCan() throws Exception {
+    start("rs-4-2", 3, 2);
+    cluster.addDisks("h1", "", 1, 4 * PlannedCluster.GIB);
+    StateFixture.done(cluster.world.apply(evacuation().orElseThrow().command()));
+    cluster.settle();
+    assertEquals(0, blocksOnSlowDisk());
+
+    cluster.health.clear();
+    cluster.health.put(cluster.topology().disks().lastKey(), Health.LOST);
+    assertEquals(0, cluster.settle().totals().degraded());
+    assertEquals(30, blocksOnSlowDisk());
   }
 
   @Test

@@ -2,6 +2,7 @@ package dev.ashlar.master.leader.liveness;
 
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.Slowness;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.protocol.internal.DiskCondition;
@@ -11,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import java.util.function.ToLongFunction;
 import java.util.stream.LongStream;
 
@@ -42,6 +44,14 @@ final class DiskConditions {
 
   private static final int MANY_ERRORS = 10;
 
+  /** A disk that hangs this often, with shorter pauses than these, is slow. */
+  private static final int MANY_HANGS = 3;
+
+  private static final long FORGET_HANGS_NS = TimeUnit.MINUTES.toNanos(5);
+
+  /** Ailments add up over shorter pauses, so that a disk that flaps is drained too. */
+  private static final long FORGET_AILMENT_NS = TimeUnit.MINUTES.toNanos(15);
+
   /** A longer gap between two assessments says nothing about the disks. */
   private static final long MAX_STEP_NS = TimeUnit.SECONDS.toNanos(5);
 
@@ -58,8 +68,25 @@ final class DiskConditions {
     /** For how long it has been slow, erring or read-only. */
     long ailingNs;
 
+    long sinceAilmentNs;
+    long sinceHangNs;
+    int hangs;
+    boolean hung;
+    boolean hangsOften;
+
     long peerMicros;
     boolean avoided;
+
+    void countHang(boolean hangsNow, long stepNs) {
+      sinceHangNs = hangsNow ? 0 : sinceHangNs + stepNs;
+      hangs = sinceHangNs >= FORGET_HANGS_NS ? 0 : hangs + (hangsNow && !hung ? 1 : 0);
+      hung = hangsNow;
+    }
+
+    void countAilment(boolean ails, long stepNs) {
+      sinceAilmentNs = ails ? 0 : sinceAilmentNs + stepNs;
+      ailingNs = sinceAilmentNs >= FORGET_AILMENT_NS ? 0 : ailingNs + (ails ? stepNs : 0);
+    }
 
     void advance(boolean looksSlow, long stepNs) {
       slowNs =
@@ -92,8 +119,9 @@ final class DiskConditions {
 
   /**
    * @param reports those of the open disks on live servers
+   * @param returned is given each disk that is back in service, and may have missed deletions
    */
-  void assess(List<DiskReport> reports, Topology topology, long nowNs) {
+  void assess(List<DiskReport> reports, Topology topology, long nowNs, LongConsumer returned) {
     long stepNs = Math.min(nowNs - assessedNs, MAX_STEP_NS);
     assessedNs = nowNs;
     histories.keySet().retainAll(topology.disks().keySet());
@@ -106,15 +134,20 @@ final class DiskConditions {
     for (boolean ssd : List.of(false, true)) {
       List<DiskReport> peers = reports.stream().filter(report -> report.ssd() == ssd).toList();
       compare(peers, stepNs);
+      countHangs(peers, stepNs, returned);
       boolean dispensable = othersSuffice(peers, topology);
       for (DiskReport report : peers) {
         History history = history(report.disk());
         Ailment ailment = lastingAilment(report);
+        boolean wasAvoided = history.avoided;
         history.avoided = ailment != Ailment.NONE && dispensable;
-        history.ailingNs =
-            ailment == Ailment.NONE || topology.lifecycle().draining(report.disk())
-                ? 0
-                : history.ailingNs + stepNs;
+        if (wasAvoided && !history.avoided) {
+          returned.accept(report.disk());
+        }
+        history.countAilment(ailment != Ailment.NONE, stepNs);
+        if (topology.lifecycle().draining(report.disk())) {
+          history.ailingNs = 0;
+        }
       }
     }
     readLast =
@@ -123,6 +156,19 @@ final class DiskConditions {
 
   long[] readLast() {
     return readLast;
+  }
+
+  private void countHangs(List<DiskReport> peers, long stepNs, LongConsumer returned) {
+    long usual = median(peers.stream().mapToLong(report -> history(report.disk()).hangs));
+    for (DiskReport report : peers) {
+      History history = history(report.disk());
+      boolean hangs = ailment(report) == Ailment.HUNG;
+      if (history.hung && !hangs) {
+        returned.accept(report.disk());
+      }
+      history.countHang(hangs, stepNs);
+      history.hangsOften = history.hangs >= MANY_HANGS && usual == 0;
+    }
   }
 
   private void compare(List<DiskReport> peers, long stepNs) {
@@ -136,8 +182,10 @@ final class DiskConditions {
               : HARD_DISK_FLOOR_MICROS;
       History history = history(report.disk());
       history.peerMicros = c.readMicros() > c.writeMicros() ? usualRead : usualWrite;
+      // A write cache makes a hard disk look fast, but does not help its reads.
+      long readFloor = report.ssd() ? SSD_FLOOR_MICROS : HARD_DISK_FLOOR_MICROS;
       boolean late =
-          c.readMicros() > Math.max(floor, FACTOR * usualRead)
+          c.readMicros() > Math.max(readFloor, FACTOR * usualRead)
               || c.writeMicros() > Math.max(floor, FACTOR * usualWrite);
       history.advance(late && !isBusy(report, floor, peers), stepNs);
     }
@@ -203,7 +251,8 @@ final class DiskConditions {
     if (c.recentErrors() >= MANY_ERRORS) {
       return Ailment.ERRORS;
     }
-    return history(report.disk()).slow ? Ailment.SLOW : Ailment.NONE;
+    History history = history(report.disk());
+    return history.slow || history.hangsOften ? Ailment.SLOW : Ailment.NONE;
   }
 
   /** Whether the disk gets no new data. An ailing one still does if nothing else will do. */
@@ -216,8 +265,8 @@ final class DiskConditions {
     return history(disk).ailingNs;
   }
 
-  /** The usual value among its peers of the higher of a disk's two latencies. */
-  long peerMicros(long disk) {
-    return history(disk).peerMicros;
+  Slowness slowness(long disk) {
+    History history = history(disk);
+    return new Slowness(history.peerMicros, history.hangsOften ? history.hangs : 0);
   }
 }

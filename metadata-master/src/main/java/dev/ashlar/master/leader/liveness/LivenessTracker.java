@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.Slowness;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
@@ -124,7 +125,8 @@ public final class LivenessTracker implements ClusterView {
               .filter(Objects::nonNull)
               .toList(),
           topology,
-          now);
+          now,
+          disk -> Objects.requireNonNull(disks.get(disk)).digests.compareSoon(now));
     }
     return new HeartbeatResult(commands, arrival.restarted());
   }
@@ -149,7 +151,10 @@ public final class LivenessTracker implements ClusterView {
 
   public synchronized Ailment ailment(long disk) {
     DiskReport report = openReport(disk);
-    return report == null ? Ailment.NONE : conditions.ailment(report);
+    Ailment ailment = report == null ? Ailment.NONE : conditions.ailment(report);
+    // A disk that is being opened again still reports what was measured before.
+    boolean opening = report != null && report.state() == DiskState.OPENING;
+    return opening && ailment != Ailment.HUNG ? Ailment.NONE : ailment;
   }
 
   /** The disks in a heartbeat that hang. */
@@ -176,9 +181,8 @@ public final class LivenessTracker implements ClusterView {
     return report == null ? DiskCondition.UNKNOWN : report.measured();
   }
 
-  /** See {@link DiskConditions#peerMicros}. */
-  public synchronized long peerMicros(long disk) {
-    return conditions.peerMicros(disk);
+  public synchronized Slowness slowness(long disk) {
+    return conditions.slowness(disk);
   }
 
   private boolean isLive(String server) {

@@ -77,7 +77,8 @@ final class DiskConditionsTest {
     assertEquals(ailment, liveness.ailment(server.disk));
     assertEquals(health, liveness.disk(server.disk).health());
     List<HealthReason> reasons =
-        new DiskChecks(topology(), liveness, liveness::condition, liveness::peerMicros, _ -> "")
+        new DiskChecks(
+                topology(), liveness, liveness::condition, liveness::slowness, _ -> "Replace it")
             .reasons();
     assertEquals(List.of(codes), reasons.stream().map(HealthReason::code).toList());
     reasons.forEach(r -> assertTrue(r.message().contains(topology().diskName(server.disk))));
@@ -143,6 +144,55 @@ final class DiskConditionsTest {
       seconds(1);
     }
     assertTrue(liveness.staysAiling(first.disk));
+  }
+
+  @Test
+  void aDiskThatKeepsGoingReadOnlyIsDrainedInTheEnd() throws Exception {
+    FakeServer first = start(6, WELL);
+    for (int i = 0; i < 3; i++) {
+      first.condition = WELL;
+      seconds(30);
+      assertFalse(liveness.staysAiling(first.disk));
+      first.condition = Records.with(WELL, "readOnly", true);
+      seconds(240);
+    }
+    assertTrue(liveness.staysAiling(first.disk));
+
+    first.state = DiskState.OPENING;
+    seconds(1);
+    expect(first, Ailment.NONE, Health.SUSPECT);
+  }
+
+  private void hang(List<FakeServer> oneAfterAnother) throws AshlarException {
+    for (FakeServer server : oneAfterAnother) {
+      server.condition = WELL.withStall(8_000, false);
+      seconds(3);
+      server.condition = WELL;
+      seconds(30);
+    }
+  }
+
+  @Test
+  void aDiskThatKeepsHangingIsSlowUnlessItsPeersHangToo() throws Exception {
+    FakeServer first = start(6, WELL);
+    hang(List.of(first, first));
+    expect(first, Ailment.NONE, Health.UP);
+    hang(List.of(first));
+    expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
+    seconds(300);
+    expect(first, Ailment.NONE, Health.UP);
+
+    hang(servers);
+    hang(List.of(first, first));
+    expect(first, Ailment.NONE, Health.UP);
+  }
+
+  @Test
+  void coldReadsOfAHardDiskBehindAWriteCacheAreNotSlow() throws Exception {
+    FakeServer first = start(6, taking(0.3, Medium.FAST));
+    first.condition = Records.with(first.condition, "readMicros", 20_000L);
+    seconds(60);
+    expect(first, Ailment.NONE, Health.UP);
   }
 
   @Test
