@@ -130,12 +130,13 @@ final class AilingDiskTest {
   }
 
   @Test
-  void itDoesNotHideThatTheClusterIsFull() throws Exception {
-    start("rs-4-2", 3, 2);
+  void ailingDisksDoNotHideThatTheClusterIsFull() throws Exception {
+    start("mirror-2", 3, 2);
+    long other = cluster.topology().disks().lastKey();
     ClusterView full =
         disk ->
             new ClusterView.DiskView(
-                disk == slow ? Health.AILING : Health.FULL,
+                disk == slow || disk == other ? Health.AILING : Health.FULL,
                 "address",
                 4 * PlannedCluster.GIB,
                 0,
