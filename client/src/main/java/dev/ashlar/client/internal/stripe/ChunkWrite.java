@@ -241,28 +241,27 @@ final class ChunkWrite {
   /**
    * Returns a block stream whose server lags far behind the others, or null. If the chunk cannot do
    * without that server, dropping it relocates the whole chunk. It then gets more time, doubling
-   * with each relocation, and is never dropped once data has been evicted.
+   * with each relocation, and twice as much if its data would have to be read back.
    *
    * @param patienceNs how long a server that the chunk can do without may be silent
    */
   @Nullable BlockStream laggingStream(long nowNs, ToLongFunction<BlockPlace> patienceNs) {
     boolean hasMargin = liveBlocks() > policy.minimumBlocks();
-    if (!hasMargin && (keep > 0 || !batches.stream().allMatch(StripeBatch::inMemory))) {
-      return null;
-    }
-    long relocationNs = RELOCATION_LAG_NS << Math.min(restarts, MAX_DOUBLINGS);
+    boolean readsBack = !hasMargin && !batches.stream().allMatch(StripeBatch::inMemory);
+    long relocationNs =
+        RELOCATION_LAG_NS << Math.min(restarts + (readsBack ? 1 : 0), MAX_DOUBLINGS);
     for (BlockStream stream : streams) {
       if (stream.busy()
           && nowNs - stream.sentAtNs()
               > (hasMargin ? patienceNs.applyAsLong(stream.place()) : relocationNs)
-          && isLate(stream, nowNs)) {
+          && isLate(stream, nowNs, relocationNs)) {
         return stream;
       }
     }
     return null;
   }
 
-  private boolean isLate(BlockStream stream, long nowNs) {
+  private boolean isLate(BlockStream stream, long nowNs, long relocationNs) {
     List<Long> peerLatenciesNs = new ArrayList<>();
     int alive = 0;
     for (BlockStream other : streams) {
@@ -275,8 +274,11 @@ final class ChunkWrite {
         }
       }
     }
-    if (peerLatenciesNs.size() * 2 <= alive) {
-      return false; // most servers are slow, so dropping one gains nothing
+    // If most servers are slow, dropping one gains nothing. But most blocks of a short chunk can
+    // be on one server, so a long silence counts as soon as any block is further.
+    boolean longSilence = nowNs - stream.sentAtNs() > relocationNs;
+    if (peerLatenciesNs.size() * 2 <= (longSilence ? 0 : alive)) {
+      return false;
     }
     peerLatenciesNs.sort(null);
     return nowNs - stream.sentAtNs() > LAG_FACTOR * peerLatenciesNs.get(peerLatenciesNs.size() / 2);

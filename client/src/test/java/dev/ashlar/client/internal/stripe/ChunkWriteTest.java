@@ -64,6 +64,10 @@ class ChunkWriteTest {
     BlockStream late = chunk.laggingStream(600 * MS + 1, _ -> 600 * MS);
     if (answered < 3) {
       assertNull(late, "all are slow");
+      assertSame(
+          answered == 0 ? null : chunk.streams().get(answered),
+          chunk.laggingStream(ChunkWrite.RELOCATION_LAG_NS + 1, _ -> 600 * MS),
+          "unless some are far ahead");
     } else {
       assertSame(chunk.streams().get(answered), late);
       chunk.fail(java.util.Objects.requireNonNull(late), "was late");
@@ -78,6 +82,19 @@ class ChunkWriteTest {
     }
     chunk.free();
     assertEquals(0, pool.held());
+  }
+
+  @Test
+  void serverThatAChunkNeedsIsDroppedLaterIfTheDataMustBeReadBack() throws Exception {
+    BufferPool pool = new BufferPool(16 << 20);
+    ChunkWrite chunk = written(pool, Policy.parse("rs-2-1-16k"), 2);
+    StripeBatch batch = chunk.batches().getFirst();
+    chunk.streams().forEach(stream -> batch.settled(stream.index()));
+    assertTrue(batch.evict());
+    long limitNs = 2 * ChunkWrite.RELOCATION_LAG_NS;
+    assertNull(chunk.laggingStream(limitNs, _ -> MS));
+    assertSame(chunk.streams().get(2), chunk.laggingStream(limitNs + 1, _ -> MS));
+    chunk.free();
   }
 
   @Test
