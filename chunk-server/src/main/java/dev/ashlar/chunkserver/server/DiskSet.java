@@ -56,7 +56,8 @@ final class DiskSet implements AutoCloseable {
   private static final Duration OPEN_TIMEOUT = Duration.ofMinutes(8);
 
   /**
-   * The shorter wait once another disk is open, or this one can be reported as opening by its id.
+   * The shorter wait once another disk is open or has failed, or this one can be reported as
+   * opening by its id.
    */
   private static final Duration IDENTIFIED_OPEN_TIMEOUT = Duration.ofSeconds(15);
 
@@ -265,7 +266,9 @@ final class DiskSet implements AutoCloseable {
       DiskOpening opening, List<DiskOpening> all, long startNs, Duration limit, World world)
       throws InterruptedException, ExecutionException, TimeoutException {
     while (true) {
-      boolean alone = opening.disk() == 0 && all.stream().noneMatch(o -> o.store.isDone());
+      boolean alone =
+          opening.disk() == 0
+              && all.stream().noneMatch(o -> o.store.isDone() || o.failure() != null);
       Duration timeout =
           alone || limit.compareTo(IDENTIFIED_OPEN_TIMEOUT) < 0 ? limit : IDENTIFIED_OPEN_TIMEOUT;
       long left = startNs + timeout.toNanos() - world.nanoTime();

@@ -188,7 +188,7 @@ public interface BlockStore extends AutoCloseable {
 
   /**
    * Completes the queued operations, stops the disk's thread and writes a checkpoint for a fast
-   * restart. The files stay open for remaining readers until the process ends.
+   * restart. The disk is unlocked, but its files stay open for remaining readers.
    */
   void end();
 

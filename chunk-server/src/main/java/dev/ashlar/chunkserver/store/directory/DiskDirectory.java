@@ -217,7 +217,7 @@ public final class DiskDirectory implements DiskHome {
     if (acquired == null) {
       throw new IOException(
           directory
-              + " is in use by another chunk server: stop that one, or choose another directory");
+              + " is in use by another chunk server: stop that one, or choose another directory. One that was killed keeps its disks while any of them hangs");
     }
     return channel;
   }

@@ -436,8 +436,13 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public void end() {
-    if (!closed.getAndSet(true)) {
-      ended();
+    if (!closed.getAndSet(true) && ended()) {
+      // A process that waits for another disk cannot exit, and would keep this one locked.
+      try {
+        directory.close();
+      } catch (IOException e) {
+        LOG.warn("Disk {}: unlocking {} failed", DiskName.id(diskId()), directory.path(), e);
+      }
     }
   }
 

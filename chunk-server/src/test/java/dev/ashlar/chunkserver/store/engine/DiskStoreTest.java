@@ -72,6 +72,15 @@ class DiskStoreTest {
 
   /** A new file system has a lost+found directory, which must not count as foreign content. */
   @Test
+  void storeThatHasEndedCanBeOpenedWhileItsProcessLives(@TempDir Path fresh) throws IOException {
+    DiskStore ended = DiskStore.open(fresh, DiskOptions.DEFAULTS);
+    ended.end();
+    try (DiskStore next = DiskStore.open(fresh, DiskOptions.DEFAULTS)) {
+      assertEquals(ended.diskId(), next.diskId());
+    }
+  }
+
+  @Test
   void directoryWithOnlyLostAndFoundCountsAsEmpty(@TempDir Path fresh) throws IOException {
     Files.createDirectory(fresh.resolve("lost+found"));
     DiskStore.open(fresh, DiskOptions.DEFAULTS).close();
