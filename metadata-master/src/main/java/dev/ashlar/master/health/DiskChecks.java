@@ -63,25 +63,31 @@ public record DiskChecks(
               "DISK_READ_ONLY",
               disk,
               "cannot be written, and serves only reads. " + treatment(disk),
-              check + "It is used again once its file system is writable. Otherwise " + orReplace);
+              check
+                  + "It is used again once its file system is writable, which may need fsck and a reboot. Otherwise "
+                  + orReplace);
       case NONE ->
           view.disk(disk).health().readable()
               ? warn(
                   "DISK_EVACUATED",
                   disk,
-                  "works again, but was slow, faulty or read-only for too long. " + treatment(disk),
-                  "%s. If you trust it, run 'ashlar disk resume %s'"
+                  "was slow, faulty or read-only for too long. " + treatment(disk),
+                  "%s. If you have removed the cause, run 'ashlar disk resume %s'"
                       .formatted(replace, DiskName.id(disk)))
               : Optional.empty();
     };
   }
 
   private static String describe(DiskCondition c, Slowness slow) {
-    return slow.hangs() > 0
-        ? "has stopped responding for a while " + slow.hangs() + " times in a row"
-        : "is slow: a request now takes %s, and on its peers %s"
-            .formatted(
-                millis(Math.max(c.readMicros(), c.writeMicros())), millis(slow.peerMicros()));
+    long micros = Math.max(c.readMicros(), c.writeMicros());
+    if (slow.hangs() > 0) {
+      return "has stopped responding for a while " + slow.hangs() + " times in a row";
+    }
+    return "%s a request now takes %s, and on its peers %s"
+        .formatted(
+            micros > 2 * slow.peerMicros() ? "is slow:" : "was slow a moment ago, and may recover:",
+            millis(micros),
+            millis(slow.peerMicros()));
   }
 
   private boolean isEvacuated(long disk) {

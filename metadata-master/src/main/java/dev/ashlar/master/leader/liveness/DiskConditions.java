@@ -187,7 +187,9 @@ final class DiskConditions {
       boolean late =
           c.readMicros() > Math.max(readFloor, FACTOR * usualRead)
               || c.writeMicros() > Math.max(floor, FACTOR * usualWrite);
-      history.advance(late && !isBusy(report, floor, peers), stepNs);
+      // A few late probes of an idle disk must not suffice, and a busy CPU causes short delays too.
+      boolean mild = late && Math.max(c.readMicros(), c.writeMicros()) <= HARD_DISK_FLOOR_MICROS;
+      history.advance(late && !isBusy(report, floor, peers), mild ? stepNs / 2 : stepNs);
     }
   }
 

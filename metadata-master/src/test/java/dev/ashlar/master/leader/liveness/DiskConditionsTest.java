@@ -124,7 +124,9 @@ final class DiskConditionsTest {
     seconds(60);
     expect(first, Ailment.NONE, Health.UP);
     first.condition = taking(25, Medium.FAST);
-    seconds(21);
+    seconds(30);
+    expect(first, Ailment.NONE, Health.UP);
+    seconds(11);
     expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
   }
 
