@@ -238,7 +238,7 @@ enum CrashScenario {
         s.turn();
       }
       s.kill();
-      s.append(CrashJournalCheck.JOURNAL, 5, 90);
+      s.append(CrashJournalCheck.JOURNAL + 2, 1, 90);
       s.fence(CrashJournalCheck.JOURNAL);
       s.turn();
       s.deleteJournal(CrashJournalCheck.JOURNAL + 1, 4);
