@@ -414,6 +414,7 @@ class ReplicationJobTest {
 
   /** The attacker also has the credentials with which the first site writes to the second. */
   @Test
+  @Tag("slow")
   void lockedSnapshotsOutliveRansomwareAtBothSites() throws IOException {
     Data files = Data.create(false);
     Data disk = Data.create(true);

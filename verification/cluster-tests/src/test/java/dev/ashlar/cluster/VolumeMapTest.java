@@ -89,6 +89,7 @@ class VolumeMapTest {
   }
 
   @Test
+  @Tag("slow")
   void sizeDiscardAndReadOnlyReachTheDevice() {
     rig.volume("create odd 8389120");
     String device = map("odd");

@@ -8,15 +8,23 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.api.Test;
 
 /** Every condition of a disk, on three hosts with an SSD each and no disk to spare. */
 @Tag("extended")
 class DiskDrillTest {
-  @ParameterizedTest
-  @CsvSource({"20, 2, rs-4-2-16k, mirror-3-16k@ssd", "26, 1, rs-2-1-16k, mirror-2-16k"})
-  void noRequestWaitsLongAndHealthNamesTheDisk(long seed, int disks, String policy, String other) {
+  @Test
+  void withTwoDisksEach() {
+    drill(20, 2, "rs-4-2-16k", "mirror-3-16k@ssd");
+  }
+
+  @Test
+  @Tag("slow")
+  void withOneDiskEach() {
+    drill(26, 1, "rs-2-1-16k", "mirror-2-16k");
+  }
+
+  private static void drill(long seed, int disks, String policy, String other) {
     List<Hardware.Host> hosts =
         IntStream.rangeClosed(1, 3)
             .mapToObj(i -> "s" + i)

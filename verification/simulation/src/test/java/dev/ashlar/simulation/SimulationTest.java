@@ -52,7 +52,7 @@ class SimulationTest {
   }
 
   @Test
-  @Tag("extended")
+  @Tag("slow")
   void seedDeterminesItsRun() {
     assertEquals(runOnce(BROADEST_SEED), run(BROADEST_SEED));
     assertNotEquals(runOnce(BROADEST_SEED).hash(), runOnce(FURTHER_SEEDS.getFirst()).hash());
