@@ -1,8 +1,5 @@
 package dev.ashlar.chunkserver.store.directory;
 
-import dev.ashlar.chunkserver.store.index.IndexCheck;
-import dev.ashlar.chunkserver.store.index.LargeIndexStore;
-import dev.ashlar.chunkserver.store.index.LmdbStore;
 import dev.ashlar.chunkserver.store.index.OrderedStore;
 import dev.ashlar.chunkserver.store.io.DiskIo;
 import dev.ashlar.chunkserver.store.io.LinuxFiles;
@@ -18,7 +15,6 @@ import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import java.io.StringReader;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
@@ -33,7 +29,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.HexFormat;
-import java.util.Objects;
 import java.util.Properties;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * lock            locked while in use
  * write.test      exists while the disk is tested
  * log/            segment files
- * index/          LMDB files, and a marker: the boot id of the writer, "synced" or "suspect"
+ * index/          see IndexFiles
  * </pre>
  */
 public final class DiskDirectory implements DiskHome {
@@ -64,19 +59,12 @@ public final class DiskDirectory implements DiskHome {
   private static final String LOST_AND_FOUND = "lost+found";
 
   private static final int SECTOR_BYTES = 512;
-  private static final long KEEP_FREE_BYTES = 4L << 30;
-
   static final String IDENTITY = "disk.identity";
   private static final String STAMP = "masters.stamp";
   private static final String LOCK = "lock";
   private static final String LOG = "log";
   private static final String INDEX = "index";
-  private static final String BOOT = "boot";
-  private static final String SYNCED = "synced";
-  private static final String SUSPECT = "suspect";
   private static final String WRITE_TEST = "write.test";
-  private static final String DATA = "data.mdb";
-  private static final String LOCK_MDB = "lock.mdb";
   private static final Logger LOGGER = LoggerFactory.getLogger(DiskDirectory.class);
 
   private final Path directory;
@@ -85,10 +73,8 @@ public final class DiskDirectory implements DiskHome {
   private final long disk;
   private final boolean ssd;
   private final boolean readOnly;
+  private final IndexFiles index;
   private volatile long cluster;
-
-  /** Whether this disk is read-only and its own index is unusable. */
-  private boolean temporaryIndex;
 
   private DiskDirectory(
       Path directory, FileChannel lock, DiskIo.Opener source, Identity identity, boolean readOnly) {
@@ -99,6 +85,7 @@ public final class DiskDirectory implements DiskHome {
     disk = identity.disk();
     cluster = identity.cluster();
     ssd = identity.ssd();
+    index = new IndexFiles(directory.resolve(INDEX), disk, readOnly);
   }
 
   private record Identity(long disk, long cluster, boolean ssd) {}
@@ -364,10 +351,6 @@ public final class DiskDirectory implements DiskHome {
     return directory.resolve(LOG);
   }
 
-  private Path index() {
-    return directory.resolve(INDEX);
-  }
-
   @Override
   public long disk() {
     return disk;
@@ -437,35 +420,9 @@ public final class DiskDirectory implements DiskHome {
   @Override
   public Mount mount() throws IOException {
     Mount local = Mount.of(directory);
-    String boot = boot();
-    return boot == null || local.equals(Mount.UNKNOWN)
+    return !BootId.isAvailable() || local.equals(Mount.UNKNOWN)
         ? Mount.UNKNOWN
-        : new Mount(local.point(), local.type(), boot.strip() + "/" + local.pool());
-  }
-
-  @Override
-  public OrderedStore openIndex() throws IOException {
-    if (temporaryIndex) { // it may be larger than the memory
-      String temporary = System.getProperty("java.io.tmpdir");
-      Path place = Path.of(System.getenv().getOrDefault("STATE_DIRECTORY", temporary));
-      return LmdbStore.temporary(
-          place, Math.min(KEEP_FREE_BYTES, Files.getFileStore(place).getTotalSpace() / 10));
-    }
-    Path data = index().resolve(DATA);
-    OrderedStore store =
-        LargeIndexStore.isLarge(data)
-            ? LargeIndexStore.open(data, !readOnly)
-            : LmdbStore.open(data, !readOnly);
-    if (readOnly) {
-      return store;
-    }
-    try {
-      LocalFiles.sync(index()); // a checkpoint is durable only if its file name is
-      return store;
-    } catch (IOException e) {
-      store.close();
-      throw LinuxFiles.cannotOpen(index(), e);
-    }
+        : new Mount(local.point(), local.type(), BootId.readLine().strip() + "/" + local.pool());
   }
 
   @Override
@@ -518,122 +475,52 @@ public final class DiskDirectory implements DiskHome {
     }
   }
 
-  /**
-   * Removes an index that was marked for rebuilding, or that is damaged. A large one is verified
-   * here only if it is suspect, or if it could not be marked later.
-   *
-   * @return whether the index that is there may be used
-   */
   @Override
   public boolean prepareIndex() throws IOException {
     if (!readOnly) {
       requireAccess(log());
-      requireAccess(index());
+      requireAccess(directory.resolve(INDEX));
     }
-    Path data = index().resolve(DATA);
-    if (Files.isRegularFile(index().resolve(BOOT)) && Files.exists(data)) {
-      String marker = readBootMarker();
-      if (!SYNCED.equals(marker)) {
-        dropCachedPages(data);
-      }
-      boolean strict = readOnly || SUSPECT.equals(marker);
-      String fault =
-          strict || !LargeIndexStore.isLarge(data) ? IndexCheck.fault(data, strict) : null;
-      if (fault == null) {
-        if (!readOnly && (strict || SYNCED.equals(marker))) {
-          // Must be durable before any change to the index.
-          writeBootMarker(Objects.requireNonNullElse(boot(), ""));
-        }
-        return true;
-      }
-      LOGGER.warn("Disk {}: rebuilding the index from the log: {}", DiskName.id(disk), fault);
+    if (index.prepare()) {
+      return true;
     }
     resetIndex();
     return false;
   }
 
-  /** After a kill or a failed sync, the page cache may hold a commit that the device lacks. */
-  private void dropCachedPages(Path data) throws IOException {
-    try {
-      LocalFiles.sync(data); // dirty pages cannot be evicted
-    } catch (IOException e) {
-      if (!readOnly) {
-        throw LinuxFiles.cannotOpen(data, e);
-      }
-    }
-    LinuxFiles.evictFromCache(data, 0, 0);
+  @Override
+  public OrderedStore openIndex() throws IOException {
+    return index.open();
   }
 
-  /** Deletes the index and records the current boot id for the next one. */
   @Override
   public void resetIndex() throws IOException {
-    if (readOnly) {
-      temporaryIndex = true;
-      return;
+    if (!readOnly) {
+      testWriting(); // an index that was unreadable only with its whole device is worth keeping
     }
-    testWriting(); // an index that was unreadable only with its whole device is worth keeping
-    invalidateIndex();
-    LocalFiles.delete(index().resolve(DATA));
-    LocalFiles.delete(index().resolve(LOCK_MDB));
-    Files.createDirectories(index());
-    String boot = boot();
-    writeBootMarker(boot == null ? "" : boot);
+    index.reset();
   }
 
   @Override
   public boolean indexMayBeTorn() throws IOException {
-    String boot = boot();
-    return boot == null || !boot.equals(readBootMarker());
+    return index.mayBeTorn();
   }
 
   @Override
   public void markIndexClean() throws IOException {
     check();
-    writeBootMarker(SYNCED);
-  }
-
-  /**
-   * Durably records the boot id under which the index is written, or that it was closed cleanly.
-   */
-  private void writeBootMarker(String marker) throws IOException {
-    try (FileChannel file =
-        FileChannel.open(
-            index().resolve(BOOT),
-            StandardOpenOption.CREATE,
-            StandardOpenOption.WRITE,
-            StandardOpenOption.TRUNCATE_EXISTING)) {
-      file.write(ByteBuffer.wrap(marker.getBytes(StandardCharsets.UTF_8)));
-      file.force(true);
-    }
+    index.markClean();
   }
 
   @Override
   public void invalidateIndex() throws IOException {
-    LocalFiles.delete(index().resolve(BOOT));
+    index.invalidate();
   }
 
   @Override
   public void suspectIndex() throws IOException {
     check();
-    if (Files.exists(index().resolve(BOOT))) {
-      writeBootMarker(SUSPECT);
-    }
-  }
-
-  /** The boot marker of the index, or null if it cannot be read. */
-  private @Nullable String readBootMarker() throws AshlarException {
-    try {
-      return Files.readString(index().resolve(BOOT), StandardCharsets.UTF_8);
-    } catch (IOException e) {
-      if (LinuxFiles.cannotOpen(index().resolve(BOOT), e) instanceof AshlarException limit) {
-        throw limit;
-      }
-      return null;
-    }
-  }
-
-  private static @Nullable String boot() throws IOException {
-    return BootId.isAvailable() ? BootId.readLine() : null;
+    index.suspect();
   }
 
   @Override
