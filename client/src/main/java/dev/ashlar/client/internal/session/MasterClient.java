@@ -448,7 +448,11 @@ public final class MasterClient implements AutoCloseable {
             continue;
           }
           switch (e.code()) {
-            case NOT_LEADER -> outages.failed("the masters have no leader");
+            case NOT_LEADER ->
+                outages.failed(
+                    String.valueOf(e.getMessage()).isEmpty()
+                        ? "the masters have no leader"
+                        : "the leading master does not answer");
             case UNAVAILABLE, TIMEOUT -> outages.failed(String.valueOf(e.getMessage()));
             default -> {
               outages.answered();
