@@ -108,6 +108,9 @@ final class DiskOpening {
   void start(Runnable first) {
     worker.start(() -> {
       first.run();
+      if (!awaitRelease()) {
+        return;
+      }
       BlockStore opened = null;
       for (boolean due = failure == null; opened == null && (due || pause()); due = false) {
         opened = attempt();
@@ -116,6 +119,16 @@ final class DiskOpening {
         writableAgain = opened.canWrite();
       }
     });
+  }
+
+  /** A disk that hung while it was closed is still locked. Returns false if this was stopped. */
+  private boolean awaitRelease() {
+    while (previous != null && !previous.store().awaitRelease(Duration.ofNanos(FIRST_PAUSE_NS))) {
+      if (worker.isStopped()) {
+        return false;
+      }
+    }
+    return true;
   }
 
   private boolean pause() throws InterruptedException {
@@ -185,6 +198,7 @@ final class DiskOpening {
         readOnly = true;
         return opened;
       } catch (IOException other) {
+        LOG.debug("The disk in {} cannot be opened for reading either", dir.path(), other);
         throw isEnvironmental(other) ? other : e;
       }
     }

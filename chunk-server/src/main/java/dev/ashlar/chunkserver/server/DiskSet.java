@@ -196,10 +196,7 @@ final class DiskSet implements AutoCloseable {
         openings.add(next); // first, so that no request finds the disk in neither list
         withdraw(d);
         serveWhenOpen(next);
-        next.start(() -> {
-          release.accept(d);
-          d.store().awaitRelease();
-        });
+        next.start(() -> release.accept(d));
       }
     }
   }

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -199,6 +200,11 @@ public interface BlockStore extends AutoCloseable {
   @Override
   void close();
 
-  /** Waits until a closed store has released its disk, which one that hangs does late. */
-  default void awaitRelease() {}
+  /**
+   * Waits until a closed store has released its disk, which one that hangs does late. Returns
+   * whether it has.
+   */
+  default boolean awaitRelease(Duration timeout) {
+    return true;
+  }
 }

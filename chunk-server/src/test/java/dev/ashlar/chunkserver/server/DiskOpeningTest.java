@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
@@ -52,6 +53,8 @@ class DiskOpeningTest {
   private volatile CompletableFuture<?> gate = CompletableFuture.completedFuture(true);
   private volatile boolean readable = true;
   private volatile boolean writable = true;
+  private volatile boolean closesLate;
+  private final SynchronousQueue<Boolean> released = new SynchronousQueue<>();
   private Path path;
   private List<DiskDir> dirs;
   private long id;
@@ -62,7 +65,13 @@ class DiskOpeningTest {
         @Override
         public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
           require(dir, writable);
-          return real.open(dir, known);
+          BlockStore store = real.open(dir, known);
+          return proxy(
+              BlockStore.class,
+              (_, method, arguments) ->
+                  method.getName().equals("awaitRelease")
+                      ? !closesLate || released.take()
+                      : method.invoke(store, arguments));
         }
 
         @Override
@@ -181,6 +190,19 @@ class DiskOpeningTest {
     awaitService(false);
     assertEquals(LogCondition.TAIL_DROPPED, Bytes.get(disks.serving(id).journals().fence(7)).log());
     assertEquals(List.of(), List.copyOf(pausesSeconds));
+  }
+
+  @Test
+  void diskThatClosesLateIsAwayUntilItsLockIsReleased() throws Exception {
+    start();
+    closesLate = true;
+    failOnce();
+    heartbeat();
+    released.put(false);
+    released.put(false);
+    assertRefused(DiskState.OPENING, ErrorCode.RETRY);
+    released.put(true);
+    awaitService(false);
   }
 
   @Test

@@ -478,8 +478,8 @@ public final class DiskStore implements BlockStore {
   }
 
   @Override
-  public void awaitRelease() {
-    closer.joinUninterruptibly();
+  public boolean awaitRelease(Duration timeout) {
+    return closer.join(timeout);
   }
 
   private void closeFiles() {
