@@ -2,10 +2,12 @@ package dev.ashlar.cli.remote;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.config.ClientFile;
 import dev.ashlar.client.ClientConfig;
-import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -18,8 +20,9 @@ import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Properties;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +38,9 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
 
   private static final int MAX_BYTES = 16 << 10;
 
+  /** A command reads the file several times, and prints each warning once. */
+  private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
+
   public static Path userDirectory(Terminal terminal) {
     String config = terminal.variable("XDG_CONFIG_HOME");
     String home = Objects.requireNonNullElse(terminal.variable("HOME"), "/nonexistent");
@@ -43,34 +49,40 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
 
   /** Returns the user's defaults, else those of the system, else null. */
   public static @Nullable HostDefaults load(Terminal terminal) {
-    HostDefaults own = read(userDirectory(terminal));
-    return own != null ? own : read(SYSTEM_DIRECTORY);
+    HostDefaults own = read(userDirectory(terminal), terminal::variable, terminal.err());
+    return own != null ? own : read(SYSTEM_DIRECTORY, terminal::variable, terminal.err());
   }
 
   public static @Nullable HostDefaults read(Path directory) {
+    return read(directory, System::getenv, System.err);
+  }
+
+  private static @Nullable HostDefaults read(
+      Path directory, Function<String, @Nullable String> environment, PrintStream err) {
     Path file = directory.resolve(FILE);
     if (!Files.isReadable(file)) {
       return null;
     }
-    try (BufferedReader reader = Files.newBufferedReader(file)) {
-      Properties settings = new Properties();
-      settings.load(reader);
+    try {
+      ClientFile settings = new ClientFile(file, environment, text -> warn(text, err));
       Set<String> masters = new LinkedHashSet<>();
       if (directory.equals(SYSTEM_DIRECTORY)) {
         masters.addAll(readMasters(KNOWN_MASTERS));
       }
-      String cluster = settings.getProperty("cluster", "").strip();
-      if (cluster.isEmpty()) {
-        throw new IOException("it has no line cluster=");
-      }
-      masters.addAll(ClientConfig.of(cluster).masters());
-      String credentials = settings.getProperty("credentials", "").strip();
-      return new HostDefaults(
-          List.copyOf(masters), credentials.isEmpty() ? null : directory.resolve(credentials));
-    } catch (IOException | IllegalArgumentException e) {
+      masters.addAll(settings.masters());
+      return new HostDefaults(List.copyOf(masters), settings.credentials());
+    } catch (UsageException e) {
+      throw new UncheckedIOException(new FailedException(String.valueOf(e.getMessage()), e));
+    } catch (IOException e) {
       throw new UncheckedIOException(
           new FailedException(
               "Cannot read " + file + " (" + e.getMessage() + "): correct or remove it", e));
+    }
+  }
+
+  private static void warn(String text, PrintStream err) {
+    if (WARNED.add(text)) {
+      err.println("ashlar: warning: " + Terminal.harmless(text));
     }
   }
 

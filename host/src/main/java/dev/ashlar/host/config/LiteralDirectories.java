@@ -2,15 +2,15 @@ package dev.ashlar.host.config;
 
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.config.ConfigFile;
+import dev.ashlar.cli.internal.config.ValueSyntax;
 import java.io.IOException;
-import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Properties;
 import java.util.function.Predicate;
 
 /**
@@ -32,7 +32,7 @@ public final class LiteralDirectories {
   public static LiteralDirectories ofDisks(List<ConfigFile.Entry> entries) {
     LiteralDirectories all = new LiteralDirectories(DiskHome::exists);
     for (ConfigFile.Entry entry : entries) {
-      for (String item : asProperty(entry).split(",", -1)) {
+      for (String item : entry.asProperty().split(",", -1)) {
         all.look(entry, item.strip().replaceFirst("=[^=]*$", ""));
       }
     }
@@ -42,18 +42,8 @@ public final class LiteralDirectories {
   /** For a master's {@code dir} lines. */
   public static LiteralDirectories ofMaster(List<ConfigFile.Entry> entries) {
     LiteralDirectories all = new LiteralDirectories(Files::isDirectory);
-    entries.forEach(entry -> all.look(entry, asProperty(entry).strip()));
+    entries.forEach(entry -> all.look(entry, entry.asProperty().strip()));
     return all;
-  }
-
-  private static String asProperty(ConfigFile.Entry entry) {
-    Properties properties = new Properties();
-    try {
-      properties.load(new StringReader("key=" + entry.value().replace("\n", "")));
-    } catch (IOException | IllegalArgumentException e) {
-      return ""; // no server ever started with this line
-    }
-    return properties.getProperty("key", "");
   }
 
   private void look(ConfigFile.Entry entry, String name) {

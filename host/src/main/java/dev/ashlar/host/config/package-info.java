@@ -1,4 +1,4 @@
-/** Parses server settings: configuration files, paths and addresses. */
+/** Parses the directories in the settings of servers. */
 @NullMarked
 package dev.ashlar.host.config;
 

@@ -6,13 +6,14 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.config.Addresses;
+import dev.ashlar.cli.internal.config.ConfigFile;
+import dev.ashlar.cli.internal.config.PathSyntax;
+import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.cli.internal.config.ValueSyntax;
 import dev.ashlar.cli.remote.CredentialsOption;
-import dev.ashlar.host.config.Addresses;
-import dev.ashlar.host.config.ConfigFile;
+import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.config.LiteralDirectories;
-import dev.ashlar.host.config.PathSyntax;
-import dev.ashlar.host.config.Setting;
-import dev.ashlar.host.config.ValueSyntax;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -150,11 +151,7 @@ public final class ServerArguments {
   List<Setting> list(String key) throws UsageException {
     List<Setting> all = new ArrayList<>();
     for (Setting item : items(key, true)) {
-      for (String part : item.text().replaceAll("\\h*([=/:])\\h*", "$1").split("[,\\s\\h]", -1)) {
-        if (!part.isEmpty()) {
-          all.add(item.part(part));
-        }
-      }
+      all.addAll(item.words());
     }
     return all;
   }
@@ -260,12 +257,12 @@ public final class ServerArguments {
     LiteralDirectories existing = LiteralDirectories.ofDisks(lines(key));
     List<DiskDir> disks;
     try {
-      disks = paths.disks(items(key, true));
+      disks = new DiskSyntax(paths.environment()).disks(items(key, true));
     } catch (UsageException e) {
       throw existing.explain(e);
     }
     existing.requireAmong(disks.stream().map(DiskDir::path).toList());
-    show(key, disks.stream().map(PathSyntax::item).toList());
+    show(key, disks.stream().map(DiskSyntax::item).toList());
     return disks;
   }
 

@@ -7,8 +7,8 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
-import dev.ashlar.host.config.PathSyntax;
-import dev.ashlar.host.config.ValueSyntax;
+import dev.ashlar.cli.internal.config.ValueSyntax;
+import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.Inventory;
@@ -127,7 +127,7 @@ public final class DiskActions {
   }
 
   static String line(DiskDir disk) {
-    return (disk.ssd() ? "ssd=" : "disk=") + ValueSyntax.quote(PathSyntax.item(disk));
+    return (disk.ssd() ? "ssd=" : "disk=") + ValueSyntax.quote(DiskSyntax.item(disk));
   }
 
   /** Adds the disks that the chunk server's file lacks. */

@@ -7,10 +7,10 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.cli.internal.config.ValueSyntax;
 import dev.ashlar.cli.remote.HostDefaults;
-import dev.ashlar.host.config.PathSyntax;
-import dev.ashlar.host.config.Setting;
-import dev.ashlar.host.config.ValueSyntax;
+import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.server.MasterConfig;
@@ -110,7 +110,7 @@ final class ServerSetup {
   static List<DiskDir> disks(Host host, Invocation in, String where, List<String> texts)
       throws UsageException, IOException {
     List<DiskDir> disks =
-        new PathSyntax(in.terminal()::variable)
+        new DiskSyntax(in.terminal()::variable)
             .disks(texts.stream().map(text -> Setting.flag(where, text)).toList());
     Set<Object> seen = new HashSet<>();
     for (DiskDir disk : disks) {

@@ -7,8 +7,8 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
-import dev.ashlar.host.config.PathSyntax;
-import dev.ashlar.host.config.Setting;
+import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.host.server.MasterCommand;
 import java.nio.file.Path;
@@ -109,7 +109,7 @@ public record ServerSettings(SortedMap<String, String> values) {
       String text = FLAGS.get(flag) == Kind.SWITCH && in.has(flag) ? "true" : in.text(flag);
       if (text != null && flag.equals(SSD)) {
         DiskDir ssd =
-            new PathSyntax(in.terminal()::variable)
+            new DiskSyntax(in.terminal()::variable)
                 .disks(List.of(Setting.flag("--ssd", text)))
                 .getFirst();
         given.put(SSD, ssd.path() + "=" + ssd.capacityBytes());

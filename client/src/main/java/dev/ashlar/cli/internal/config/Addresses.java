@@ -1,4 +1,4 @@
-package dev.ashlar.host.config;
+package dev.ashlar.cli.internal.config;
 
 import dev.ashlar.cli.UsageException;
 import java.net.InetAddress;

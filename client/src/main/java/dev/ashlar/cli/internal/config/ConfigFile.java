@@ -1,8 +1,9 @@
-package dev.ashlar.host.config;
+package dev.ashlar.cli.internal.config;
 
 import dev.ashlar.cli.UsageException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.StringReader;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -10,13 +11,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Properties;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The lines of a server's configuration file. The syntax extends Java properties, whose parser
- * knows neither line numbers, repeated keys, quotes nor trailing comments.
+ * The lines of a configuration file. The syntax extends Java properties, whose parser knows neither
+ * line numbers, repeated keys, quotes nor trailing comments.
  *
  * @param name of the file, for errors
  */
@@ -33,12 +35,38 @@ public record ConfigFile(String name, List<Entry> entries) {
    * @param key in lower case, with dashes
    * @param value as written, see {@link ValueSyntax}
    */
-  public record Entry(String where, String key, String value) {}
+  public record Entry(String where, String key, String value) {
+    /** The value as a Java property, which is how earlier releases read it. Empty if invalid. */
+    public String asProperty() {
+      Properties properties = new Properties();
+      try {
+        properties.load(new StringReader("key=" + value.replace("\n", "")));
+      } catch (IOException | IllegalArgumentException e) {
+        return ""; // no release accepted this line
+      }
+      return properties.getProperty("key", "");
+    }
+  }
+
+  /** Gets the message about a line with an unknown key, which is skipped unless this throws. */
+  interface UnknownKeys {
+    void report(String message) throws UsageException;
+  }
 
   /**
    * @param keys all that are allowed
    */
   public static ConfigFile read(Path file, Set<String> keys) throws IOException, UsageException {
+    return read(
+        file,
+        keys,
+        message -> {
+          throw new UsageException(message);
+        });
+  }
+
+  static ConfigFile read(Path file, Set<String> keys, UnknownKeys unknown)
+      throws IOException, UsageException {
     List<String> lines = decode(file).lines().toList();
     List<Entry> entries = new ArrayList<>();
     int next = 0;
@@ -56,12 +84,13 @@ public record ConfigFile(String name, List<Entry> entries) {
       String written = assignment.matches() ? assignment.group(1) : "";
       String key = written.toLowerCase(Locale.ROOT).replace('_', '-');
       if (!keys.contains(key)) {
-        throw new UsageException(
+        unknown.report(
             location
                 + "unknown key '"
                 + written.substring(0, Math.min(40, written.length()))
                 + "': write KEY=VALUE, with one of "
                 + String.join(", ", keys));
+        continue;
       }
       entries.add(new Entry(location + key, key, assignment.group(2)));
     }

@@ -1,4 +1,4 @@
-package dev.ashlar.host.config;
+package dev.ashlar.cli.internal.config;
 
 import dev.ashlar.cli.UsageException;
 import java.util.ArrayList;
@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads the value of a configuration line: quotes, escapes, variables, commas and the comment. */
 public final class ValueSyntax {
-  static final String QUOTE_IT = "put the value in single quotes if it is meant literally";
+  public static final String QUOTE_IT = "put the value in single quotes if it is meant literally";
   static final Pattern VARIABLE = Pattern.compile("\\$(?:([A-Za-z_]\\w*)|\\{(\\w+)})");
 
   private static final Pattern UNICODE_ESCAPE = Pattern.compile("\\\\u(\\p{XDigit}{4})");

@@ -1,10 +1,12 @@
-package dev.ashlar.host.config;
+package dev.ashlar.cli.internal.config;
 
 import dev.ashlar.cli.UsageException;
+import java.util.List;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
- * One value or list item of a server's configuration, with the place that it came from.
+ * One value or list item of a configuration, with the place that it came from.
  *
  * @param where names it in errors: a flag, or file, line and key
  */
@@ -30,6 +32,14 @@ public record Setting(String where, String text, Source source) {
   /** A part of this value, for errors about the same place. */
   public Setting part(String part) {
     return new Setting(where, part.strip(), source);
+  }
+
+  /** The parts between commas and spaces. Spaces around =, / and : separate nothing. */
+  public List<Setting> words() {
+    return Stream.of(text.replaceAll("\\h*([=/:])\\h*", "$1").split("[,\\s\\h]", -1))
+        .filter(word -> !word.isEmpty())
+        .map(this::part)
+        .toList();
   }
 
   /** Applies a parser that reports bad input with an IllegalArgumentException. */

@@ -3,7 +3,9 @@ package dev.ashlar.host.config;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
-import java.nio.file.Files;
+import dev.ashlar.cli.internal.config.PathSyntax;
+import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.cli.internal.config.ValueSyntax;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,59 +15,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Turns path settings into paths. A shell idiom is expanded or refused, never taken for a name. */
-public record PathSyntax(Function<String, @Nullable String> environment) {
+/** Turns the settings {@code disk} and {@code ssd} into directories and their sizes. */
+public record DiskSyntax(Function<String, @Nullable String> environment) {
   private static final int MAX_DISKS = 1024;
   private static final long MIN_CAPACITY = 1 << 20;
   private static final Pattern RANGE = Pattern.compile("\\{(\\d{1,6})\\.{2,3}(\\d{1,6})}");
   private static final Pattern SEVERAL = Pattern.compile("[,;]\\h*[/~]");
-  private static final Pattern SEVERAL_IN_FILE = Pattern.compile("[,;:\\h][/~]");
-  private static final Pattern PLACEHOLDER = Pattern.compile("[*?{}\\[\\]<>|]|%\\w");
   private static final Pattern STRAY_SIZE =
       Pattern.compile("(?i)(^|[\\h:,])\\(?\\d[\\d.]*\\h*[kmgtp]i?b?\\)?$");
-
-  /** One absolute path. Relative ones start at the working directory. */
-  public Path path(Setting setting) throws UsageException {
-    String text = setting.text();
-    if (text.isEmpty()) {
-      throw setting.error("the path is empty");
-    }
-    if (setting.source() == Setting.Source.FILE) {
-      if (SEVERAL_IN_FILE.matcher(text).find()) {
-        throw setting.error(
-            "'"
-                + text
-                + "' looks like several paths: write one per line, or "
-                + ValueSyntax.QUOTE_IT);
-      }
-      if (PLACEHOLDER.matcher(text).find()) {
-        throw setting.error(
-            "patterns and placeholders as in '"
-                + text
-                + "' are not expanded: write the path out, or "
-                + ValueSyntax.QUOTE_IT);
-      }
-    }
-    String expanded = isLiteral(setting) ? text : expandStart(setting);
-    return setting.parse(_ -> Path.of(expanded)).toAbsolutePath().normalize();
-  }
-
-  /** A flag that names something that exists keeps its meaning. */
-  private static boolean isLiteral(Setting setting) throws UsageException {
-    return setting.source() == Setting.Source.LITERAL
-        || setting.source() == Setting.Source.FLAG && Files.exists(setting.parse(Path::of));
-  }
-
-  private String expandStart(Setting setting) throws UsageException {
-    String text = setting.text().replaceFirst("^~(?=/|$)", "\\${HOME}");
-    if (text.startsWith("~")) {
-      throw setting.error("~USER is not expanded in '" + text + "': write the full path");
-    }
-    Matcher variable = ValueSyntax.VARIABLE.matcher(text);
-    return variable.lookingAt()
-        ? ValueSyntax.lookUp(setting, variable, environment) + text.substring(variable.end())
-        : text;
-  }
 
   /** Reads items of the form DIR or DIR=SIZE, where DIR may hold ranges such as {1...4}. */
   public List<DiskDir> disks(List<Setting> items) throws UsageException {
@@ -82,7 +39,7 @@ public record PathSyntax(Function<String, @Nullable String> environment) {
       long capacity = equals < 0 ? 0 : capacity(item.part(text.substring(equals + 1)));
       Setting dir =
           new Setting(item.where(), equals < 0 ? text : text.substring(0, equals), item.source());
-      add(isLiteral(dir) ? dir : dir.part(dir.text()), capacity, disks);
+      add(PathSyntax.isLiteral(dir) ? dir : dir.part(dir.text()), capacity, disks);
     }
     return disks;
   }
@@ -122,7 +79,7 @@ public record PathSyntax(Function<String, @Nullable String> environment) {
 
   private void add(Setting dir, long capacity, List<DiskDir> disks) throws UsageException {
     Matcher range = RANGE.matcher(dir.text());
-    if (!isLiteral(dir) && range.find()) {
+    if (!PathSyntax.isLiteral(dir) && range.find()) {
       int first = Integer.parseInt(range.group(1));
       int last = Integer.parseInt(range.group(2));
       if (first > last) {
@@ -144,7 +101,7 @@ public record PathSyntax(Function<String, @Nullable String> environment) {
               + "' seems to end in a size: write DIR=SIZE, or "
               + ValueSyntax.QUOTE_IT);
     }
-    Path path = path(dir);
+    Path path = new PathSyntax(environment).path(dir);
     if (disks.stream().anyMatch(d -> d.path().equals(path))) {
       throw dir.error(path + " is listed twice");
     }
