@@ -56,6 +56,9 @@ public final class LmdbStore implements KeyValueStore {
   /** A store up to this size is verified before it opens, which takes under a second. */
   private static final long SMALL_BYTES = 32L << 20;
 
+  /** A map that does not fit into the address space shrinks by at most this factor. */
+  private static final int MAX_SHRINK = 1024;
+
   private static final int MAX_READERS = 1024;
   private static final int ENOMEM = 12;
 
@@ -82,6 +85,7 @@ public final class LmdbStore implements KeyValueStore {
 
   private record Opened(
       Env<ByteBuffer> env,
+      long mappedBytes,
       Dbi<ByteBuffer> data,
       FileStore files,
       StoreVerifier verifier,
@@ -90,7 +94,8 @@ public final class LmdbStore implements KeyValueStore {
   /**
    * Opens the store, creating its directory if necessary.
    *
-   * @param mapSize the maximum size in bytes; it reserves only address space
+   * @param mapSize the maximum size in bytes. It reserves only address space, and shrinks if the
+   *     process has too little of that
    * @throws StoreException if the store cannot be opened
    */
   public LmdbStore(Path dir, long mapSize) {
@@ -242,12 +247,15 @@ public final class LmdbStore implements KeyValueStore {
       s = o.data.stat(txn);
     }
     long used = (s.branchPages + s.leafPages + s.overflowPages) * s.pageSize;
-    if (used > mapSize - Math.max(mapSize / 10, Math.min(mapSize / 2, HEADROOM_BYTES))) {
+    long limit = o.mappedBytes;
+    if (used > limit - Math.max(limit / 10, Math.min(limit / 2, HEADROOM_BYTES))) {
       return "The metadata has "
           + (used >> 20)
           + " MiB, near the limit of "
-          + (mapSize >> 20)
-          + ": delete files, or restart all masters with a larger --map-size";
+          + (limit >> 20)
+          + (limit < mapSize
+              ? ": delete files, or restart this master with more address space"
+              : ": delete files, or restart all masters with a larger --map-size");
     }
     long now = System.nanoTime();
     if (now - spaceCheckedNs > SPACE_CHECK_INTERVAL_NS) {
@@ -390,7 +398,7 @@ public final class LmdbStore implements KeyValueStore {
                 Math.min(BUFFER_BYTES, mapSize / 64),
                 this::syncFailed);
         newestBuffer = buffer;
-        opened = new Opened(env, data, files, verifier, buffer);
+        opened = new Opened(env, env.info().mapSize, data, files, verifier, buffer);
       } finally {
         if (opened == null) {
           verifier.close();
@@ -440,23 +448,40 @@ public final class LmdbStore implements KeyValueStore {
     }
   }
 
+  /** Halves the map until it fits: many ARM64 kernels give a process only 512 GiB of addresses. */
   private Env<ByteBuffer> openEnv() throws IOException {
-    try {
-      return Env.create()
-          .setMapSize(mapSize)
-          .setMaxDbs(2)
-          .setMaxReaders(MAX_READERS)
-          .open(dir.toFile(), EnvFlags.MDB_NOTLS, EnvFlags.MDB_NORDAHEAD);
-    } catch (LmdbNativeException e) {
-      if (e.getResultCode() == ENOMEM) {
-        throw new IOException(
-            "the process cannot reserve "
-                + (mapSize >> 30)
-                + " GiB of address space; raise its limit (ulimit -v, LimitAS) or give all masters a smaller --map-size",
-            e);
+    long least = Math.max(mapSize / MAX_SHRINK, dir.resolve(DATA_FILE).toFile().length());
+    for (long size = mapSize; ; size /= 2) {
+      try {
+        Env<ByteBuffer> env = openEnv(size);
+        if (size == mapSize) {
+          return env;
+        }
+        env.close();
+        size /= 2; // leaves room for the JVM, and for the maps of the verifier and of copies
+        LOG.info("The address space limits the store {} to {} MiB", dir, size >> 20);
+        return openEnv(size);
+      } catch (LmdbNativeException e) {
+        if (e.getResultCode() != ENOMEM) {
+          throw e;
+        }
+        if (size / 4 <= least) {
+          throw new IOException(
+              "the process cannot reserve "
+                  + (size >> 20)
+                  + " MiB of address space; raise its limit (ulimit -v, LimitAS) or give all masters a smaller --map-size",
+              e);
+        }
       }
-      throw e;
     }
+  }
+
+  private Env<ByteBuffer> openEnv(long size) {
+    return Env.create()
+        .setMapSize(size)
+        .setMaxDbs(2)
+        .setMaxReaders(MAX_READERS)
+        .open(dir.toFile(), EnvFlags.MDB_NOTLS, EnvFlags.MDB_NORDAHEAD);
   }
 
   private void closeEnv() throws IOException {

@@ -218,6 +218,21 @@ final class LmdbStoreTest {
     }
   }
 
+  /** No process has 512 TiB of address space. */
+  @Test
+  void mapThatDoesNotFitShrinksAndTheStoreStillGrows() {
+    for (int start = 0; start < 2; start++) {
+      try (LmdbStore store = new LmdbStore(dir.resolve("shrunk"), 1L << 49)) {
+        for (int i = start * 200; i < start * 200 + 200; i++) {
+          put(store, "k" + i, "x".repeat(10_000), i);
+        }
+        store.checkpoint();
+        assertEquals("", store.full());
+        assertEquals("x".repeat(10_000), get(store, "k0"));
+      }
+    }
+  }
+
   @Test
   void limitedAddressSpaceIsReportedWithARemedy() {
     StoreException e =
