@@ -195,7 +195,7 @@ tests:
               summary: "The metadata backup on the disks is old or missing. Run 'ashlar metadata backup'."
   - interval: 1m
     input_series:
-      - {series: 'ashlar_replication_lag_seconds{source="/a"}', values: 1800+60x60}
+      - {series: 'ashlar_replication_snapshot_timestamp_seconds{source="/a"}', values: -1800+0x60}
     alert_rule_test:
       - {alertname: AshlarReplicationLag, eval_time: 29m, exp_alerts: []}
       - alertname: AshlarReplicationLag
@@ -237,3 +237,15 @@ tests:
           - exp_labels: {severity: warning, server: s1, serial: A-17}
             exp_annotations:
               summary: "The drive A-17 in s1 reports that it is failing. Run 'ashlar health'."
+  - interval: 1m
+    input_series:
+      - {series: 'ashlar_s3_errors_total{instance="g", code="NoSuchKey"}', values: 0+1x60}
+      - {series: 'ashlar_s3_errors_total{instance="g", code="InternalError"}', values: 0x30 1+1x30}
+    alert_rule_test:
+      - {alertname: AshlarS3Errors, eval_time: 29m, exp_alerts: []}
+      - alertname: AshlarS3Errors
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: g, code: InternalError}
+            exp_annotations:
+              summary: "S3 requests to g fail with InternalError. Check the gateway's log."

@@ -81,7 +81,7 @@ groups:
         annotations:
           summary: "The metadata backup on the disks is old or missing. Run 'ashlar metadata backup'."
       - alert: AshlarReplicationLag
-        expr: ashlar_replication_lag_seconds > 3600
+        expr: time() - ashlar_replication_snapshot_timestamp_seconds > 3600
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -117,6 +117,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Requests to {{ $labels.mountpoint }} fail with {{ $labels.code }}."
+      - alert: AshlarS3Errors
+        expr: increase(ashlar_s3_errors_total{code=~"InternalError|ServiceUnavailable|InsufficientStorage"}[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "S3 requests to {{ $labels.instance }} fail with {{ $labels.code }}. Check the gateway's log."
       - alert: AshlarCertificateExpiring
         expr: ashlar_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -2,6 +2,7 @@ package dev.ashlar.s3;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
@@ -18,6 +19,7 @@ import dev.ashlar.s3.rules.StorageClasses;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.function.Supplier;
@@ -74,7 +76,12 @@ public final class S3Gateway implements AutoCloseable {
     JobRunner runner =
         new JobRunner(
             "upload-expiry",
-            "S3 gateway of " + settings.root + " (pid " + ProcessHandle.current().pid() + ")",
+            "S3 gateway of "
+                + settings.root
+                + " at "
+                + ProcFs.read(Path.of("/proc/sys/kernel/hostname"))
+                + ":"
+                + server.port(),
             RealWorld.INSTANCE);
     Job expiry = new UploadExpiry(storage, settings.uploadExpiry);
     Duration interval =

@@ -73,12 +73,17 @@ public final class ClusterMetrics {
         "job_last_error_timestamp_seconds",
         "When a round last failed; 0 if none has.",
         job.lastErrorMs() / 1e3);
-    of.gauges(
-        "job_progress",
-        "The work that a background job has done, or has left.",
-        "count",
+    Map<String, Long> counts =
         job.progress().stream()
-            .collect(Collectors.toMap(JobStatus.Count::name, JobStatus.Count::value, Math::max)));
+            .collect(Collectors.toMap(JobStatus.Count::name, JobStatus.Count::value, Math::max));
+    of.gauges("job_progress", "Deprecated. All counts of a background job.", "count", counts);
+    counts.forEach((name, value) -> {
+      if (name.matches("[a-z]+_done")) {
+        of.counter("job_" + name, "The work that a background job has done.", Math.max(0, value));
+      } else if (name.matches("[a-z]+_left")) {
+        of.gauge("job_" + name, "The work that a background job has left.", value);
+      }
+    });
   }
 
   private void health() {
@@ -233,10 +238,14 @@ public final class ClusterMetrics {
 
   private static void scrubPass(Samples out, ScrubReport.Pass pass) {
     out.gauge("scrub_overdue", "1 if the pass missed its period.", pass.overdue());
+    out.gauge(
+        "scrub_completed_timestamp_seconds",
+        "When the last complete pass ended; NaN before the first.",
+        pass.completedMs() == 0 ? Double.NaN : pass.completedMs() / 1e3);
     long ageMs = Math.max(0, System.currentTimeMillis() - pass.completedMs());
     out.gauge(
         "scrub_age_seconds",
-        "Time since the last complete pass; NaN before the first.",
+        "Deprecated. Time since the last complete pass; NaN before the first.",
         pass.completedMs() == 0 ? Double.NaN : ageMs / 1e3);
   }
 

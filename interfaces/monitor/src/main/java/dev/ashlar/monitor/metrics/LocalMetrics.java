@@ -71,8 +71,12 @@ public final class LocalMetrics {
 
   public static void replication(Samples out, long copiedMs, long sentBytes, long failures) {
     out.gauge(
+        "replication_snapshot_timestamp_seconds",
+        "When the newest snapshot that the copy has was taken.",
+        copiedMs / 1e3);
+    out.gauge(
         "replication_lag_seconds",
-        "The age of the newest snapshot that the copy has.",
+        "Deprecated. The age of the newest snapshot that the copy has.",
         Math.max(0, System.currentTimeMillis() - copiedMs) / 1e3);
     out.counter("replication_sent_bytes", "Data sent to the copy.", sentBytes);
     out.counter("replication_failures", "Rounds that failed.", failures);

@@ -127,6 +127,9 @@ class MetricsTest {
                     .replaceFirst(".* ", ""))
             >= 3600);
     assertEquals(
+        List.of("ashlar_replication_snapshot_timestamp_seconds{source=\"/a\"} " + copiedMs / 1e3),
+        scrape("ashlar_replication_snapshot"));
+    assertEquals(
         List.of("ashlar_replication_sent_bytes_total{source=\"/a\"} 5.0"),
         scrape("ashlar_replication_sent"));
     assertEquals(
