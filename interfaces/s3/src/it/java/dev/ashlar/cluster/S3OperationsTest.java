@@ -8,8 +8,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -17,6 +19,7 @@ import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.Bucket;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.services.s3.model.Tag;
@@ -24,6 +27,19 @@ import software.amazon.awssdk.services.s3.model.Tag;
 /** The operations and checksums that no other test uses. */
 @SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3OperationsTest extends S3Fixture {
+  @Test
+  void onlyNamesThatClientsAcceptAreListed() throws IOException {
+    for (String name : List.of("Old_Style", "two words", "lost+found", ".hidden")) {
+      fs.mkdirs("/buckets/" + name, 0755);
+    }
+    assertEquals(
+        Set.of("Old_Style"),
+        s3.listBuckets().buckets().stream()
+            .map(Bucket::name)
+            .filter(name -> !name.matches("[a-z0-9][a-z0-9.-]*"))
+            .collect(Collectors.toSet()));
+  }
+
   @Test
   void bucketIsListedAndDescribed() {
     assertTrue(s3.listBuckets().buckets().stream().anyMatch(found -> found.name().equals(bucket)));

@@ -63,7 +63,7 @@ record Buckets(Storage storage) {
         page.entries().stream()
             .filter(entry ->
                 entry.attr().isDirectory()
-                    && S3Names.isBucket(entry.name())
+                    && S3Names.isListedBucket(entry.name())
                     && filter.test(entry.name()))
             .forEach(found::add);
         after = page.more() ? page.entries().getLast().name() : null;

@@ -17,6 +17,7 @@ public final class S3Names {
 
   private static final Pattern HOST_NAME =
       Pattern.compile("(?!.*(\\.\\.|\\.-|-\\.))[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
+  private static final Pattern LEGACY_NAME = Pattern.compile("[A-Za-z0-9_-][A-Za-z0-9._-]*");
   private static final Pattern ADDRESS = Pattern.compile("\\d+(\\.\\d+){3}");
 
   private S3Names() {}
@@ -31,6 +32,11 @@ public final class S3Names {
     return !name.isEmpty()
         && !name.startsWith(".")
         && name.chars().noneMatch(c -> c < ' ' || c == '/');
+  }
+
+  /** Whether ListBuckets shows a bucket. SDKs refuse the names that S3 has never allowed. */
+  static boolean isListedBucket(String name) {
+    return LEGACY_NAME.matcher(name).matches();
   }
 
   /** Refuses a key that a directory tree cannot hold. */
