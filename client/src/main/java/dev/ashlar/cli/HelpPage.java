@@ -1,6 +1,7 @@
 package dev.ashlar.cli;
 
 import dev.ashlar.cli.internal.Description;
+import dev.ashlar.cli.internal.process.ProgramInfo;
 import java.io.PrintStream;
 import java.util.Comparator;
 import java.util.List;
@@ -14,7 +15,7 @@ final class HelpPage {
   private HelpPage() {}
 
   static void print(Description command, PrintStream out) {
-    out.println("Usage: bin/ashlar " + command.usage());
+    out.println("Usage: " + ProgramInfo.COMMAND + " " + command.usage());
     out.println(command.summary() + ".");
     if (!command.details().isEmpty()) {
       out.println();

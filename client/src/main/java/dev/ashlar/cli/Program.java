@@ -1,6 +1,9 @@
 package dev.ashlar.cli;
 
+import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.Description;
+import dev.ashlar.cli.internal.TypoMatcher;
+import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FileNames;
@@ -35,7 +38,11 @@ public final class Program {
   /** A group of related commands on the help page. */
   public record Section(String title, List<CliCommand> commands) {}
 
-  private static final String NAME = "bin/ashlar";
+  private static final String NAME = ProgramInfo.COMMAND;
+
+  /** Set by the systemd units, which restart a process after any failure but a usage error. */
+  private static final String SERVICE = "ASHLAR_SERVICE";
+
   private static final Map<String, String> ALIASES = Map.of("list", "ls", "remove", "rm");
   private final List<Section> sections;
   private final Terminal terminal;
@@ -85,6 +92,9 @@ public final class Program {
 
   private int dispatch(List<String> arguments) {
     List<String> leading = leadingOptions(arguments);
+    if (arguments.equals(List.of("version"))) {
+      return help(List.of("--version"), List.of());
+    }
     if (arguments.isEmpty() || arguments.getFirst().equals("help")) {
       return help(leading, arguments);
     }
@@ -148,12 +158,8 @@ public final class Program {
 
   private int unknown(String word) {
     String hint =
-        commands()
-            .map(CliCommand::name)
-            .filter(n -> TypoMatcher.isSimilar(n, word))
-            .findFirst()
-            .map(n -> "; did you mean '" + n + "'?")
-            .orElse("");
+        TypoMatcher.hint(
+            word, Stream.concat(commands().map(CliCommand::name), Stream.of("help", "version")));
     return usage(NAME, "Unknown command '" + word + "'" + hint, NAME + " help");
   }
 
@@ -170,8 +176,9 @@ public final class Program {
     }
     out.println();
     out.println(
-        "Set the cluster address with --cluster HOST:PORT,... or ASHLAR_CLUSTER (default 127.0.0.1:7420).");
-    out.println("A secure cluster also needs --credentials DIR or ASHLAR_CREDENTIALS.");
+        "Set the cluster address with --cluster HOST:PORT,..., ASHLAR_CLUSTER or client.conf (default 127.0.0.1:7420).");
+    out.println(
+        "A secure cluster also needs --credentials DIR, ASHLAR_CREDENTIALS or client.conf.");
     out.println(
         "'"
             + NAME
@@ -182,12 +189,9 @@ public final class Program {
 
   private int run(CliCommand command, List<String> arguments) {
     String label = "ashlar " + command.name();
-    String hint = NAME + " " + command.name() + " --help";
     try {
       if (asksForHelp(arguments)) {
-        HelpPage.print(
-            Description.of(command, operandsBeforeHelp(command, arguments)), terminal.out());
-        return ExitCode.GOOD;
+        return help(command, arguments);
       }
       CommandLine line = parse(command, LocalPaths.arguments(arguments));
       List<String> mustBeText =
@@ -200,7 +204,18 @@ public final class Program {
       }
       return command.run(new Invocation(line, terminal));
     } catch (UsageException e) {
-      return usage(label, e.getMessage(), hint);
+      if (e.getCause() instanceof UnrecognizedOptionException u && u.getOption().equals("-h")) {
+        return help(command, arguments);
+      }
+      if (e.getCause() instanceof IOException && terminal.variable(SERVICE) != null) {
+        // A name may not resolve yet at a boot, or a file system may still be missing.
+        return failed(label, new FailedException(String.valueOf(e.getMessage()), e));
+      }
+      String name =
+          command instanceof CompoundCommand compound
+              ? compound.fullName(operands(command, arguments))
+              : command.name();
+      return usage(label, e.getMessage(), NAME + " " + name + " --help");
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
       return failed(label, e);
     } catch (InterruptedException e) {
@@ -214,9 +229,15 @@ public final class Program {
     return (end < 0 ? arguments : arguments.subList(0, end)).contains("--help");
   }
 
+  private int help(CliCommand command, List<String> arguments) {
+    HelpPage.print(Description.of(command, operands(command, arguments)), terminal.out());
+    return ExitCode.GOOD;
+  }
+
   /** Returns the operands before --help, which may select an action. Ignores parse errors. */
-  private static List<String> operandsBeforeHelp(CliCommand command, List<String> arguments) {
-    List<String> before = arguments.subList(0, arguments.indexOf("--help"));
+  private static List<String> operands(CliCommand command, List<String> arguments) {
+    List<String> before =
+        arguments.stream().takeWhile(word -> !word.equals("--help") && !word.equals("-h")).toList();
     try {
       return parse(command, before).getArgList();
     } catch (UsageException e) {
@@ -249,7 +270,14 @@ public final class Program {
       }
       return line;
     } catch (UnrecognizedOptionException e) {
-      throw new UsageException("Unknown option " + e.getOption(), e);
+      String typed = e.getOption().split("=", 2)[0];
+      String hint =
+          TypoMatcher.hint(
+              typed,
+              options.getOptions().stream()
+                  .map(HelpPage::flag)
+                  .filter(flag -> flag.startsWith("--")));
+      throw new UsageException("Unknown option " + e.getOption() + hint, e);
     } catch (MissingArgumentException e) {
       throw new UsageException("Option " + HelpPage.flag(e.getOption()) + " needs a value", e);
     } catch (ParseException e) {

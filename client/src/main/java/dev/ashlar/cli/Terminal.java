@@ -1,5 +1,6 @@
 package dev.ashlar.cli;
 
+import dev.ashlar.cli.internal.NameOutput;
 import dev.ashlar.cli.posix.Libc;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
@@ -9,7 +10,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.channels.WritableByteChannel;
-import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -45,8 +45,7 @@ public record Terminal(
    */
   public static Terminal ofProcess(PrintStream err, boolean outIsTerminal, boolean errIsTerminal) {
     FileOutputStream raw = new FileOutputStream(FileDescriptor.out);
-    PrintStream out =
-        new PrintStream(new BufferedOutputStream(raw, BUFFER_BYTES), false, StandardCharsets.UTF_8);
+    PrintStream out = new NameOutput(new BufferedOutputStream(raw, BUFFER_BYTES));
     return new Terminal(
         new FileInputStream(FileDescriptor.in),
         out,

@@ -4,9 +4,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.cli.internal.NameOutput;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FileNames;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
+import java.net.UnknownHostException;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import org.apache.commons.cli.Option;
@@ -51,7 +57,7 @@ class ProgramTest {
 
     @Override
     public List<String> examples() {
-      return List.of("bin/ashlar probe it");
+      return List.of("ashlar probe it");
     }
 
     @Override
@@ -79,8 +85,8 @@ class ProgramTest {
   @Test
   void everyCommandHasHelpWithAnExample() {
     assertEquals(ExitCode.GOOD, run(GOOD, "probe", "--help"));
-    assertTrue(terminal.out().contains("Usage: bin/ashlar probe [-x] THING"), terminal::out);
-    assertTrue(terminal.out().contains("Example:\n  bin/ashlar probe it"), terminal::out);
+    assertTrue(terminal.out().contains("Usage: ashlar probe [-x] THING"), terminal::out);
+    assertTrue(terminal.out().contains("Example:\n  ashlar probe it"), terminal::out);
     assertTrue(terminal.out().contains("--count N"), terminal::out);
   }
 
@@ -112,9 +118,42 @@ class ProgramTest {
       assertEquals(ExitCode.USAGE, run(GOOD, wrong.toArray(String[]::new)), wrong::toString);
       String message = terminal.err().substring(before);
       assertEquals(1, message.lines().count(), message);
-      assertTrue(message.contains("Try 'bin/ashlar "), message);
+      assertTrue(message.contains("Try 'ashlar "), message);
     }
     assertTrue(terminal.err().contains("did you mean 'probe'?"), terminal::err);
+  }
+
+  @Test
+  void shortHelpOptionCanStillBeAValue() {
+    assertEquals(7, run(in -> in.text("cluster").equals("-h") ? 7 : 8, "probe", "--cluster", "-h"));
+  }
+
+  /** The units do not restart a service that exits with the code of a usage error. */
+  @Test
+  void serviceIsRestartedIfItsSettingsMayBecomeValid() {
+    Body unresolved =
+        in -> {
+          throw new UsageException("The host is unknown", new UnknownHostException());
+        };
+    Program service =
+        new Program(
+            List.of(new Program.Section("Probing", List.of(new Probe(unresolved)))),
+            TestTerminal.create(Map.of("ASHLAR_SERVICE", "1")).terminal(),
+            "9");
+    assertEquals(ExitCode.FAILED, service.run("probe"));
+    assertEquals(ExitCode.USAGE, service.run("probe", "--nonsense"));
+    assertEquals(ExitCode.USAGE, run(unresolved, "probe"));
+  }
+
+  @Test
+  void namesThatAreNotUtf8ArePrintedAsTheirBytes() {
+    String name = FileNames.fromBytes(new byte[] {'a', (byte) 0xff});
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (PrintStream out = new NameOutput(bytes)) {
+      out.println(name);
+      out.printf("%s é", name);
+    }
+    assertEquals("61ff0a61ff20c3a9", HexFormat.of().formatHex(bytes.toByteArray()));
   }
 
   @Test

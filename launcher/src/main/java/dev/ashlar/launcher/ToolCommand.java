@@ -18,7 +18,7 @@ final class ToolCommand extends DescribedCommand {
           new ToolCommand("prepare", "record caches that make an installed package start faster"));
 
   private ToolCommand(String name, String summary) {
-    super(name + " [OPTION]...", summary, "", "bin/ashlar " + name + " --help");
+    super(name + " [OPTION]...", summary, "", "ashlar " + name + " --help");
   }
 
   @Override
@@ -28,6 +28,6 @@ final class ToolCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws FailedException {
-    throw new FailedException("This tool is not in launcher.jar: run 'bin/ashlar " + name() + "'");
+    throw new FailedException("This tool is not in launcher.jar: run 'ashlar " + name() + "'");
   }
 }

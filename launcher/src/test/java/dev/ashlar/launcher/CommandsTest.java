@@ -51,6 +51,13 @@ class CommandsTest {
     }
   }
 
+  @Test
+  void versionIsAlsoACommand() {
+    assertEquals(
+        CommandResult.run("--version", SourceTree.ROOT, Map.of()),
+        CommandResult.run("version", SourceTree.ROOT, Map.of()));
+  }
+
   @ParameterizedTest
   @CsvSource({
     "help volume create, volume create NAME SIZE",
@@ -61,11 +68,13 @@ class CommandsTest {
     "snapshot rollback --help, snapshot restore DIR@NAME [PATH]",
     "server rm --help, server remove NAME",
     "s3 key ls --help, s3 key list",
+    "s3 key ls -h, s3 key list",
+    "quota set /a --bytes 1g -h, quota set DIR",
     "volume unknown --help, volume ACTION [OPERAND]..."
   })
   void helpExplainsTheSelectedAction(String line, String usage) {
     CommandResult result = CommandResult.run(line, SourceTree.ROOT, Map.of());
-    assertEquals("Usage: bin/ashlar " + usage, result.output().lines().findFirst().orElse(""));
+    assertEquals("Usage: ashlar " + usage, result.output().lines().findFirst().orElse(""));
   }
 
   @ParameterizedTest
@@ -75,6 +84,11 @@ class CommandsTest {
     "volume snapshot create, Missing operand",
     "quota rm /a /b, Too many operands",
     "s3 keys, Unknown action",
+    "stauts, mean 'status'?",
+    "volume craete v 1g, mean 'create'?",
+    "s3 key lsit, mean 'key list'?",
+    "put --polcy=rs-2-1 a b, mean '--policy'?",
+    "volume create v, ashlar volume create --help",
     "s3 --bucket b, does not apply",
     "s3 key list --listen x:1, does not apply",
     "metadata recover --yes, needs --dir"

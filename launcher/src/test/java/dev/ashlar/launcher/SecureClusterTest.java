@@ -171,6 +171,27 @@ final class SecureClusterTest {
   }
 
   @Test
+  void reportsTakeJson() {
+    ashlar("policy default --json").expect(0, "\"policy\": \"rs-2-1\"");
+    ashlar("metadata status --json").expect(0, "\"waiting\": false");
+    ashlar("server ok-to-stop --json").expect(1, "\"ok\": false", "127.0.0.1");
+    issue("gone", "--role client");
+    ashlar("security revoke gone").expect(0);
+    ashlar("security revoked --json").expect(0, "\"name\": \"gone\"");
+  }
+
+  @Test
+  void unusableSettingsAreAcceptedWithAWarning() {
+    assertEquals(new CommandResult(0, ""), ashlar("mkdir --policy rs-2-1 /narrow"));
+    ashlar("mkdir --policy rs-8-4 /wide").expect(0, "warning", "12 disks");
+    assertEquals(new CommandResult(0, ""), ashlar("quota set /wide --bytes 100k"));
+    ashlar("quota set /wide --bytes 100").expect(0, "warning", "100 bytes");
+    ashlar("quota rm /wide").expect(0);
+    ashlar("volume create tiny 1024").expect(0, "warning", "1024 bytes");
+    ashlar("volume rm tiny").expect(0);
+  }
+
+  @Test
   void nioProviderTakesCredentials() throws IOException {
     URI uri = URI.create("ashlar://" + settings.address() + "/");
     try (FileSystem fs =

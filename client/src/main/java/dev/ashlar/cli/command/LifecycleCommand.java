@@ -20,6 +20,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -113,7 +114,7 @@ abstract class LifecycleCommand extends CompoundCommand {
   static void printTable(Invocation in, List<String> columns, Stream<List<String>> rows) {
     TextTable.print(
         in.terminal().out(),
-        columns,
+        columns.stream().map(column -> column.toUpperCase(Locale.ROOT)).toList(),
         rows.map(row -> row.stream().map(in.terminal()::printable).toList()).toList());
   }
 

@@ -33,7 +33,7 @@ public final class LsCommand extends FileCommand {
         "list directories, sorted by name",
         """
         Without REMOTE, lists the root directory. -l shows mode, links, owner, group, size in bytes,
-        modification time and name. --json prints one object per entry, with its full path.
+        modification time in the local time zone, and name. --json prints one object per entry, with its full path.
         """,
         "bin/ashlar ls -l /docs",
         "bin/ashlar ls -R /");

@@ -1,5 +1,6 @@
 package dev.ashlar.cli.command;
 
+import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
@@ -10,6 +11,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.QuotaLimits;
@@ -61,7 +63,20 @@ public final class MkdirCommand extends FileCommand {
               }
             });
       }
+      if (!policy.isEmpty() && each.exitCode() == ExitCode.GOOD) {
+        warnIfUnwritable(in, connection, Policy.parse(policy));
+      }
       return each.exitCode();
+    }
+  }
+
+  private static void warnIfUnwritable(Invocation in, Connection connection, Policy policy) {
+    try {
+      PolicyCommand.requireEnoughDisks(connection.fs(), policy);
+    } catch (FailedException e) {
+      in.terminal().err().println("ashlar mkdir: warning: " + e.getMessage());
+    } catch (IOException e) {
+      // The directories exist, and these credentials may not be allowed to list the disks.
     }
   }
 

@@ -2,6 +2,7 @@ package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
@@ -24,6 +25,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
+import java.util.Map;
 import org.apache.commons.cli.Option;
 
 /** policy: changes the redundancy of files and directories, or the default of the cluster. */
@@ -66,7 +68,8 @@ public final class PolicyCommand extends ActionCommand {
             "default [POLICY]",
             "show or change the cluster's policy for new files whose directories set none",
             PolicyCommand::showOrSetDefault,
-            CommandOptions.flag("force", "accept a policy without redundancy")));
+            CommandOptions.flag("force", "accept a policy without redundancy"),
+            CommandOptions.flag("json", "print a JSON object")));
   }
 
   private static void showOrSetDefault(Invocation in) throws UsageException, IOException {
@@ -81,13 +84,19 @@ public final class PolicyCommand extends ActionCommand {
     try (Connection connection = Connection.open(in)) {
       PrintStream out = in.terminal().out();
       if (policy == null) {
-        out.println(connection.fs().statfs().policy());
+        String current = connection.fs().statfs().policy();
+        out.println(in.has("json") ? Json.pretty(Map.of("policy", current)) : current);
         return;
       }
       if (!Policy.parse(policy).ssd()) { // the masters refuse those
         requireEnoughDisks(connection.fs(), Policy.parse(policy));
       }
-      out.println(connection.fs().admin().administer("default-policy", List.of(policy)) + ".");
+      String outcome = connection.fs().admin().administer("default-policy", List.of(policy));
+      if (in.has("json")) {
+        out.println(Json.pretty(Map.of("policy", policy)));
+        return;
+      }
+      out.println(outcome + ".");
       out.println(
           "Existing files keep their policies. 'ashlar policy set -r PATH "
               + policy
@@ -134,7 +143,7 @@ public final class PolicyCommand extends ActionCommand {
   }
 
   /** A policy that cannot be placed would make the files unwritable. */
-  private static void requireEnoughDisks(AshlarFileSystem fs, Policy policy) throws IOException {
+  static void requireEnoughDisks(AshlarFileSystem fs, Policy policy) throws IOException {
     if (policy.ssd()) {
       FeatureLevel.require(fs.featureLevel(), FeatureLevel.DEVICE_CLASSES, "Policy " + policy);
     }

@@ -75,6 +75,7 @@ public final class QuotaCommand extends ActionCommand {
       throw new UsageException("Give --bytes SIZE, --files N or both");
     }
     long bytes = limit(in, "bytes", Sizes::parse, "a size such as 100g");
+    CommandOptions.warnOfMissingUnit(in.terminal(), in.text("bytes", NONE), bytes);
     long files = limit(in, "files", Long::parseLong, "a whole number");
     try (Connection connection = Connection.open(in)) {
       long directory = SnapshotOperand.directory(connection.fs(), path);

@@ -199,11 +199,11 @@ public final class SnapshotCommand extends ActionCommand {
                 snapshot.heldBytes(),
                 LockOptions.lockedUntil(protections.get(snapshot)),
                 LockOptions.holders(protections.get(snapshot))),
-        List.of("SNAPSHOT", "CREATED", "HOLDS", "PROTECTION").subList(0, columns),
+        List.of("SNAPSHOT", "CREATED", "SPACE", "PROTECTION").subList(0, columns),
         snapshot ->
             List.of(
                     in.terminal().printable(snapshot.path()) + "@" + snapshot.name(),
-                    Times.minutes(snapshot.createdNs()),
+                    Times.utc(snapshot.createdNs()),
                     Sizes.human(snapshot.heldBytes()),
                     LockOptions.describe(protections.get(snapshot)))
                 .subList(0, columns));

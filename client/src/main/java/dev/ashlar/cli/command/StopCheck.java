@@ -3,9 +3,11 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
+import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.Plural;
@@ -37,7 +39,10 @@ final class StopCheck {
       Action.withExitCode(
           "ok-to-stop [NAME]",
           "exit with 0 if this host, or that of a server, can stop with all its chunk servers and masters",
-          StopCheck::run);
+          StopCheck::run,
+          CommandOptions.flag("json", "print a JSON object"));
+
+  private record Result(boolean ok, Set<String> addresses, List<String> obstacles) {}
 
   private StopCheck() {}
 
@@ -100,6 +105,12 @@ final class StopCheck {
               .map(group -> Policy.parse(group.policy()))
               .anyMatch(policy -> policy.ssd() && tooFew(ssdsLeft, policy))) {
         obstacles.add("too few SSDs would remain for writing");
+      }
+      if (in.has("json")) {
+        in.terminal()
+            .out()
+            .println(Json.pretty(new Result(obstacles.isEmpty(), addresses, obstacles)));
+        return obstacles.isEmpty() ? ExitCode.GOOD : ExitCode.FAILED;
       }
       if (!obstacles.isEmpty()) {
         throw new FailedException(

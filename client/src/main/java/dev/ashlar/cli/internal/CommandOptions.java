@@ -2,6 +2,7 @@ package dev.ashlar.cli.internal;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.protocol.Policy;
 import java.net.InetAddress;
@@ -79,6 +80,16 @@ public final class CommandOptions {
       return Policy.parse(text).toString();
     } catch (IllegalArgumentException e) {
       throw new UsageException(label + ": " + e.getMessage(), e);
+    }
+  }
+
+  /** Warns of a size that is so small that its unit was probably forgotten. */
+  public static void warnOfMissingUnit(Terminal terminal, String text, long bytes) {
+    if (bytes < 1 << 20 && text.matches("\\d+")) {
+      terminal
+          .err()
+          .printf(
+              "ashlar: warning: %1$s means %1$s bytes. Add a unit for more, as in %1$sg%n", text);
     }
   }
 

@@ -2,13 +2,13 @@ package dev.ashlar.cli.internal;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.remote.Connection;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 
@@ -76,15 +76,27 @@ public abstract class CompoundCommand extends DescribedCommand {
   }
 
   private UsageException unknownAction(List<String> operands) {
-    String names =
-        subcommands().stream()
-            .map(Action::name)
-            .filter(name -> !name.isEmpty())
-            .collect(Collectors.joining(", "));
+    List<String> names =
+        subcommands().stream().map(Action::name).filter(name -> !name.isEmpty()).toList();
+    if (operands.isEmpty()) {
+      return new UsageException("Missing operand: expected one of " + String.join(", ", names));
+    }
+    String typed = operands.getFirst();
+    if (operands.size() > 1
+        && names.stream().anyMatch(name -> name.startsWith(operands.getFirst() + " "))) {
+      typed += " " + operands.get(1);
+    }
+    String hint = TypoMatcher.hint(typed, names.stream());
     return new UsageException(
-        operands.isEmpty()
-            ? "Missing operand: expected one of " + names
-            : "Unknown action '" + operands.getFirst() + "': use one of " + names);
+        "Unknown action '"
+            + typed
+            + "'"
+            + (hint.isEmpty() ? ": use one of " + String.join(", ", names) : hint));
+  }
+
+  /** The command's name, with that of the action if the operands select one. */
+  public String fullName(List<String> operands) {
+    return match(operands).map(match -> fullName(match.action)).orElse(name());
   }
 
   private String fullName(Action action) {
@@ -130,7 +142,7 @@ public abstract class CompoundCommand extends DescribedCommand {
       }
     }
     text.append('\n').append(details());
-    text.append("'bin/ashlar ")
+    text.append("'" + ProgramInfo.COMMAND + " ")
         .append(name())
         .append(" ACTION --help' explains an action and its options.");
     return new Description(

@@ -61,12 +61,12 @@ public final class LockOptions {
     return protection == null ? List.of() : protection.holders();
   }
 
-  /** Such as "locked until 2030-01-31 12:00, held by backup"; empty for null. */
+  /** Such as "locked until 2030-01-31T12:00:00Z, held by backup"; empty for null. */
   public static String describe(@Nullable Protection protection) {
     String lock =
         protection == null || protection.lockedUntilMs() == 0
             ? ""
-            : "locked until " + Times.minutes(protection.lockedUntilMs() * 1_000_000);
+            : "locked until " + lockedUntil(protection);
     List<String> holders = holders(protection);
     return holders.isEmpty()
         ? lock

@@ -2,6 +2,7 @@ package dev.ashlar.host.admin;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.fsck.RollbackFindings;
@@ -109,7 +110,8 @@ public final class MetadataCommand extends CompoundCommand {
         Action.withExitCode(
             "status",
             "show whether the masters are waiting for a decision; exit with 1 if they are",
-            MetadataCommand::status),
+            MetadataCommand::status,
+            CommandOptions.flag("json", "print a JSON object")),
         Action.of(
             "accept",
             "continue from older metadata: resume writes and rebuilds, and give up later changes",
@@ -278,15 +280,23 @@ public final class MetadataCommand extends CompoundCommand {
     }
   }
 
-  private static int status(Invocation in) throws UsageException, IOException {
+  private record Status(boolean waiting, boolean readOnly, String advice) {}
 
+  private static int status(Invocation in) throws UsageException, IOException {
     try (Connection connection = Connection.open(in)) {
       RecoveryReply.State state =
           connection
               .fs()
               .admin()
               .recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
-      in.terminal().out().println(RollbackFindings.advice(state));
+      String advice = RollbackFindings.advice(state);
+      in.terminal()
+          .out()
+          .println(
+              in.has("json")
+                  ? Json.pretty(
+                      new Status(state.retaining(), !state.holdReason().isEmpty(), advice))
+                  : advice);
       return state.retaining() ? ExitCode.FAILED : ExitCode.GOOD;
     }
   }

@@ -2,6 +2,7 @@ package dev.ashlar.host.admin;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
@@ -11,7 +12,6 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -91,7 +91,11 @@ public final class SecurityCommand extends CompoundCommand {
             "revoke NAME",
             "disconnect and refuse all certificates issued for NAME so far",
             SecurityCommand::revoke),
-        Action.of("revoked", "list the revoked names", SecurityCommand::listRevoked),
+        Action.of(
+            "revoked",
+            "list the revoked names",
+            SecurityCommand::listRevoked,
+            CommandOptions.flag("json", "print a JSON array")),
         Action.of(
             "rotate-keys",
             "replace the token signing keys; writes in progress may fail",
@@ -261,13 +265,20 @@ public final class SecurityCommand extends CompoundCommand {
     }
   }
 
+  private record Revoked(String name, String issuedUntil) {}
+
   private static void listRevoked(Invocation in) throws UsageException, IOException {
     try (Connection connection = Connection.open(in)) {
-      for (SecurityReply.Revocation entry : connection.fs().admin().revocations()) {
-        print(
-            in,
-            "%-24s issued until %s"
-                .formatted(entry.name(), Instant.ofEpochMilli(entry.issuedUntilMs())));
+      List<Revoked> all =
+          connection.fs().admin().revocations().stream()
+              .map(entry ->
+                  new Revoked(entry.name(), Instant.ofEpochMilli(entry.issuedUntilMs()).toString()))
+              .toList();
+      if (in.has("json")) {
+        Json.printPretty(all, in.terminal().out());
+      } else {
+        all.forEach(
+            entry -> print(in, "%-24s issued until %s".formatted(entry.name, entry.issuedUntil)));
       }
     }
   }

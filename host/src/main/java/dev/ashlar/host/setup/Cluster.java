@@ -193,10 +193,11 @@ final class Cluster implements AutoCloseable {
       throws IOException, InterruptedException {
     Unit unit = new Unit(host, name);
     long tolerated = unit.restarts() + 1;
-    if (!await(START_TIMEOUT, () -> condition.run() || unit.restarts() > tolerated)) {
+    if (!await(
+        START_TIMEOUT, () -> condition.run() || unit.restarts() > tolerated || unit.hasFailed())) {
       throw new FailedException(failure + " see 'journalctl -u " + name + "' and 'ashlar doctor'");
     }
-    if (unit.restarts() > tolerated) {
+    if (unit.restarts() > tolerated || unit.hasFailed()) {
       throw new FailedException(name + " keeps failing; " + unit.lastError());
     }
   }

@@ -13,6 +13,11 @@ record Unit(Host host, String name) {
     return Long.parseLong(property("NRestarts"));
   }
 
+  /** Whether systemd has given up on it, as after an error in its configuration. */
+  boolean hasFailed() throws IOException {
+    return property("ActiveState").equals("failed");
+  }
+
   /** Quotes its last error in the journal, or says where to look. */
   String lastError() throws IOException {
     return host.output(

@@ -9,6 +9,7 @@ import dev.ashlar.cli.command.WaitHealthyCommand;
 import dev.ashlar.cli.fsck.ClusterFsck;
 import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.cli.fsck.FsckReport;
+import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.remote.ClusterFiles;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.transfer.Get;
@@ -86,7 +87,9 @@ final class Demo {
       printLine(
           "All checks passed in "
               + Durations.human(Duration.ofNanos(System.nanoTime() - startNs))
-              + ". Try it yourself: bin/ashlar up --processes --detach");
+              + ". Try it yourself: "
+              + ProgramInfo.COMMAND
+              + " up --processes --detach");
       return true;
     } catch (IOException e) {
       printLine("");

@@ -7,6 +7,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.process.ExitHook;
+import dev.ashlar.cli.internal.process.ProgramInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,7 +25,7 @@ public final class DemoCommand extends DescribedCommand {
         Starts 3 masters and 10 chunk servers as separate processes in a temporary directory, on free ports of loopback, and checks every step on real files.
         Takes under a minute on two cores. Exit code 0 only if every check passes. Cleans up, also after Ctrl-C.
         """,
-        "bin/ashlar demo");
+        "ashlar demo");
   }
 
   @Override
@@ -56,7 +57,9 @@ public final class DemoCommand extends DescribedCommand {
           .println(
               "It is all left in "
                   + dir
-                  + "; 'bin/ashlar down --dir "
+                  + "; '"
+                  + ProgramInfo.COMMAND
+                  + " down --dir "
                   + cluster.directory().root()
                   + "' stops it.");
     }

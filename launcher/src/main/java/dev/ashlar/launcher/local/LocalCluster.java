@@ -5,6 +5,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.Logs;
+import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.host.server.BusyWorkload;
@@ -69,7 +70,9 @@ public final class LocalCluster {
               + directory.root()
               + " is already running "
               + (oneProcess ? "in one process" : "in separate processes")
-              + ": stop it with 'bin/ashlar down"
+              + ": stop it with '"
+              + ProgramInfo.COMMAND
+              + " down"
               + dirFlag()
               + "' first");
     }
@@ -92,9 +95,13 @@ public final class LocalCluster {
         terminal
             .out()
             .println(
-                "The new settings take effect after 'bin/ashlar down"
+                "The new settings take effect after '"
+                    + ProgramInfo.COMMAND
+                    + " down"
                     + dirFlag()
-                    + "' and 'bin/ashlar up"
+                    + "' and '"
+                    + ProgramInfo.COMMAND
+                    + " up"
                     + dirFlag()
                     + "'.");
       }
@@ -119,8 +126,12 @@ public final class LocalCluster {
           .err()
           .println(
               "The other servers are still running. Fix the problem, then run "
-                  + (settings.processes() ? "" : "'bin/ashlar down" + dirFlag() + "' and ")
-                  + "'bin/ashlar up"
+                  + (settings.processes()
+                      ? ""
+                      : "'" + ProgramInfo.COMMAND + " down" + dirFlag() + "' and ")
+                  + "'"
+                  + ProgramInfo.COMMAND
+                  + " up"
                   + dirFlag()
                   + "' again.");
       printUsage();
@@ -147,7 +158,9 @@ public final class LocalCluster {
       throw new FailedException(
           "The cluster is running without "
               + feature
-              + ": stop it with 'bin/ashlar down"
+              + ": stop it with '"
+              + ProgramInfo.COMMAND
+              + " down"
               + dirFlag()
               + "' before using "
               + flag);
@@ -276,7 +289,9 @@ public final class LocalCluster {
     if (!wiped.isEmpty()) {
       throw new FailedException(
           settings.masterNames().get(wiped.getFirst() - 1)
-              + " lost its data directory and cannot rejoin: 'bin/ashlar up --dir "
+              + " lost its data directory and cannot rejoin: '"
+              + ProgramInfo.COMMAND
+              + " up --dir "
               + directory.root()
               + " --processes --detach' replaces it with a new master");
     }
@@ -371,7 +386,9 @@ public final class LocalCluster {
     terminal
         .out()
         .println(
-            "  Use it:   bin/ashlar ls --cluster "
+            "  Use it:   "
+                + ProgramInfo.COMMAND
+                + " ls --cluster "
                 + settings.address()
                 + (settings.secure() ? " --credentials " + admin : ""));
     terminal
@@ -380,11 +397,11 @@ public final class LocalCluster {
             "  or set:   export ASHLAR_CLUSTER="
                 + settings.address()
                 + (settings.secure() ? " ASHLAR_CREDENTIALS=" + admin : ""));
-    String login = settings.secure() ? " (log in with 'bin/ashlar console')" : "";
+    String login = settings.secure() ? " (log in with '" + ProgramInfo.COMMAND + " console')" : "";
     new LocalHttp(settings)
         .console(credentials().admin())
         .ifPresent(url -> terminal.out().println("  Console:  " + url + login));
-    terminal.out().println("  Stop it:  bin/ashlar down" + dirFlag());
+    terminal.out().println("  Stop it:  " + ProgramInfo.COMMAND + " down" + dirFlag());
     terminal.out().flush();
   }
 
@@ -427,7 +444,9 @@ public final class LocalCluster {
                               + name
                               + " exited with code "
                               + p.exitValue()
-                              + "; 'bin/ashlar up"
+                              + "; '"
+                              + ProgramInfo.COMMAND
+                              + " up"
                               + dirFlag()
                               + " --detach' restarts it."));
     });

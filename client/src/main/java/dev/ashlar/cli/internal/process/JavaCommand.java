@@ -24,6 +24,9 @@ public final class JavaCommand {
   /** Initial old generation in MiB. The JVM exits if the AOT cache's objects do not fit. */
   private static final int CACHED_OBJECTS = 16;
 
+  /** The release whose flags {@code roles.flags} has. */
+  private static final int TESTED_JDK = 25;
+
   private static final Path SETSID = Path.of("/usr/bin/setsid");
 
   /**
@@ -128,7 +131,9 @@ public final class JavaCommand {
     for (String line : (resource("required.flags") + resource("roles.flags")).lines().toList()) {
       if (line.startsWith("[")) {
         List<String> section = List.of(line.substring(1, line.length() - 1).split(" "));
-        applies = Stream.of(roles).anyMatch(section::contains);
+        applies =
+            Stream.of(roles).anyMatch(section::contains)
+                || (section.contains("newer-jdk") && Runtime.version().feature() > TESTED_JDK);
       } else if (applies && line.startsWith("-")) {
         command.add(line);
       }

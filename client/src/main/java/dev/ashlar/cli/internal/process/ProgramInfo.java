@@ -4,6 +4,9 @@ package dev.ashlar.cli.internal.process;
 public final class ProgramInfo {
   public static final String VERSION = "0.6.0";
 
+  /** How the user starts the program: {@code ashlar}, or a path if that is not on the PATH. */
+  public static final String COMMAND = System.getProperty("ashlar.command", "ashlar");
+
   /** Also named in bin/ashlar and in the manifest. */
   static final String MAIN_CLASS = "dev.ashlar.launcher.Main";
 

@@ -1,6 +1,7 @@
 package dev.ashlar.cli.internal.process;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.testing.SourceTree;
@@ -14,6 +15,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The JVM flags that the start script and {@link JavaCommand} pass. */
 class JavaCommandTest {
@@ -48,29 +51,55 @@ class JavaCommandTest {
     assertTrue(Class.forName("dev.ashlar.erasure.RowLoops").getName().startsWith(m.group(1)));
   }
 
-  /** Runs the script with a fake java that prints its arguments. */
   @Test
   void scriptKeepsTheJvmQuietAndMakesOnlyServersExitWhenOutOfMemory(@TempDir Path dir)
       throws Exception {
-    Files.createDirectories(dir.resolve("bin"));
-    Files.writeString(dir.resolve("release"), "JAVA_VERSION=\"25\"\n");
-    Files.writeString(dir.resolve("launcher.jar"), "");
-    Path java = dir.resolve("bin/java");
-    Files.writeString(java, "#!/bin/sh\necho \"$@\"\n");
-    assertTrue(java.toFile().setExecutable(true));
     for (String command : List.of("master", "chunk-server", "up", "ls")) {
-      ProcessBuilder script =
-          new ProcessBuilder(ROOT.resolve("bin/ashlar").toString(), command)
-              .redirectError(ProcessBuilder.Redirect.INHERIT);
-      script.environment().put("ASHLAR_JAVA", dir.toString());
-      script.environment().put("ASHLAR_LIB", dir.toString());
-      Process run = script.start();
-      String flags = new String(run.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-      assertEquals(0, run.waitFor());
+      String flags = flags(dir, 25, command);
       assertEquals(!command.equals("ls"), flags.contains("-XX:+ExitOnOutOfMemoryError"), flags);
       assertTrue(
           !flags.contains("-XX:CompileCommand=") || flags.contains("-XX:CompileCommand=quiet"),
           "The JVM would print its compile commands: " + flags);
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "s3 key list, true",
+    "--cluster a:1 policy --credentials d default, true",
+    "ls s3, true",
+    "s3, false",
+    "s3 --domain key, false",
+    "policy set default rs-2-1, false"
+  })
+  void shortActionsGetTheFlagsOfShortCommands(String line, boolean isShort, @TempDir Path dir)
+      throws Exception {
+    assertEquals(isShort, flags(dir, 25, line).contains("-XX:TieredStopAtLevel=1"));
+  }
+
+  @Test
+  void onlyANewerJdkMayLackFlags(@TempDir Path dir) throws Exception {
+    assertFalse(flags(dir, 25, "ls").contains("IgnoreUnrecognizedVMOptions"));
+    assertTrue(flags(dir, 26, "ls").contains("IgnoreUnrecognizedVMOptions"));
+  }
+
+  /** Runs the script with a fake java that prints its arguments. */
+  private static String flags(Path dir, int jdk, String line) throws Exception {
+    Files.createDirectories(dir.resolve("bin"));
+    Files.writeString(dir.resolve("release"), "JAVA_VERSION=\"" + jdk + "\"\n");
+    Files.writeString(dir.resolve("launcher.jar"), "");
+    Path java = dir.resolve("bin/java");
+    Files.writeString(java, "#!/bin/sh\necho \"$@\"\n");
+    assertTrue(java.toFile().setExecutable(true));
+    ProcessBuilder script =
+        new ProcessBuilder(ROOT.resolve("bin/ashlar").toString())
+            .redirectError(ProcessBuilder.Redirect.INHERIT);
+    script.command().addAll(List.of(line.split(" ", -1)));
+    script.environment().put("ASHLAR_JAVA", dir.toString());
+    script.environment().put("ASHLAR_LIB", dir.toString());
+    Process run = script.start();
+    String flags = new String(run.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertEquals(0, run.waitFor());
+    return flags;
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.monitor.console;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
@@ -16,6 +17,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
@@ -26,7 +28,7 @@ public final class ConsoleCommand extends DescribedCommand {
 
   public ConsoleCommand() {
     super(
-        "console [--master NAME]",
+        "console [--master NAME] [--json]",
         "print a link to the web console",
         """
         Finds a master that runs with --http, also without a quorum. In a secure cluster it needs
@@ -39,7 +41,8 @@ public final class ConsoleCommand extends DescribedCommand {
   @Override
   public Options options() {
     return Connection.options()
-        .addOption(CommandOptions.value("master", "NAME", "use the console of this master"));
+        .addOption(CommandOptions.value("master", "NAME", "use the console of this master"))
+        .addOption(CommandOptions.flag("json", "print a JSON object"));
   }
 
   @Override
@@ -64,7 +67,10 @@ public final class ConsoleCommand extends DescribedCommand {
                               ? "No running master serves a console: restart one"
                               : name + " is down or serves no console: restart it")
                           + " with --http HOST:PORT"));
-      in.terminal().out().println(Terminal.harmless(poll.loginLink(address, MASTER_TIMEOUT)));
+      String link = poll.loginLink(address, MASTER_TIMEOUT);
+      in.terminal()
+          .out()
+          .println(in.has("json") ? Json.pretty(Map.of("url", link)) : Terminal.harmless(link));
       if (credentials != null) {
         in.terminal()
             .err()

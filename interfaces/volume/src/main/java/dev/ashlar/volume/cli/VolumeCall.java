@@ -106,6 +106,7 @@ public final class VolumeCall implements AutoCloseable {
                 + " is not a multiple of 512 bytes; the next one is "
                 + Math.ceilDiv(size, SECTOR_BYTES) * SECTOR_BYTES);
       }
+      CommandOptions.warnOfMissingUnit(terminal(), text, size);
       return size;
     } catch (IllegalArgumentException | AshlarException e) {
       throw new UsageException(String.valueOf(e.getMessage()), e);
