@@ -90,7 +90,7 @@ public final class VolumeCall implements AutoCloseable {
       Volumes.requireKind(name, snapshot);
       return name;
     } catch (AshlarException e) {
-      throw new UsageException(e.getMessage(), e);
+      throw new UsageException(String.valueOf(e.getMessage()), e);
     }
   }
 
