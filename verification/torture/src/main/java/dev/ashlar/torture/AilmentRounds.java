@@ -65,6 +65,9 @@ final class AilmentRounds {
 
     var _ = workload.takeLongestWait();
     disks.forEach(disk -> layer(disk).inject(ailment.fault));
+    if (ailment == DiskAilment.UNREADABLE_INDEX) {
+      disks.forEach(disk -> layer(disk).dropCaches()); // a cached index meets no error
+    }
     observe(ailment, server, names);
     if (server.master && admin.status().leader().equals(server.name())) {
       finding("it still leads");
