@@ -14,8 +14,9 @@ import java.util.concurrent.TimeUnit;
  * <p>A disk is slow once its syncs have taken over half a second each for the limit, and until they
  * have been quick for as long. A hang is one such sync, and a busy disk has many quick ones.
  *
- * <p>A slow leader hands over only if much faster followers form a majority by themselves.
- * Otherwise another leader would do no better. One thread checks; any may read the verdict.
+ * <p>All requests wait for the leader's disk, so it hands over after half the limit, but only if
+ * much faster followers form a majority by themselves. Otherwise another leader would do no better.
+ * One thread checks; any may read the verdict.
  */
 public final class DiskStallDetector {
   /** A longer gap between two checks is a pause of the process, not of its disk. */
@@ -107,10 +108,11 @@ public final class DiskStallDetector {
     boolean slow = slowNs == limitNs || slowSyncNs > 0 && slowNs > 0;
     slowSyncNs = slow ? Math.max(own.averageNs, SLOW_SYNC_NS) : 0;
     leaderlessNs = hasLeader ? 0 : leaderlessNs + stepNs;
-    if (!slow || 2 * fasterFollowers().size() <= followers.size() + 1) {
+    boolean suspect = slow || slowNs > limitNs / 2;
+    if (!suspect || 2 * fasterFollowers().size() <= followers.size() + 1) {
       replaceableNs = 0;
       // After a few election timeouts, this master may be the only one that can win.
-      return slow && leaderlessNs < limitNs / 3 ? Action.ABSTAIN : Action.NONE;
+      return suspect && leaderlessNs < limitNs / 3 ? Action.ABSTAIN : Action.NONE;
     }
     boolean due = replaceableNs == 0 || replaceableNs % (3 * limitNs) + stepNs >= 3 * limitNs;
     replaceableNs += stepNs;

@@ -81,9 +81,9 @@ class DiskStallDetectorTest {
 
   @Test
   void hangingLeaderHandsOverAndHaltsIfThatFails() {
-    assertFalse(run(10, HANGS, 10, 10).contains(Action.HAND_OVER));
-    assertTrue(run(3, HANGS, 10, 10).contains(Action.HAND_OVER));
-    assertFalse(run(19, HANGS, 10, 10).contains(Action.HALT));
+    assertFalse(run(5, HANGS, 10, 10).contains(Action.HAND_OVER));
+    assertTrue(run(2, HANGS, 10, 10).contains(Action.HAND_OVER), "requests may wait only 15 s");
+    assertFalse(run(25, HANGS, 10, 10).contains(Action.HALT));
     assertTrue(run(3, HANGS, 10, 10).contains(Action.HALT));
   }
 
