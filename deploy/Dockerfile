@@ -7,6 +7,8 @@ RUN groupadd --gid 7420 ashlar \
  && install -d -o ashlar -g ashlar /data
 COPY bin /opt/ashlar/bin
 COPY lib /opt/ashlar/lib
+COPY LICENSE /opt/ashlar/
+COPY THIRD-PARTY-NOTICES /opt/ashlar/
 ENV PATH=/opt/ashlar/bin:$PATH
 USER 7420:7420
 WORKDIR /data

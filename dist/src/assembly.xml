@@ -7,7 +7,8 @@
     </fileSet>
     <fileSet>
       <directory>${project.basedir}/..</directory><outputDirectory>.</outputDirectory><fileMode>0644</fileMode>
-      <includes><include>README.md</include><include>LICENSE</include><include>docs/**</include><include>deploy/**</include></includes>
+      <includes><include>README.md</include><include>LICENSE</include><include>THIRD-PARTY-NOTICES</include>
+        <include>docs/**</include><include>deploy/**</include></includes>
     </fileSet>
     <fileSet>
       <directory>${project.basedir}/../client/src/main/resources/dev/ashlar/cli/internal/process</directory>

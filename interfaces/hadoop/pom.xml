@@ -23,6 +23,14 @@
           <exclude>META-INF/MANIFEST.MF</exclude><exclude>META-INF/INDEX.LIST</exclude><exclude>META-INF/io.netty.*</exclude>
           <exclude>META-INF/native-image/**</exclude><exclude>META-INF/versions/**</exclude><exclude>module-info.class</exclude>
         </excludes></filter></filters>
+        <transformers>
+          <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+            <file>${project.basedir}/../../LICENSE</file><resource>META-INF/LICENSE</resource>
+          </transformer>
+          <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+            <file>${project.basedir}/../../THIRD-PARTY-NOTICES</file><resource>META-INF/THIRD-PARTY-NOTICES</resource>
+          </transformer>
+        </transformers>
         <relocations>
           <relocation><pattern>io.netty</pattern><shadedPattern>dev.ashlar.shaded.io.netty</shadedPattern></relocation>
           <!-- Netty derives the names of its native libraries from its package. -->
