@@ -98,8 +98,7 @@ final class CommandFiles {
     }
     if (examples) {
       page.append("\n```sh\n");
-      d.examples()
-          .forEach(example -> page.append(example.replace("bin/ashlar", "ashlar")).append('\n'));
+      d.examples().forEach(example -> page.append(example).append('\n'));
       page.append("```\n");
     }
   }

@@ -66,9 +66,9 @@ public final class ReplicateCommand extends DescribedCommand {
         complete. The copy stores --keep, --retain, --lock and --with-snapshots, so an option that is left out keeps
         its earlier value. The job holds its last snapshot on both sides until --end.
         """,
-        "bin/ashlar replicate /projects --to site2:7420 --every 5m",
-        "bin/ashlar replicate /projects --to site2:7420 --every 5m --retain 24h,30d,12m --lock 7d",
-        "bin/ashlar replicate --volume vm1 --to site2:7420 --to-credentials /etc/ashlar/site2");
+        "ashlar replicate /projects --to site2:7420 --every 5m",
+        "ashlar replicate /projects --to site2:7420 --every 5m --retain 24h,30d,12m --lock 7d",
+        "ashlar replicate --volume vm1 --to site2:7420 --to-credentials /etc/ashlar/site2");
     this.http = http;
   }
 

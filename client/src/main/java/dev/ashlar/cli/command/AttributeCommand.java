@@ -62,7 +62,7 @@ abstract class AttributeCommand extends DescribedCommand {
       super(
           "chmod MODE REMOTE...",
           "set the permissions of files and directories",
-          "bin/ashlar chmod 700 /home/alice");
+          "ashlar chmod 700 /home/alice");
     }
 
     @Override
@@ -81,7 +81,7 @@ abstract class AttributeCommand extends DescribedCommand {
       super(
           "chown [UID][:GID] REMOTE...",
           "set the owner of files and directories",
-          "bin/ashlar chown 1000:1000 /home/alice");
+          "ashlar chown 1000:1000 /home/alice");
     }
 
     @Override

@@ -18,10 +18,7 @@ import org.apache.commons.cli.Options;
 public final class CatCommand extends FileCommand {
   public CatCommand() {
     super(
-        "cat REMOTE...",
-        "write files to standard output",
-        "",
-        "bin/ashlar cat /docs/notes.txt | less");
+        "cat REMOTE...", "write files to standard output", "", "ashlar cat /docs/notes.txt | less");
   }
 
   @Override

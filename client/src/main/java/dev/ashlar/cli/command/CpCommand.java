@@ -27,8 +27,8 @@ public final class CpCommand extends FileCommand {
         the other. Each file is cloned atomically; a tree is cloned file by file.
         -r preserves symbolic links, modes, modification times and directory policies.
         """,
-        "bin/ashlar cp /images/base.raw /images/vm1.raw",
-        "bin/ashlar cp -r /projects /backup/monday");
+        "ashlar cp /images/base.raw /images/vm1.raw",
+        "ashlar cp -r /projects /backup/monday");
   }
 
   @Override

@@ -27,7 +27,7 @@ public final class DfCommand extends DescribedCommand {
         up the tolerance of a host loss. 'used' is Ashlar's own data, and 'size' is used plus free.
         SSDs have two rows of their own, without the space that they keep for journals.
         """,
-        "bin/ashlar df -h");
+        "ashlar df -h");
   }
 
   @Override

@@ -31,15 +31,15 @@ public final class DiskCommand extends LifecycleCommand {
         DISK is SERVER:PATH, or a hexadecimal id (four or more leading digits are enough).
         An action that would make data unreadable is refused unless --force is given.
         """,
-        "bin/ashlar disk list",
-        "bin/ashlar disk add /dev/sdd",
-        "bin/ashlar disk add --ssd /dev/nvme0n1",
-        "bin/ashlar disk replace 7c6a8272 /dev/sde",
-        "bin/ashlar disk drain 7c6a8272 --wait",
-        "bin/ashlar disk accept server-3:/data/2",
-        "bin/ashlar disk fail 7c6a8272",
-        "bin/ashlar disk resume 7c6a8272",
-        "bin/ashlar disk remove server-3:/data/2");
+        "ashlar disk list",
+        "ashlar disk add /dev/sdd",
+        "ashlar disk add --ssd /dev/nvme0n1",
+        "ashlar disk replace 7c6a8272 /dev/sde",
+        "ashlar disk drain 7c6a8272 --wait",
+        "ashlar disk accept server-3:/data/2",
+        "ashlar disk fail 7c6a8272",
+        "ashlar disk resume 7c6a8272",
+        "ashlar disk remove server-3:/data/2");
     this.hostActions = hostActions;
   }
 

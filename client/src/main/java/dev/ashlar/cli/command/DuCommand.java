@@ -31,7 +31,7 @@ public final class DuCommand extends FileCommand {
         A file with several hard links counts once. Each clone counts in full. With -s the masters
             answer at once from their counters, in which such a file counts under its oldest name.
         """,
-        "bin/ashlar du -s -h /backup");
+        "ashlar du -s -h /backup");
   }
 
   @Override

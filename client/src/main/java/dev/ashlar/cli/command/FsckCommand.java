@@ -54,8 +54,8 @@ public final class FsckCommand extends DescribedCommand {
         Exit code 0 only if nothing is wrong. Blocks of writes and deletions under way are counted, but are not errors.
         A large cluster needs a temporary file in $TMPDIR (default /var/tmp) of about 50 bytes per block.
         """,
-        "bin/ashlar fsck",
-        "bin/ashlar fsck --verify /backup");
+        "ashlar fsck",
+        "ashlar fsck --verify /backup");
     this.volumes = volumes;
   }
 

@@ -26,9 +26,9 @@ public final class GetCommand extends FileCommand {
         -r preserves symbolic links, modes and modification times. Local paths, including the 49-byte
         temporary name of a file being written, are limited to 4095 bytes.
         """,
-        "bin/ashlar get /docs/report.pdf .",
-        "bin/ashlar get -r /backup/photos restored",
-        "bin/ashlar get /backup/tree.tar - | tar x");
+        "ashlar get /docs/report.pdf .",
+        "ashlar get -r /backup/photos restored",
+        "ashlar get /backup/tree.tar - | tar x");
   }
 
   @Override

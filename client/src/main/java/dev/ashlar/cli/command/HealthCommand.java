@@ -24,8 +24,8 @@ public final class HealthCommand extends DescribedCommand {
         "may fail" is the number of disks, or hosts, or failure domains that may still
         fail at once, whichever they are, with all data readable.
         """,
-        "bin/ashlar health",
-        "bin/ashlar health --json | jq -r '.reasons[].code'");
+        "ashlar health",
+        "ashlar health --json | jq -r '.reasons[].code'");
   }
 
   @Override

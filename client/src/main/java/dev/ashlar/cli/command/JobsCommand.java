@@ -24,7 +24,7 @@ final class JobsCommand extends DescribedCommand {
         A job works in rounds, and a round that finds nothing to do counts as a success.
         The figures begin anew when a job moves to another process.
         """,
-        "bin/ashlar jobs");
+        "ashlar jobs");
   }
 
   @Override

@@ -40,8 +40,8 @@ final class JournalsCommand extends CompoundCommand {
         A journal holds the last seconds of a file's fsyncs and is recovered automatically. If all its
         disks are unavailable, it is stuck and the file cannot be opened.
         """,
-        "bin/ashlar journal list",
-        "bin/ashlar journal salvage /.volumes/disk");
+        "ashlar journal list",
+        "ashlar journal salvage /.volumes/disk");
   }
 
   @Override

@@ -45,8 +45,8 @@ public final class LockCommand extends DescribedCommand {
         Exit code: that of COMMAND; 75 after --timeout; 127 if COMMAND cannot be started;
         1 if the lock was lost.
         """,
-        "bin/ashlar lock /backup.lock -- ./backup.sh",
-        "bin/ashlar lock --timeout 0s /cron.lock -- make report");
+        "ashlar lock /backup.lock -- ./backup.sh",
+        "ashlar lock --timeout 0s /cron.lock -- make report");
   }
 
   @Override

@@ -35,8 +35,8 @@ public final class LsCommand extends FileCommand {
         Without REMOTE, lists the root directory. -l shows mode, links, owner, group, size in bytes,
         modification time in the local time zone, and name. --json prints one object per entry, with its full path.
         """,
-        "bin/ashlar ls -l /docs",
-        "bin/ashlar ls -R /");
+        "ashlar ls -l /docs",
+        "ashlar ls -R /");
   }
 
   @Override

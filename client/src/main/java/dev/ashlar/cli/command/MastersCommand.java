@@ -22,12 +22,12 @@ public final class MastersCommand extends ActionCommand {
         The snapshot is taken by the first master in --cluster that answers, whether or not it is the leader.
         It is not a backup: use 'ashlar metadata backup' for that.
         """,
-        "bin/ashlar masters list",
-        "bin/ashlar masters transfer master-2",
-        "bin/ashlar masters replace master-3 master-4 10.0.0.4:7425 10.0.0.4:7420",
-        "bin/ashlar masters add master-4 10.0.0.4:7425 10.0.0.4:7420",
-        "bin/ashlar masters remove master-4",
-        "bin/ashlar masters snapshot");
+        "ashlar masters list",
+        "ashlar masters transfer master-2",
+        "ashlar masters replace master-3 master-4 10.0.0.4:7425 10.0.0.4:7420",
+        "ashlar masters add master-4 10.0.0.4:7425 10.0.0.4:7420",
+        "ashlar masters remove master-4",
+        "ashlar masters snapshot");
   }
 
   @Override

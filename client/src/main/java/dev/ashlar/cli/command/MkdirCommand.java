@@ -28,8 +28,8 @@ public final class MkdirCommand extends FileCommand {
         "mkdir [-p] [--policy POLICY] REMOTE...",
         "create directories",
         "",
-        "bin/ashlar mkdir -p /backup/2026/november",
-        "bin/ashlar mkdir --policy mirror-3 /small");
+        "ashlar mkdir -p /backup/2026/november",
+        "ashlar mkdir --policy mirror-3 /small");
   }
 
   @Override

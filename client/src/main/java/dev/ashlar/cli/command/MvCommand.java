@@ -22,8 +22,8 @@ public final class MvCommand extends FileCommand {
         "mv [-n] SOURCE... TARGET",
         "rename files and directories, or move them into a directory",
         "Each move is atomic, including the replacement of an existing file.",
-        "bin/ashlar mv /docs/draft.txt /docs/final.txt",
-        "bin/ashlar mv /a /b /archive");
+        "ashlar mv /docs/draft.txt /docs/final.txt",
+        "ashlar mv /a /b /archive");
   }
 
   @Override

@@ -43,10 +43,10 @@ public final class PolicyCommand extends ActionCommand {
         their content, holes and modification times do not change. If the command is interrupted, run it again:
         it skips data that already has the new policy. 'stat' shows the current policy.
         """,
-        "bin/ashlar policy set /images/vm1.raw mirror-3",
-        "bin/ashlar policy set -r /archive rs-6-3",
-        "bin/ashlar policy set /.volumes/db mirror-3@ssd",
-        "bin/ashlar policy default rs-4-2");
+        "ashlar policy set /images/vm1.raw mirror-3",
+        "ashlar policy set -r /archive rs-6-3",
+        "ashlar policy set /.volumes/db mirror-3@ssd",
+        "ashlar policy default rs-4-2");
   }
 
   @Override

@@ -37,9 +37,9 @@ public final class PutCommand extends FileCommand {
         -r preserves symbolic links, modes and modification times (years 1678 to 2261). Names and link
         targets keep their bytes. Local paths are limited to 4095 bytes.
         """,
-        "bin/ashlar put report.pdf /docs/",
-        "bin/ashlar put -r photos /backup",
-        "tar c . | bin/ashlar put - /backup/tree.tar");
+        "ashlar put report.pdf /docs/",
+        "ashlar put -r photos /backup",
+        "tar c . | ashlar put - /backup/tree.tar");
   }
 
   @Override

@@ -42,9 +42,9 @@ public final class QuotaCommand extends ActionCommand {
         BYTES includes UNNAMED, the writes in progress and the open files without a name, and UPLOADS,
         the unfinished S3 uploads to a bucket.
         """,
-        "bin/ashlar quota set /home/anna --bytes 100g --files 1000000",
-        "bin/ashlar quota list",
-        "bin/ashlar quota rm /home/anna");
+        "ashlar quota set /home/anna --bytes 100g --files 1000000",
+        "ashlar quota list",
+        "ashlar quota rm /home/anna");
   }
 
   @Override

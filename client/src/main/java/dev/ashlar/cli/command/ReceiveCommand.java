@@ -23,7 +23,7 @@ public final class ReceiveCommand extends FileCommand {
         changes since then. The snapshot appears only when all of it has arrived. After a truncated or damaged
         stream, DIR returns to its earlier state.
         """,
-        "bin/ashlar receive /projects < monday.stream");
+        "ashlar receive /projects < monday.stream");
   }
 
   @Override

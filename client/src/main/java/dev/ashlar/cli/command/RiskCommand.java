@@ -57,8 +57,8 @@ public final class RiskCommand extends DescribedCommand {
         Assumes that everything named fails at once, in addition to current failures. Changes nothing.
         Exits with 0 if all data would stay readable, 1 if not or on failure, and 2 for an unknown name.
         """,
-        "bin/ashlar risk --lose server=server-1",
-        "bin/ashlar risk --lose domain=rack1 --lose disk=7c6a8272 --json");
+        "ashlar risk --lose server=server-1",
+        "ashlar risk --lose domain=rack1 --lose disk=7c6a8272 --json");
   }
 
   @Override

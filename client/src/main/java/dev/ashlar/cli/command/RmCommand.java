@@ -41,8 +41,8 @@ public final class RmCommand extends FileCommand {
         Space is reclaimed in the background. Symbolic links are removed, never followed.
         If any tree has a directory that must stay, for example for its snapshots, nothing is removed.
         """,
-        "bin/ashlar rm /docs/draft.txt",
-        "bin/ashlar rm -r /backup/2019");
+        "ashlar rm /docs/draft.txt",
+        "ashlar rm -r /backup/2019");
   }
 
   @Override

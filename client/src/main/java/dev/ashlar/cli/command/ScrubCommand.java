@@ -30,8 +30,8 @@ public final class ScrubCommand extends CompoundCommand {
         Chunk servers scrub every block in the background within --scrub-period, and damaged blocks are rebuilt.
         'status' and --wait exit with 1 if parity does not match data, which needs an operator.
         """,
-        "bin/ashlar scrub start --wait",
-        "bin/ashlar scrub status");
+        "ashlar scrub start --wait",
+        "ashlar scrub status");
   }
 
   @Override

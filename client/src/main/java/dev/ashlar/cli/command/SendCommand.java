@@ -21,8 +21,8 @@ public final class SendCommand extends FileCommand {
         The stream has checksums, and keeps holes, links, owners, extended attributes and ACLs. It is neither
         compressed nor encrypted. 'ashlar receive' reads it; 'ashlar replicate' does both regularly.
         """,
-        "bin/ashlar send /projects@monday > monday.stream",
-        "bin/ashlar send /projects@tuesday --since monday | ssh site2 ashlar receive /projects");
+        "ashlar send /projects@monday > monday.stream",
+        "ashlar send /projects@tuesday --since monday | ssh site2 ashlar receive /projects");
   }
 
   @Override

@@ -21,12 +21,12 @@ final class ServerCommand extends LifecycleCommand {
         An action that would make data unreadable is refused unless --force is given.
         Drains and maintenance survive restarts, and every action can be repeated.
         """,
-        "bin/ashlar server list",
-        "bin/ashlar server ok-to-stop",
-        "bin/ashlar server maintenance server-2 --for 30m",
-        "bin/ashlar server drain server-3 --wait",
-        "bin/ashlar server resume server-2",
-        "bin/ashlar server remove server-3");
+        "ashlar server list",
+        "ashlar server ok-to-stop",
+        "ashlar server maintenance server-2 --for 30m",
+        "ashlar server drain server-3 --wait",
+        "ashlar server resume server-2",
+        "ashlar server remove server-3");
   }
 
   @Override

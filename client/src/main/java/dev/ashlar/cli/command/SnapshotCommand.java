@@ -60,15 +60,15 @@ public final class SnapshotCommand extends ActionCommand {
         """
         A snapshot can be read under DIR/.snapshots/NAME. For volumes, use 'ashlar volume snapshot'.
         """,
-        "bin/ashlar snapshot create /projects@monday --lock 30d",
-        "bin/ashlar snapshot restore /projects@monday src/main.c",
-        "bin/ashlar snapshot schedule /projects --retain 24h,30d,12m --lock 7d",
-        "bin/ashlar snapshot list /projects",
-        "bin/ashlar snapshot diff /projects@monday tuesday",
-        "bin/ashlar snapshot rm /projects@monday",
-        "bin/ashlar snapshot lock /projects@monday --for 90d",
-        "bin/ashlar snapshot hold /projects@monday audit",
-        "bin/ashlar snapshot release /projects@monday audit");
+        "ashlar snapshot create /projects@monday --lock 30d",
+        "ashlar snapshot restore /projects@monday src/main.c",
+        "ashlar snapshot schedule /projects --retain 24h,30d,12m --lock 7d",
+        "ashlar snapshot list /projects",
+        "ashlar snapshot diff /projects@monday tuesday",
+        "ashlar snapshot rm /projects@monday",
+        "ashlar snapshot lock /projects@monday --for 90d",
+        "ashlar snapshot hold /projects@monday audit",
+        "ashlar snapshot release /projects@monday audit");
   }
 
   @Override

@@ -28,7 +28,7 @@ public final class StatCommand extends FileCommand {
         "stat [-L] [--json] [--stale] REMOTE...",
         "show attributes, policy, chunks and block locations",
         "",
-        "bin/ashlar stat /docs/report.pdf");
+        "ashlar stat /docs/report.pdf");
   }
 
   @Override

@@ -20,8 +20,8 @@ public final class StatusCommand extends DescribedCommand {
         "status [--groups] [--json]",
         "show health, masters, servers, disks, groups, redundancy and rebuild progress",
         "",
-        "bin/ashlar status",
-        "bin/ashlar status --json");
+        "ashlar status",
+        "ashlar status --json");
   }
 
   @Override

@@ -35,8 +35,8 @@ public final class UpgradeCommand extends DescribedCommand {
 
         The level cannot be lowered: older masters cannot open the cluster afterwards.
         """,
-        "bin/ashlar upgrade --status",
-        "bin/ashlar upgrade");
+        "ashlar upgrade --status",
+        "ashlar upgrade");
   }
 
   @Override

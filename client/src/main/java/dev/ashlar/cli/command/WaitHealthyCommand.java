@@ -36,7 +36,7 @@ public final class WaitHealthyCommand extends DescribedCommand {
         has sent a heartbeat since the command started, and every master has caught up. Exits with 1 on timeout.
         Only redundancy is checked: 'ashlar health' also reports full disks and more.
         """,
-        "bin/ashlar wait-healthy --timeout 10m && echo fully redundant");
+        "ashlar wait-healthy --timeout 10m && echo fully redundant");
   }
 
   @Override

@@ -41,8 +41,8 @@ public final class WatchCommand extends DescribedCommand {
         renames, and the command ends when it is deleted.
         A line on standard error says when the watch has started. It outlasts outages.
         """,
-        "bin/ashlar watch /docs",
-        "bin/ashlar watch --count 1 /etc/app.conf");
+        "ashlar watch /docs",
+        "ashlar watch --count 1 /etc/app.conf");
   }
 
   @Override

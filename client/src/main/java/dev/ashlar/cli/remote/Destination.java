@@ -79,8 +79,7 @@ public record Destination(
         throw e;
       }
       throw new FailedException(
-          "There is no directory " + path + ": create it with 'bin/ashlar mkdir -p " + path + "'",
-          e);
+          "There is no directory " + path + ": create it with 'ashlar mkdir -p " + path + "'", e);
     }
     throw new FailedException(path + " is not a directory");
   }

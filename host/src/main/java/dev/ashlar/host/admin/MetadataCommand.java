@@ -65,13 +65,13 @@ public final class MetadataCommand extends CompoundCommand {
         Masters that were restored, or started from an old copy of their directories, are read-only until 'accept'.
         'ashlar fsck' lists the files whose data has changed since.
         """,
-        "bin/ashlar metadata backup /backup/ashlar.meta",
-        "bin/ashlar metadata restore /backup/ashlar.meta --dir /var/lib/ashlar/m1",
-        "bin/ashlar metadata recover --servers host1,host2,host3 --dir /var/lib/ashlar/m1",
-        "bin/ashlar metadata verify /backup/ashlar.meta",
-        "bin/ashlar metadata status",
-        "bin/ashlar metadata accept --yes",
-        "bin/ashlar metadata purge --yes");
+        "ashlar metadata backup /backup/ashlar.meta",
+        "ashlar metadata restore /backup/ashlar.meta --dir /var/lib/ashlar/m1",
+        "ashlar metadata recover --servers host1,host2,host3 --dir /var/lib/ashlar/m1",
+        "ashlar metadata verify /backup/ashlar.meta",
+        "ashlar metadata status",
+        "ashlar metadata accept --yes",
+        "ashlar metadata purge --yes");
     this.local = local;
   }
 

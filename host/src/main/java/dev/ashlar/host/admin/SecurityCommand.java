@@ -38,14 +38,14 @@ public final class SecurityCommand extends CompoundCommand {
         Keep the CA private: no server needs it. A client without --uid is a trusted host that may act
         as any user. See docs/operate/SECURITY.md.
         """,
-        "bin/ashlar security init ca",
-        "bin/ashlar security issue ca --role master --name m1 --host m1.example.com --out m1",
-        "bin/ashlar security issue ca --role client --name alice --uid 1000 --gid 1000 --path /home/alice --out alice",
-        "bin/ashlar security renew ca m1 alice",
-        "bin/ashlar security show alice",
-        "bin/ashlar security revoke alice",
-        "bin/ashlar security revoked",
-        "bin/ashlar security rotate-keys");
+        "ashlar security init ca",
+        "ashlar security issue ca --role master --name m1 --host m1.example.com --out m1",
+        "ashlar security issue ca --role client --name alice --uid 1000 --gid 1000 --path /home/alice --out alice",
+        "ashlar security renew ca m1 alice",
+        "ashlar security show alice",
+        "ashlar security revoke alice",
+        "ashlar security revoked",
+        "ashlar security rotate-keys");
   }
 
   @Override

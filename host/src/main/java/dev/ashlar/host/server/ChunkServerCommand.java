@@ -42,8 +42,8 @@ public final class ChunkServerCommand extends DescribedCommand {
         "chunk-server --name NAME --listen HOST:PORT --masters HOST:PORT,... --disk DIR[=SIZE]... [FLAG]...",
         "run a chunk server",
         "Runs in the foreground until SIGTERM or Ctrl-C; SIGHUP reads the disks from --config again. Each --disk is a directory, ideally on its own device; SIZE limits the space used. An empty directory is formatted once the masters agree.",
-        "bin/ashlar chunk-server --name store-7 --listen 10.0.0.17:7430 --masters 10.0.0.1:7420,10.0.0.2:7420,10.0.0.3:7420 --disk /disks/a --disk /disks/b=4t",
-        "bin/ashlar chunk-server --config /etc/ashlar/store-7.properties");
+        "ashlar chunk-server --name store-7 --listen 10.0.0.17:7430 --masters 10.0.0.1:7420,10.0.0.2:7420,10.0.0.3:7420 --disk /disks/a --disk /disks/b=4t",
+        "ashlar chunk-server --config /etc/ashlar/store-7.conf");
   }
 
   @Override

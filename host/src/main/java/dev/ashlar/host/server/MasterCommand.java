@@ -42,11 +42,11 @@ public final class MasterCommand extends DescribedCommand {
         """
         Runs in the foreground until SIGTERM or Ctrl-C. A new cluster forms when all its masters run with the same --peers for the first time.
         A master that lost its directory cannot rejoin under its old name: start one with a new name, an empty directory and --join, then run
-        'bin/ashlar masters replace OLD NEW RAFT-ADDRESS CLIENT-ADDRESS'.
+        'ashlar masters replace OLD NEW RAFT-ADDRESS CLIENT-ADDRESS'.
         """,
-        "bin/ashlar master --name m1 --dir /var/lib/ashlar/m1 --client 10.0.0.1:7420 --raft 10.0.0.1:7425 \\\n"
+        "ashlar master --name m1 --dir /var/lib/ashlar/m1 --client 10.0.0.1:7420 --raft 10.0.0.1:7425 \\\n"
             + "      --peers m1=10.0.0.1:7425/10.0.0.1:7420,m2=10.0.0.2:7425/10.0.0.2:7420,m3=10.0.0.3:7425/10.0.0.3:7420",
-        "bin/ashlar master --config /etc/ashlar/m1.properties");
+        "ashlar master --config /etc/ashlar/m1.conf");
   }
 
   @Override

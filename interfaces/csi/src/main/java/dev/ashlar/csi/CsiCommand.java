@@ -51,7 +51,7 @@ final class CsiCommand extends DescribedCommand {
         Serves the Container Storage Interface in the foreground. A node needs root. Its mounts and devices
         outlive the plugin, but not its container: there, let another container run --serve-mounter.
         """,
-        "bin/ashlar csi --endpoint unix:///run/ashlar/csi.sock --controller --node host1");
+        "ashlar csi --endpoint unix:///run/ashlar/csi.sock --controller --node host1");
   }
 
   @Override

@@ -21,8 +21,8 @@ public final class DownCommand extends DescribedCommand {
         "down [--dir D]",
         "stop the local cluster and keep its data",
         "",
-        "bin/ashlar down",
-        "bin/ashlar down --dir /tmp/try");
+        "ashlar down",
+        "ashlar down --dir /tmp/try");
   }
 
   @Override

@@ -30,17 +30,17 @@ public final class UpCommand extends DescribedCommand {
         """
         By default one master and all chunk servers run in a single process. With --processes, each server
         runs in its own process and there are three masters.
-        The cluster runs until Ctrl-C, or with --detach in the background until 'bin/ashlar down'. Data and
+        The cluster runs until Ctrl-C, or with --detach in the background until 'ashlar down'. Data and
         settings are kept in D, so a later 'up' needs only --dir.
         If some servers are already running, only the missing ones are started. --servers and --disks can be
         increased later. Other chunk server settings apply to each server when it next starts.
             --secure creates a CA in D/ca and credentials in D/credentials, and stays on for later starts.
             Each 'up' renews the certificates that expire within 90 days.
         --busy is for trials on a cluster that is in use. Its quota on / makes 'mount --writeback' synchronous
-        until 'bin/ashlar quota rm /'.
+        until 'ashlar quota rm /'.
         """,
-        "bin/ashlar up --detach",
-        "bin/ashlar up --dir /tmp/try --processes --servers 12 --policy rs-8-2 --port 9000 --detach");
+        "ashlar up --detach",
+        "ashlar up --dir /tmp/try --processes --servers 12 --policy rs-8-2 --port 9000 --detach");
   }
 
   @Override

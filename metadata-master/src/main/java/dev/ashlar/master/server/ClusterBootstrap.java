@@ -160,7 +160,7 @@ final class ClusterBootstrap {
               + me.name()
               + " is new, but "
               + formedWithoutMe
-              + " belongs to a cluster that was formed without it: start it with --join and run 'bin/ashlar masters add "
+              + " belongs to a cluster that was formed without it: start it with --join and run 'ashlar masters add "
               + me.name()
               + " "
               + config.raftAddress()
@@ -215,7 +215,7 @@ final class ClusterBootstrap {
             + "), but "
             + by
             + " says that it already belongs to the cluster. Its log and vote are lost, so it must not vote under this name again. Start a master under a new name with an empty directory and --join, and"
-            + " run 'bin/ashlar masters replace "
+            + " run 'ashlar masters replace "
             + name
             + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS'");
   }

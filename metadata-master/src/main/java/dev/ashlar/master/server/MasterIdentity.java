@@ -162,7 +162,7 @@ public record MasterIdentity(
             + file
             + ", which identifies this master, is missing or damaged. Give master "
             + name
-            + " an empty directory and a new name, run 'bin/ashlar masters replace "
+            + " an empty directory and a new name, run 'ashlar masters replace "
             + name
             + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join");
   }

@@ -142,7 +142,7 @@ record MasterNode(
               + config.name()
               + " is missing from "
               + (kept ? log : acknowledgementFile)
-              + ", so it cannot safely vote. Give it an empty directory and a new name, run 'bin/ashlar masters replace "
+              + ", so it cannot safely vote. Give it an empty directory and a new name, run 'ashlar masters replace "
               + config.name()
               + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join");
     }

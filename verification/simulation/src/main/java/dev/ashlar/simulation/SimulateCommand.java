@@ -28,8 +28,8 @@ public final class SimulateCommand extends DescribedCommand {
         cluster must recover after each round. A failing seed is replayed and reduced to a few faults.
         The same seed always gives the same run and hash. Exits with 0 only if every seed passes.
         """,
-        "bin/ashlar simulate --seeds 1000",
-        "bin/ashlar simulate --seed 42 --verbose");
+        "ashlar simulate --seeds 1000",
+        "ashlar simulate --seed 42 --verbose");
   }
 
   @Override

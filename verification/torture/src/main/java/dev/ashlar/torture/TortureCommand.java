@@ -45,9 +45,9 @@ public final class TortureCommand extends DescribedCommand {
         The seed determines the faults, but not their exact timing. The exit code is 0 only if every check
         passed; the directory is then removed, unless it was given with --dir.
         """,
-        "bin/ashlar torture --minutes 30",
-        "bin/ashlar torture --minutes 5 --seed 42",
-        "bin/ashlar torture --ailments hang,slow --minutes 0");
+        "ashlar torture --minutes 30",
+        "ashlar torture --minutes 5 --seed 42",
+        "ashlar torture --ailments hang,slow --minutes 0");
     this.program = program;
   }
 

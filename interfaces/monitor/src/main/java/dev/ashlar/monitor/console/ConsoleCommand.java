@@ -34,8 +34,8 @@ public final class ConsoleCommand extends DescribedCommand {
         Finds a master that runs with --http, also without a quorum. In a secure cluster it needs
         admin credentials, and the link logs one browser in.
         """,
-        "bin/ashlar console",
-        "xdg-open \"$(bin/ashlar console --master master-2)\"");
+        "ashlar console",
+        "xdg-open \"$(ashlar console --master master-2)\"");
   }
 
   @Override

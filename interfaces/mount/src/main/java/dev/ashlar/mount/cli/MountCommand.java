@@ -57,8 +57,8 @@ public final class MountCommand extends DescribedCommand {
         Data is durable after fsync or close; with --writeback, after fsync or within a second.
             Replaces a mount whose process has died.
         """,
-        "bin/ashlar mount /mnt/ashlar",
-        "bin/ashlar mount photos --path /photos --read-only");
+        "ashlar mount /mnt/ashlar",
+        "ashlar mount photos --path /photos --read-only");
     this.http = http;
   }
 

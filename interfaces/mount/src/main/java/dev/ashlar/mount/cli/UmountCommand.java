@@ -21,7 +21,7 @@ public final class UmountCommand extends DescribedCommand {
         Waits for the queued changes of --writeback, unless --force is given. Otherwise it also works
         while the cluster is unreachable, and after the mount's process has died.
         """,
-        "bin/ashlar umount /mnt/ashlar");
+        "ashlar umount /mnt/ashlar");
   }
 
   @Override

@@ -54,10 +54,10 @@ public final class S3Command extends CompoundCommand {
         each file in it an object. The gateway stores nothing locally, and any number can run. Without
         --allow-public, every request must be signed with a key.
         """,
-        "bin/ashlar s3",
-        "bin/ashlar s3 key create backup --bucket photos",
-        "bin/ashlar s3 key list",
-        "bin/ashlar s3 key rm backup");
+        "ashlar s3",
+        "ashlar s3 key create backup --bucket photos",
+        "ashlar s3 key list",
+        "ashlar s3 key rm backup");
     this.http = http;
   }
 

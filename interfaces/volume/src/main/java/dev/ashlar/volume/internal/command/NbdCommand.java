@@ -53,8 +53,8 @@ public final class NbdCommand extends DescribedCommand {
         at a time, and any number can read it. With --credentials, NBD clients need TLS and a
         certificate of the cluster. Without them there is no authentication.
         """,
-        "bin/ashlar nbd",
-        "bin/ashlar nbd --socket /run/ashlar/nbd.sock --read-only");
+        "ashlar nbd",
+        "ashlar nbd --socket /run/ashlar/nbd.sock --read-only");
     this.http = http;
   }
 
