@@ -86,7 +86,7 @@ final class Commands {
             all.take("Protect data", "snapshot policy quota replicate send receive metadata"),
             all.take(
                 "Check a cluster",
-                "health status jobs df console risk fsck scrub journal wait-healthy"),
+                "health status acknowledge events notify jobs df console risk fsck scrub journal wait-healthy"),
             all.take("Change a cluster", "cluster server disk masters security upgrade"),
             all.take("Run the servers", "master chunk-server prepare"),
             all.take("Test Ashlar itself", "simulate torture bench"));

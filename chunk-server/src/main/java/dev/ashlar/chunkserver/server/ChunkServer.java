@@ -12,6 +12,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterReply;
@@ -396,7 +397,8 @@ public final class ChunkServer implements AutoCloseable {
         reportedBlank,
         prober.takeResults(),
         world.wallMs(),
-        requiresEncryption);
+        requiresEncryption,
+        Release.VERSION);
   }
 
   /**

@@ -45,6 +45,9 @@ public final class ClientCommands {
             List.of(
                 new StatusCommand(),
                 new HealthCommand(),
+                new AcknowledgeCommand(),
+                new EventsCommand(),
+                new NotifyCommand(),
                 new JobsCommand(),
                 new RiskCommand(),
                 new FsckCommand(volumes),

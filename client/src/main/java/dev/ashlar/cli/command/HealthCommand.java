@@ -22,7 +22,7 @@ public final class HealthCommand extends DescribedCommand {
         Exits with 0 for OK, 1 for WARN (the cluster needs attention) and 2 for ERROR (data cannot be
         read or written, or no leader answers). Each reason has a stable code for scripts.
         "may fail" is the number of disks, or hosts, or failure domains that may still
-        fail at once, whichever they are, with all data readable.
+        fail at once, whichever they are, with all data readable and a majority of masters left.
         """,
         "ashlar health",
         "ashlar health --json | jq -r '.reasons[].code'");

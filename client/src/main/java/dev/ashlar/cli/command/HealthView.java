@@ -7,6 +7,9 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
@@ -32,7 +35,8 @@ record HealthView(
     List<HealthReason> reasons,
     @Nullable Tolerance mayFail,
     HealthReport.@Nullable Provisioning volumes,
-    @Nullable Protection protection) {
+    @Nullable Protection protection,
+    List<Acknowledgement> acknowledged) {
   /**
    * The backups and snapshots. Sizes are before encoding.
    *
@@ -79,7 +83,8 @@ record HealthView(
           report.reasons(),
           report.tolerance(),
           report.volumes(),
-          Protection.fetch(fs));
+          Protection.fetch(fs),
+          acknowledged(fs));
     } catch (AshlarException e) {
       return e.code() == ErrorCode.UNSUPPORTED_VERSION ? ofOlderLeader(fs) : failed(e);
     }
@@ -93,6 +98,16 @@ record HealthView(
     return status.answeredBy().equals(status.leader())
         ? fetch(fs)
         : noLeader("The leader, " + status.leader() + ", does not answer");
+  }
+
+  private static List<Acknowledgement> acknowledged(AshlarFileSystem fs) {
+    try {
+      return fs.admin()
+          .monitor(new AlertRequest.ListAcknowledgements(), AlertReply.Acknowledgements.class)
+          .all();
+    } catch (AshlarException e) {
+      return List.of(); // the verdict matters more
+    }
   }
 
   private static HealthView ofOlderLeader(AshlarFileSystem fs) {
@@ -133,7 +148,7 @@ record HealthView(
   }
 
   private static HealthView of(HealthReason reason) {
-    return new HealthView(reason.severity(), List.of(reason), null, null, null);
+    return new HealthView(reason.severity(), List.of(reason), null, null, null, List.of());
   }
 
   int exitCode() {
@@ -170,6 +185,8 @@ record HealthView(
           Plural.of(mayFail.domains(), "domain"),
           Plural.of(mayFail.masters(), "master"));
     }
+    acknowledged.forEach(
+        known -> out.println("accepted    " + Terminal.harmless(known.describe())));
     if (volumes != null && volumes.count() > 0) {
       out.printf(
           "volumes     %s of %s, %s allocated; %s%n",

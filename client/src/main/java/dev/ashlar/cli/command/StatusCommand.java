@@ -6,7 +6,9 @@ import dev.ashlar.cli.Json;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.ProcessesQuery;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
 import java.time.Duration;
 import org.apache.commons.cli.Options;
@@ -18,7 +20,7 @@ public final class StatusCommand extends DescribedCommand {
   public StatusCommand() {
     super(
         "status [--groups] [--json]",
-        "show health, masters, servers, disks, groups, redundancy and rebuild progress",
+        "show health, masters, servers, disks, gateways, mounts, redundancy and rebuild progress",
         "",
         "ashlar status",
         "ashlar status --json");
@@ -37,10 +39,14 @@ public final class StatusCommand extends DescribedCommand {
     try (Connection connection = Connection.open(in, MASTER_DEADLINE)) {
       var status = connection.fs().admin().status();
       HealthView health = HealthView.fetch(connection.fs(), status);
+      MonitorReply.Processes processes =
+          health.mayFail() == null
+              ? MonitorReply.Processes.NONE
+              : ProcessesQuery.fetch(connection.fs().admin());
       if (in.has("json")) {
-        in.terminal().out().println(Json.pretty(StatusJson.of(status, health)));
+        in.terminal().out().println(Json.pretty(StatusJson.of(status, health, processes)));
       } else {
-        new StatusPage(status, health, in.terminal().out()).print(in.has("groups"));
+        new StatusPage(status, health, processes, in.terminal().out()).print(in.has("groups"));
       }
       return ExitCode.GOOD;
     }

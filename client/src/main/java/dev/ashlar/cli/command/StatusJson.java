@@ -3,6 +3,7 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.Json;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MonitorReply;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -16,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 final class StatusJson {
   private StatusJson() {}
 
-  static Map<String, @Nullable Object> of(ClusterStatus status, HealthView health) {
+  static Map<String, @Nullable Object> of(
+      ClusterStatus status, HealthView health, MonitorReply.Processes processes) {
     Map<String, @Nullable Object> fields =
         extend(
             status,
@@ -25,8 +27,25 @@ final class StatusJson {
                 Map.of("clusterHex", Long.toHexString(status.cluster())),
                 "term",
                 Map.of("health", health)));
+    fields.put(
+        "masters",
+        status.masters().stream()
+            .map(m -> withRelease(m, processes.release(true, m.name())))
+            .toList());
+    fields.put(
+        "servers",
+        status.servers().stream()
+            .map(s -> withRelease(s, processes.release(false, s.name())))
+            .toList());
+    fields.put("clients", processes.clients());
     fields.put("disks", status.disks().stream().map(StatusJson::disk).toList());
     fields.put("groups", status.groups().stream().map(StatusJson::group).toList());
+    return fields;
+  }
+
+  private static Object withRelease(Record server, @Nullable String release) {
+    Map<String, @Nullable Object> fields = new LinkedHashMap<>(Json.fields(server));
+    fields.put("release", release);
     return fields;
   }
 

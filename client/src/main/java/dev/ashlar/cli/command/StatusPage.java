@@ -5,16 +5,20 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MonitorReply;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The text output of {@code ashlar status}. */
-record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
+record StatusPage(
+    ClusterStatus s, HealthView health, MonitorReply.Processes processes, PrintStream out) {
   static final List<String> MASTER_COLUMNS =
       List.of("master", "client address", "raft address", "role", "applied");
 
@@ -26,6 +30,7 @@ record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
       return;
     }
     servers();
+    clients();
     groups(groups);
     redundancy();
     rebuild();
@@ -36,7 +41,33 @@ record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
 
   private void masters() {
     out.println();
-    table(MASTER_COLUMNS, s.masters().stream().map(master -> row(s, master)).toList());
+    table(
+        append(MASTER_COLUMNS, "release"),
+        s.masters().stream()
+            .map(master -> append(row(s, master), release(true, master.name())))
+            .toList());
+  }
+
+  private static List<String> append(List<String> row, String cell) {
+    return Stream.concat(row.stream(), Stream.of(cell)).toList();
+  }
+
+  private String release(boolean master, String name) {
+    return Objects.requireNonNullElse(processes.release(master, name), "-");
+  }
+
+  private void clients() {
+    if (!processes.clients().isEmpty()) {
+      out.println();
+      table(
+          List.of("client", "host", "pid", "release", "serves"),
+          processes.clients().stream()
+              .map(c ->
+                  Stream.of(c.kind(), c.host(), "" + c.pid(), c.release(), c.detail())
+                      .map(Terminal::harmless)
+                      .toList())
+              .toList());
+    }
   }
 
   static List<String> row(ClusterStatus status, ClusterStatus.Master m) {
@@ -63,7 +94,17 @@ record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
       if (disks.isEmpty()) {
         rows.add(
             List.of(
-                server.name(), server.address(), server.domain(), state, "-", "", "", "", "", ""));
+                server.name(),
+                server.address(),
+                server.domain(),
+                state,
+                release(false, server.name()),
+                "-",
+                "",
+                "",
+                "",
+                "",
+                ""));
       }
       boolean first = true;
       for (ClusterStatus.Disk d : disks) {
@@ -73,6 +114,7 @@ record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
                 first ? server.address() : "",
                 first ? server.domain() : "",
                 first ? state : "",
+                first ? release(false, server.name()) : "",
                 DiskName.id(d.id()),
                 d.state() + (d.error().isEmpty() ? "" : ": " + Terminal.harmless(d.error())),
                 Sizes.human(d.usedBytes()),
@@ -88,6 +130,7 @@ record StatusPage(ClusterStatus s, HealthView health, PrintStream out) {
             "address",
             "domain",
             "state",
+            "release",
             "disk",
             "disk state",
             "used",

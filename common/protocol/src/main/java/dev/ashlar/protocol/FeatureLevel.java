@@ -132,6 +132,9 @@ public final class FeatureLevel {
   /** The leader drains a disk that stays slow, erring or read-only. */
   public static final int EVACUATION = 6;
 
+  /** The masters keep events, the targets of notifications, and acknowledgements. */
+  public static final int EVENTS = 6;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 6;
 

@@ -15,6 +15,7 @@ import dev.ashlar.cli.internal.config.Addresses;
 import dev.ashlar.cli.internal.config.Setting;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.linux.Encryption;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
@@ -135,7 +136,17 @@ public final class ChunkServerCommand extends DescribedCommand {
           if (in.has(ServerArguments.CONFIG)) {
             HangUpSignal.handle(() -> reloadDisks(in, server));
           }
-          return server;
+          RunningNotifier notifier =
+              new RunningNotifier(
+                  false,
+                  config.name(),
+                  server::masters,
+                  credentials,
+                  mastersFile == null ? null : mastersFile.toAbsolutePath().getParent());
+          return () -> {
+            notifier.close();
+            server.close();
+          };
         });
   }
 

@@ -1,13 +1,15 @@
 package dev.ashlar.host.server;
 
+import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.maintenance.Worker;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 
 /**
- * A running master together with its maintenance jobs.
+ * A running master together with its maintenance jobs and its notifier.
  *
  * @param stopMaintenance waits until the jobs have ended
  */
@@ -37,12 +39,24 @@ public record RunningMaster(MasterConfig config, MasterServer server, Runnable s
     Worker.Settings settings =
         new Worker.Settings(
             config.name(), config.clientAddress(), config.credentials(), repackEvery, backupEvery);
-    return new RunningMaster(
-        config,
-        server,
+    Runnable stopJobs =
         switch (jobs) {
           case OWN_PROCESS -> new MaintenanceProcess(server, settings, busy)::close;
           case THIS_PROCESS -> MaintenanceProcess.startJobs(settings, busy)::close;
+        };
+    RunningNotifier notifier =
+        new RunningNotifier(
+            true,
+            config.name(),
+            () -> List.of(config.clientAddress()),
+            config.credentials(),
+            config.dir());
+    return new RunningMaster(
+        config,
+        server,
+        () -> {
+          notifier.close();
+          stopJobs.run();
         });
   }
 

@@ -8,6 +8,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,12 +22,25 @@ public final class HealingLog {
   /** Work counts as finished after this much idle time, so that short gaps do not fill the log. */
   private static final long IDLE_NS = 2_000_000_000L;
 
+  private final Consumer<String> history;
   private final Set<Long> announcedDisks = new HashSet<>();
   private final Activity rebuild = new Activity("Rebuild");
   private final Activity moves = new Activity("Data movement");
   private List<Stall.Reason> loggedStalls = List.of();
   private long loggedLostChunks;
   private boolean loggedUnavailable;
+
+  /**
+   * @param history gets the lines about rebuilds and moves
+   */
+  public HealingLog(Consumer<String> history) {
+    this.history = history;
+  }
+
+  private void announce(String line) {
+    LOG.info("{}", line);
+    history.accept(line);
+  }
 
   /**
    * @param rebuiltBlocks blocks that this leader has rebuilt so far
@@ -66,11 +80,12 @@ public final class HealingLog {
         boolean absent =
             health == Health.LOST || !health.readable() && !topology.inMaintenance(disk);
         if (absent && announcedDisks.add(disk)) {
-          LOG.info(
-              "Disk {} {}: rebuilding {} blocks",
-              topology.diskName(disk),
-              health == Health.LOST ? "failed" : "is unavailable",
-              topology.blocksByDisk().get(disk));
+          announce(
+              "Disk %s %s: rebuilding %s blocks"
+                  .formatted(
+                      topology.diskName(disk),
+                      health == Health.LOST ? "failed" : "is unavailable",
+                      topology.blocksByDisk().get(disk)));
         }
       }
     }
@@ -100,7 +115,7 @@ public final class HealingLog {
     }
   }
 
-  private static final class Activity {
+  private final class Activity {
     private final String name;
     private boolean active;
     private long startNs;
@@ -117,14 +132,13 @@ public final class HealingLog {
         if (!active && mayStart) {
           active = true;
           startNs = nowNs;
-          LOG.info("{} started: {} blocks pending", name, pending);
+          announce("%s started: %s blocks pending".formatted(name, pending));
         }
       } else if (active && nowNs - lastBusyNs >= IDLE_NS) {
-        LOG.info(
-            "{} finished: {} blocks written in {} s",
-            name,
-            done - doneBefore,
-            Math.ceilDiv(lastBusyNs - startNs, 1_000_000_000L));
+        announce(
+            "%s finished: %s blocks written in %s s"
+                .formatted(
+                    name, done - doneBefore, Math.ceilDiv(lastBusyNs - startNs, 1_000_000_000L)));
         active = false;
         doneBefore = done;
       }

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.slf4j.event.Level;
 
@@ -29,6 +30,7 @@ public final class ClusterEventLog {
           "REBUILD_STALLED");
 
   private final BiConsumer<Level, String> log;
+  private final BiConsumer<Level, String> healthLog;
   private final Map<String, String> serverStates = new HashMap<>();
   private final Map<Long, DiskState> diskStates = new HashMap<>();
   private Topology previous;
@@ -36,9 +38,12 @@ public final class ClusterEventLog {
 
   /**
    * @param initial the cluster at the start of the leader's term, which is not logged
+   * @param history also gets the lines about servers and disks
    */
-  public ClusterEventLog(Topology initial, BiConsumer<Level, String> log) {
-    this.log = log;
+  public ClusterEventLog(
+      Topology initial, BiConsumer<Level, String> log, Consumer<String> history) {
+    healthLog = log;
+    this.log = log.andThen((_, line) -> history.accept(line));
     previous = initial;
     initial.servers().keySet().forEach(server -> serverStates.put(server, "up"));
     initial.disks().forEach((id, disk) -> diskStates.put(id, disk.state()));
@@ -113,13 +118,13 @@ public final class ClusterEventLog {
   public void observeHealth(HealthReport report) {
     for (HealthReason reason : report.reasons()) {
       if (!codes.contains(reason.code()) && !LOGGED_AS_EVENTS.contains(reason.code())) {
-        log.accept(
+        healthLog.accept(
             reason.severity() == HealthReason.Severity.ERROR ? Level.ERROR : Level.WARN,
             "Health %s: %s. %s".formatted(reason.code(), reason.message(), reason.remedy()));
       }
     }
     if (report.reasons().isEmpty() && !codes.isEmpty()) {
-      log.accept(Level.INFO, "Health is OK again");
+      healthLog.accept(Level.INFO, "Health is OK again");
     }
     codes = report.reasons().stream().map(HealthReason::code).collect(Collectors.toSet());
   }

@@ -23,7 +23,7 @@ import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 
 /**
- * The further losses that all data survives.
+ * The further losses that all data survives, except that whose single copy was acknowledged.
  *
  * <p>The figures are never too high. They can be too low while a block is being moved (only one of
  * its two copies counts), or when degraded groups have more chunks than the scan budget allows
@@ -49,7 +49,8 @@ public final class FailureTolerance {
       Topology topology,
       ClusterView view,
       Map<String, String> machineOfServer,
-      int scanBudget) {
+      int scanBudget,
+      SingleCopies.Verdict singleCopies) {
     this.topology = topology;
     readable = disk -> view.disk(disk).health().readable();
     hosts = new FailureMargin(topology::host);
@@ -58,16 +59,23 @@ public final class FailureTolerance {
         new FailureMargin(
             disk -> machineOfServer.getOrDefault(topology.host(disk), topology.host(disk)));
     severalMachines = Set.copyOf(machineOfServer.values()).size() > 1;
-    if (topology.counts().values().stream().allMatch(counts -> counts.chunks() == 0)) {
+    List<GroupRow> stored =
+        topology.groups().values().stream()
+            .filter(group -> topology.countsOf(group).chunks() > 0)
+            .filter(group -> singleCopies.found() || Policies.of(group.policy()).m() > 0)
+            .toList();
+    if (stored.isEmpty()) {
       addFutureData();
     } else {
-      addStoredData(t, scanBudget);
+      addStoredData(t, stored, scanBudget);
     }
     for (JournalRow journal : Journals.withData(t)) {
       Policy mirror = Policies.of("mirror-" + journal.disks().length);
-      add(
-          BlockCopies.complete(mirror),
-          Arrays.stream(journal.disks()).filter(readable).boxed().toList());
+      if (mirror.m() > 0 || singleCopies.exposed().test(journal.inode())) {
+        add(
+            BlockCopies.complete(mirror),
+            Arrays.stream(journal.disks()).filter(readable).boxed().toList());
+      }
     }
   }
 
@@ -80,9 +88,9 @@ public final class FailureTolerance {
     }
   }
 
-  private void addStoredData(Tables t, int scanBudget) {
+  private void addStoredData(Tables t, List<GroupRow> groups, int scanBudget) {
     long budget = scanBudget;
-    for (GroupRow group : topology.groups().values()) {
+    for (GroupRow group : groups) {
       GroupCounts counts = topology.countsOf(group);
       Policy policy = Policies.of(group.policy());
       boolean chunksDiffer = Arrays.stream(counts.missing()).anyMatch(n -> n > 0);
@@ -92,7 +100,7 @@ public final class FailureTolerance {
         t.chunksOfGroup(group.id(), 0)
             .forEach(chunk -> distinct.add(BlockCopies.of(chunk, policy)));
         distinct.forEach(copies -> add(group, copies));
-      } else if (counts.chunks() > 0) {
+      } else {
         add(group, BlockCopies.worstCase(counts, policy));
       }
     }
@@ -152,7 +160,7 @@ public final class FailureTolerance {
         code,
         "The loss of %s %s would make data unreadable".formatted(kind, names),
         ("Let rebuilding and rebalancing finish. If this remains, add %ss or use a policy with "
-                + "more parity. 'ashlar risk --lose %s=%s' lists the files")
-            .formatted(kind, kind, units.first()));
+                + "more parity. 'ashlar risk --lose %s=%s' lists the files, and 'ashlar acknowledge %s' accepts the risk")
+            .formatted(kind, kind, units.first(), code));
   }
 }

@@ -186,7 +186,7 @@ public final class StatusChecks {
     long silent = count(status, disk -> view.disk(disk).health().isAbsent());
     if (Narrowing.isPossible(
         level, policy, status.disks().size(), count(status, inService), silent, writable)) {
-      reasons.add(writesNarrow(status, view, "; clients of 0.3.0 cannot write"));
+      reasons.add(writesNarrow(status, view));
     } else if (canWrite(status, inService)) {
       error(
           "CLUSTER_FULL",
@@ -203,17 +203,16 @@ public final class StatusChecks {
     }
   }
 
-  /** The warning that new data gets a narrower code, with a suffix to its message. */
-  public static HealthReason writesNarrow(ClusterStatus status, ClusterView view, String suffix) {
+  /** The warning that new data gets a narrower code. */
+  public static HealthReason writesNarrow(ClusterStatus status, ClusterView view) {
     Policy policy = Policies.of(status.policy());
     return HealthReason.warn(
         "WRITES_NARROW",
-        "Policy %s needs %s, but only %s can be written. New data gets a narrower code%s"
+        "Policy %s needs %s, but only %s can be written. New data gets a narrower code"
             .formatted(
                 policy,
                 Plural.of(policy.width(), "disk"),
-                count(status, disk -> view.disk(disk).writable()),
-                suffix),
+                count(status, disk -> view.disk(disk).writable())),
         "Start the missing servers, replace failing disks, or add disks");
   }
 
@@ -244,7 +243,7 @@ public final class StatusChecks {
           "MASTER_DOWN",
           "Master %s (%s) does not answer the leader"
               .formatted(master.name(), master.raftAddress()),
-          "Start it, or run 'ashlar masters replace' if its directory is lost");
+          "Start it, and check its network. If its directory is lost, stop it and run 'ashlar invite HOST | ssh HOST ashlar join - --master-disk DISK', or 'ashlar masters replace' for a host that was set up by hand");
     }
   }
 

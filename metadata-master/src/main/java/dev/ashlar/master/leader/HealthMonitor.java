@@ -8,7 +8,9 @@ import dev.ashlar.master.health.DriveRemedy;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.LossAnalysis;
+import dev.ashlar.master.health.MasterTolerance;
 import dev.ashlar.master.health.OverdueSchedules;
+import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.health.StatusChecks;
 import dev.ashlar.master.health.TrafficHistory;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
@@ -20,9 +22,11 @@ import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.query.SpaceQueries;
+import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
@@ -69,6 +73,8 @@ public final class HealthMonitor {
   private final long suspectAfterMs;
   private final long startNs;
   private final ClusterEventLog events;
+  private final EventService history;
+  private final SingleCopies singleCopies = new SingleCopies();
   private final TrafficHistory traffic;
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
 
@@ -78,7 +84,12 @@ public final class HealthMonitor {
   private volatile MonitorRequest.@Nullable ReportVolumes volumes;
 
   HealthMonitor(
-      Metadata metadata, LivenessTracker liveness, Timing timing, Supplier<ClusterStatus> status) {
+      Metadata metadata,
+      LivenessTracker liveness,
+      Timing timing,
+      EventService history,
+      Supplier<ClusterStatus> status) {
+    this.history = history;
     this.metadata = metadata;
     this.liveness = liveness;
     this.status = status;
@@ -87,7 +98,8 @@ public final class HealthMonitor {
     loggedNs = startNs;
     traffic = new TrafficHistory(metadata.world()::nanoTime);
     events =
-        new ClusterEventLog(metadata.topology(), (level, line) -> LOG.atLevel(level).log(line));
+        new ClusterEventLog(
+            metadata.topology(), (level, line) -> LOG.atLevel(level).log(line), history::note);
 
     OverdueSchedules overdue = new OverdueSchedules();
     checks.add(_ ->
@@ -149,8 +161,11 @@ public final class HealthMonitor {
     long now = metadata.world().nanoTime();
     if (now - loggedNs >= LOG_INTERVAL_NS) {
       loggedNs = now;
-      events.observeHealth(evaluate());
+      HealthReport all = evaluate();
+      events.observeHealth(all);
+      history.observe(all.reasons(), topology);
     }
+    history.flush();
   }
 
   /**
@@ -160,7 +175,8 @@ public final class HealthMonitor {
    */
   public HealthReport report() throws AshlarException {
     requireWarm();
-    return evaluate();
+    HealthReport all = evaluate();
+    return new HealthReport(condense(all.reasons()), all.tolerance(), all.volumes());
   }
 
   /** Returns one page of the files that the loss of some disks would leave unreadable. */
@@ -198,10 +214,17 @@ public final class HealthMonitor {
   private HealthReport evaluate() {
     ClusterStatus current = status.get();
     ClusterView view = liveness.snapshot();
-    FailureTolerance tolerance =
-        metadata.read(
-            t -> new FailureTolerance(t, Topology.load(t), view, liveness.machines(), SCAN_BUDGET));
     List<HealthReason> reasons = new ArrayList<>();
+    Map<String, String> machines = liveness.machines();
+    FailureTolerance tolerance =
+        metadata.read(t -> {
+          Topology now = Topology.load(t);
+          SingleCopies.Verdict single = singleCopies.check(t, now);
+          reasons.addAll(single.reasons());
+          return new FailureTolerance(t, now, view, machines, SCAN_BUDGET, single);
+        });
+    MasterTolerance masters = new MasterTolerance(current, machines);
+    reasons.addAll(masters.reasons());
     Topology topology = metadata.topology();
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));
     Set<String> ssdPolicies = topology.ofClass(true).bytesByPolicy().keySet();
@@ -211,7 +234,7 @@ public final class HealthMonitor {
     if (Narrowing.isPreferred(topology, view)) {
       reasons.add(
           StatusChecks.writesNarrow(
-              StatusChecks.forPolicy(current, current.policy(), topology::isSsd), view, ""));
+              StatusChecks.forPolicy(current, current.policy(), topology::isSsd), view));
     }
     reasons.addAll(tolerance.reasons());
     MasterReply.Space space = metadata.read(t -> Topology.load(t).space(view));
@@ -219,9 +242,12 @@ public final class HealthMonitor {
         new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);
     reasons.addAll(capacity.reasons());
     CapacityChecks.explain(reasons, () -> metadata.read(SpaceHolders::describe));
+    for (Acknowledgement known : metadata.read(t -> new AlertTables(t).acknowledgements())) {
+      reasons.removeIf(reason -> known.path().isEmpty() && reason.code().equals(known.code()));
+    }
     return new HealthReport(
-        condense(reasons),
-        tolerance.figures(StatusChecks.masterMargin(current)),
+        reasons,
+        masters.limit(tolerance.figures(StatusChecks.masterMargin(current))),
         capacity.provisioning());
   }
 

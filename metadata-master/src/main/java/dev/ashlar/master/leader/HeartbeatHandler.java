@@ -9,6 +9,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import java.util.HashMap;
@@ -55,6 +56,7 @@ public final class HeartbeatHandler {
     // Record the clock first, so that it is known by the time that the server counts as present.
     leader.clock().record("chunk server " + h.server(), h.host(), h.clockMs());
     leader.storage().recordServer(h.server(), h.encrypted());
+    leader.processes().recordServer(false, h.server(), Release.of(h.release(), h.featureLevel()));
     Topology topology = metadata.topology();
     leader.liveness().topology(topology);
     LivenessTracker.HeartbeatResult heard =

@@ -4,6 +4,7 @@ import dev.ashlar.master.backup.RecoveryNotesService;
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.disks.ScrubCoordinator;
 import dev.ashlar.master.health.JobBoard;
+import dev.ashlar.master.health.ProcessBoard;
 import dev.ashlar.master.health.SecurityChecks;
 import dev.ashlar.master.health.StorageChecks;
 import dev.ashlar.master.journal.DiskCalls;
@@ -36,6 +37,7 @@ import dev.ashlar.master.state.Tokens;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -62,6 +64,9 @@ public final class Leader {
   private final LivenessTracker liveness;
   private final HealthMonitor health;
   private final StorageChecks storage = new StorageChecks();
+  private final EventService events;
+  private final AlertService alerts;
+  private final ProcessBoard processes;
   private final JobBoard jobs;
   private final TokenIssuer tokenIssuer;
   private final RollbackGuard rollback;
@@ -110,11 +115,18 @@ public final class Leader {
     clusterClock =
         new ClusterClock(
             clock, wallMs, metadata.applied().map(AppliedChanges::gapNs).orElse(0L) / 1_000_000);
+    events = new EventService(metadata);
+    events.note("Master " + config.name() + " became the leader");
+    alerts = new AlertService(metadata);
+    processes = new ProcessBoard(clock);
+    processes.recordServer(true, config.name(), Release.VERSION);
     MasterProbes masterProbes =
         new MasterProbes(
             toMasters,
             master -> {
               clusterClock.record("master " + master.name(), "", master.clockMs());
+              processes.recordServer(
+                  true, master.name(), Release.of(master.release(), master.featureLevel()));
               storage.recordMaster(
                   master.name(), master.encrypted(), master.diskFull(), master.slowDisk());
             },
@@ -141,9 +153,14 @@ public final class Leader {
             clock);
     health =
         new HealthMonitor(
-            metadata, liveness, timing, () -> new ClusterStatusBuilder(config, metadata).of(this));
+            metadata,
+            liveness,
+            timing,
+            events,
+            () -> new ClusterStatusBuilder(config, metadata).of(this));
     jobs = new JobBoard(config.name(), world);
     health.register(_ -> jobs.reasons());
+    health.register(_ -> alerts.healthReasons());
     storage.recordMaster(config.name(), config.requireEncryption(), false, null);
     health.register(topology -> {
       storage.recordMaster(
@@ -219,6 +236,7 @@ public final class Leader {
             tokenIssuer,
             config.placement(),
             clock,
+            events::note,
             wakeUp);
 
     lifecycle =
@@ -277,6 +295,18 @@ public final class Leader {
 
   public HealthMonitor health() {
     return health;
+  }
+
+  public EventService events() {
+    return events;
+  }
+
+  public AlertService alerts() {
+    return alerts;
+  }
+
+  public ProcessBoard processes() {
+    return processes;
   }
 
   public JobBoard jobs() {

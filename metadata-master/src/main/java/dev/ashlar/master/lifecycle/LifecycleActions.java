@@ -364,9 +364,7 @@ public final class LifecycleActions {
             + " need "
             + policy.minimumBlocks()
             + (policy.ssd() ? " SSDs" : " disks")
-            + (remaining < 2
-                ? " and will fail"
-                : " and will use a narrower code (clients of 0.3.0 will fail)")
+            + (remaining < 2 ? " and will fail" : " and will use a narrower code")
             + " while only "
             + remaining
             + " are available";

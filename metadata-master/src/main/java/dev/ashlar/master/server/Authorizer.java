@@ -10,28 +10,21 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.access.AuditLog;
 import dev.ashlar.protocol.access.Caller;
-import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.access.RoleTable;
-import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
-import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixRequest;
-import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.PeerIdentity;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Authorizes and audits requests to a master by their sender. Without TLS credentials, all requests
- * pass. A command also passes {@link CommandPreparer}, and then the guards of the state machine.
+ * Authorizes requests to a master by their sender. Without TLS credentials, all requests pass. A
+ * command also passes {@link CommandPreparer}, and then the guards of the state machine.
  */
 final class Authorizer {
-  private final AuditLog audit = new AuditLog(RealWorld.INSTANCE::nanoTime);
+  private Authorizer() {}
 
   /** The sender of a request if it has a uid, path or volume; otherwise null. */
   static @Nullable Caller restricted(RpcRequest r) {
@@ -109,33 +102,5 @@ final class Authorizer {
     return peer == null || (restricted(r) == null && metadata.level() < FeatureLevel.JOURNAL)
         ? command
         : new AccessCommand.Authenticated(Caller.of(peer), command, peer.role());
-  }
-
-  /** Logs a step of an administrative request; ignores other requests. */
-  void logAction(RpcRequest r, String step) {
-    PeerIdentity peer = r.identity();
-    if (peer == null) {
-      return;
-    }
-    boolean audited =
-        switch (r.message()) {
-          case RecoveryRequest.ReadBackup m -> m.page() == 0;
-          case MasterRequest.GetToken _ -> true;
-          default -> RoleTable.required(r.message()) == Privilege.ADMIN;
-        };
-    if (audited) {
-      audit.action(peer, r.peer(), r.message() + " " + step);
-    }
-  }
-
-  /** Logs the denials in a reply. */
-  void logDenials(RpcRequest r, @Nullable Message reply) {
-    if (reply instanceof Failure e && e.code() == ErrorCode.PERMISSION) {
-      audit.denial(r, e.detail());
-    } else if (reply instanceof MasterReply.Packed packed && r.identity() != null) {
-      packed.outcomes().forEach(outcome -> logDenials(r, outcome.refusal()));
-    } else if (reply instanceof ExtentReply.FilesCommitted files && r.identity() != null) {
-      files.outcomes().forEach(outcome -> logDenials(r, outcome.refusal()));
-    }
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.server.MasterIdentity.Founder;
 import dev.ashlar.master.state.Roster;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterReply.KnownMaster;
 import dev.ashlar.protocol.message.MasterRequest.Introduce;
@@ -54,6 +55,7 @@ final class IdentityService {
         node == null ? 0 : node.metadata().world().wallMs(),
         encrypted,
         diskFull.getAsBoolean(),
-        node == null ? null : node.metadata().replicator().slowDisk());
+        node == null ? null : node.metadata().replicator().slowDisk(),
+        Release.VERSION);
   }
 }

@@ -34,6 +34,7 @@ import dev.ashlar.protocol.message.TypedError;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -63,7 +64,7 @@ final class MasterRequestHandler implements RpcHandler {
   private final MasterConfig config;
   private final RequestPools pools;
   private volatile ConsoleLinks console = (_, _) -> "";
-  private final Authorizer authorizer = new Authorizer();
+  private final RequestAudit audit;
   private final IdentityService identities;
   private final QueryDispatcher queries;
   private final Supplier<@Nullable MasterNode> nodes;
@@ -81,6 +82,7 @@ final class MasterRequestHandler implements RpcHandler {
     this.identities = identities;
     queries = new QueryDispatcher(identities);
     this.nodes = nodes;
+    audit = new RequestAudit(nodes);
   }
 
   @Override
@@ -160,6 +162,11 @@ final class MasterRequestHandler implements RpcHandler {
       case MonitorRequest.ReportJob job ->
           pooled(r, () -> new JobService(node.metadata(), leader).report(job));
       case MonitorRequest.ReportVolumes v -> pooled(r, () -> leader.health().reportVolumes(v));
+      case MonitorRequest.ReportClient m -> {
+        PeerIdentity peer = Authorizer.restricted(r) == null ? null : r.identity();
+        pooled(
+            r, () -> leader.processes().recordClient(m.process(), peer == null ? "" : peer.name()));
+      }
       case MonitorRequest.GetTrustedTime _ ->
           pooled(r, () -> new MonitorReply.TrustedTime(leader.clock().trustedMs()));
       case MasterRequest.ReportBad b ->
@@ -330,7 +337,7 @@ final class MasterRequestHandler implements RpcHandler {
             .thenCompose(reply -> leader.journalGate().after(filled, reply))
             .thenCompose(leader.content().versionLeases()::after)
             .whenComplete((reply, failure) -> {
-              authorizer.logDenials(r, reply);
+              audit.logDenials(r, reply);
               if (filled instanceof ObjectCommand.RemoveAccessKey) {
                 leader.wakeUp();
               }
@@ -362,7 +369,14 @@ final class MasterRequestHandler implements RpcHandler {
   }
 
   private void administer(RpcRequest r, MasterRequest.Administer a, MasterNode node) {
-    onAdminThread(r, () -> new MasterReply.Text(node.administration().run(a)));
+    onAdminThread(
+        r,
+        () -> {
+          if (a.action().equals("transfer")) { // afterwards this master cannot write the history
+            var _ = audit.record(r);
+          }
+          return new MasterReply.Text(node.administration().run(a));
+        });
   }
 
   private void onAdminThread(RpcRequest r, Work work) {
@@ -403,14 +417,14 @@ final class MasterRequestHandler implements RpcHandler {
 
   private void finishLater(RpcRequest r, DeferredWork work) {
     CompletableFuture<Message> reply;
-    authorizer.logAction(r, "started");
+    audit.logAction(r, "started");
     try {
       reply = work.run();
     } catch (Refusal refusal) {
       fail(r, refusal.exception());
       return;
     } catch (AshlarException e) {
-      authorizer.logAction(r, "failed: " + e.code() + " " + e.getMessage());
+      audit.logAction(r, "failed: " + e.code() + " " + e.getMessage());
       fail(r, e);
       return;
     } catch (RuntimeException | VirtualMachineError | LinkageError e) {
@@ -426,8 +440,10 @@ final class MasterRequestHandler implements RpcHandler {
         r,
         reply,
         message -> {
-          authorizer.logAction(r, "succeeded");
-          r.reply(Authorizer.restricted(r) == null ? message : RestrictedQueries.redact(message));
+          audit.logAction(r, "succeeded");
+          Message shown =
+              Authorizer.restricted(r) == null ? message : RestrictedQueries.redact(message);
+          var _ = audit.record(r).thenRun(() -> r.reply(shown));
         });
   }
 
@@ -436,7 +452,7 @@ final class MasterRequestHandler implements RpcHandler {
     if (e.code() == ErrorCode.NOT_LEADER && node != null) {
       notLeader(r, node);
     } else {
-      authorizer.logDenials(r, TypedError.of(e));
+      audit.logDenials(r, TypedError.of(e));
       r.fail(e);
     }
   }

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterReply;
@@ -47,6 +48,8 @@ record QueryDispatcher(IdentityService identities) {
       case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
       case MonitorRequest.GetActivity _ -> leader.health().activity();
       case MonitorRequest.GetDiskDetails _ -> leader.ledger().details();
+      case MonitorRequest.ListProcesses _ -> leader.processes().list();
+      case AlertRequest m -> leader.alerts().answer(m);
       case MonitorRequest.CheckIn worker -> new JobService(node.metadata(), leader).checkIn(worker);
       case MonitorRequest.ListJobs _ -> new JobService(node.metadata(), leader).list();
       case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));

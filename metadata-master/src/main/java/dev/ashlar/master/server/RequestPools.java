@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalRequest;
@@ -37,6 +38,7 @@ record RequestPools(ExecutorService requests, ExecutorService scans, ExecutorSer
   ExecutorService poolFor(Message request) {
     return switch (request) {
       case MasterRequest.GetRisk _,
+          AlertRequest.ListEvents _,
           MasterRequest.BlockDigests _,
           MasterRequest.BlockReport _,
           ExtentRequest.ScanContent _,

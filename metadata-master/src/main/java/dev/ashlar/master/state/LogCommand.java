@@ -173,6 +173,9 @@ public sealed interface LogCommand {
   /** Commands on the history of the metadata. */
   sealed interface History extends LogCommand permits HistoryCommand {}
 
+  /** Commands on events and notifications. */
+  sealed interface Alert extends LogCommand permits AlertCommand {}
+
   /** Only advances the time. */
   @Tag(18)
   record Tick() implements LogCommand {}

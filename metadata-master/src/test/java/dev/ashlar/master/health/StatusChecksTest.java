@@ -173,7 +173,7 @@ final class StatusChecksTest {
     try (ReadTxn txn = new MemoryStore().read()) {
       Topology topology = Topology.load(new Tables(txn));
       ClusterEventLog log =
-          new ClusterEventLog(topology, (level, line) -> lines.add(level + " " + line));
+          new ClusterEventLog(topology, (level, line) -> lines.add(level + " " + line), _ -> {});
       for (String state :
           List.of("up", "up", "suspect", "suspect", "down", "up", "full", "failed", "failed")) {
         cluster(state);

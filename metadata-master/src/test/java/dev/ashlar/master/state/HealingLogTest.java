@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 final class HealingLogTest {
   private final Logger logger = Logger.getLogger(HealingLog.class.getName());
   private final List<String> lines = new ArrayList<>();
-  private final HealingLog log = new HealingLog();
+  private final HealingLog log = new HealingLog(_ -> {});
   private final PlannedCluster c = PlannedCluster.of("mirror-2", 2, 1);
 
   @BeforeEach

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.LossAnalysis;
+import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Tables;
@@ -52,7 +53,12 @@ final class LossAnalysisTest {
   private FailureTolerance tolerance(int budget) {
     return world.read(txn ->
         new FailureTolerance(
-            new Tables(txn), Topology.load(new Tables(txn)), view, machines, budget));
+            new Tables(txn),
+            Topology.load(new Tables(txn)),
+            view,
+            machines,
+            budget,
+            new SingleCopies().check(new Tables(txn), Topology.load(new Tables(txn)))));
   }
 
   private List<String> warnings() {

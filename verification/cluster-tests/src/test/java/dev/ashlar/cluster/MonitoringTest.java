@@ -14,6 +14,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.SourceTree;
 import dev.ashlar.torture.Await;
@@ -201,6 +202,18 @@ class MonitoringTest {
   }
 
   @Test
+  void eventsAndReleasesAreShown() throws Exception {
+    cluster.run("mkdir", "/rtl\u202egpj").mustSucceed();
+    cluster.run("snapshot", "create", "/rtl\u202egpj", "s").mustSucceed();
+    cluster.run("snapshot", "rm", "/rtl\u202egpj@s").mustSucceed();
+    open("events");
+    browser.awaitText("tbody", "removed the snapshot s of /rtl\\u202egpj");
+    assertEquals(0, browser.count("main img"));
+    open("servers");
+    browser.awaitText("[aria-label='Chunk servers']", Release.VERSION);
+  }
+
+  @Test
   @Tag("slow")
   void largeDirectoriesArePaged() throws Exception {
     open("files?path=/many");
@@ -243,6 +256,7 @@ class MonitoringTest {
     assertEquals(0, browser.count("main img"));
     open("jobs");
     browser.awaitText("tbody", "maintenance of master-");
+    open("jobs?duties=1");
     browser.awaitText("tbody", "blocks left 0");
     cluster.run("metadata", "backup").mustSucceed();
     open("snapshots");

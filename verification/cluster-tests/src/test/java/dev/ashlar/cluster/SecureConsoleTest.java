@@ -126,7 +126,8 @@ class SecureConsoleTest {
       String metrics = get(http, "metrics").body();
       assertTrue(metrics.contains("\nashlar_quota_limit_files{"), metrics);
       assertFalse(metrics.contains("confidential"), metrics);
-      for (String view : List.of("status", "snapshots", "replication", "quotas", "jobs")) {
+      for (String view :
+          List.of("status", "snapshots", "replication", "quotas", "jobs", "events")) {
         assertEquals(401, get(http, "api/" + view).statusCode());
       }
       assertEquals(

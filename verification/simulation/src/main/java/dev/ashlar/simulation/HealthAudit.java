@@ -114,6 +114,9 @@ final class HealthAudit {
               .mapToInt(policy -> bestTolerance(policy, unit, census.disks(policy)))
               .min()
               .orElseThrow();
+      if (unit == Unit.DOMAIN) { // each master has a machine of its own
+        best = Math.min(best, report.tolerance().masters());
+      }
       if (!chunks.isEmpty() && unit.tolerated(report.tolerance()) < best) {
         return "%s, but an even spread tolerates %s of unit %s".formatted(report, best, unit);
       }

@@ -1,8 +1,10 @@
 package dev.ashlar.cli.internal.process;
 
+import dev.ashlar.protocol.internal.Release;
+
 /** The version and main class of Ashlar, for packages that must not depend on the launcher. */
 public final class ProgramInfo {
-  public static final String VERSION = "0.6.0";
+  public static final String VERSION = Release.VERSION;
 
   /** How the user starts the program: {@code ashlar}, or a path if that is not on the PATH. */
   public static final String COMMAND = System.getProperty("ashlar.command", "ashlar");

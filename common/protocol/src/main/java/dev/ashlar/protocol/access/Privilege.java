@@ -18,6 +18,7 @@ public enum Privilege {
   ADMIN("the admin role"),
   MASTER("the master role"),
   CHUNK_SERVER("the chunk-server role"),
+  SERVER("the master or chunk-server role"),
   /** Replies, and requests that are missing from the {@link RoleTable}. */
   NONE("a privilege that no role has");
 
@@ -44,6 +45,7 @@ public enum Privilege {
       case ADMIN -> role == IdentityRole.ADMIN;
       case MASTER -> role == IdentityRole.MASTER;
       case CHUNK_SERVER -> role == IdentityRole.CHUNK_SERVER;
+      case SERVER -> role == IdentityRole.MASTER || role == IdentityRole.CHUNK_SERVER;
       case NONE -> false;
     };
   }

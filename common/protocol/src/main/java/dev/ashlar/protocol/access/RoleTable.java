@@ -2,6 +2,7 @@ package dev.ashlar.protocol.access;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -73,6 +74,7 @@ public final class RoleTable {
         MasterRequest.GetHealth.class,
         MonitorRequest.GetTrustedTime.class,
         MonitorRequest.GetSsds.class,
+        MonitorRequest.ReportClient.class,
         SecurityRequest.CheckAccess.class,
         ExtentRequest.OpenExtents.class,
         ExtentRequest.GetExtents.class,
@@ -167,6 +169,8 @@ public final class RoleTable {
         MonitorRequest.GetActivity.class,
         MonitorRequest.ListJobs.class,
         MonitorRequest.GetDiskDetails.class,
+        MonitorRequest.ListProcesses.class,
+        AlertRequest.ListAcknowledgements.class,
         MasterRequest.GetInventory.class,
         ExtentRequest.ListFileCandidates.class,
         ExtentRequest.ListChunkCandidates.class,
@@ -203,6 +207,11 @@ public final class RoleTable {
         MasterRequest.Administer.class,
         FeatureRequest.Upgrade.class,
         MonitorRequest.GetConsole.class,
+        AlertRequest.AddTarget.class,
+        AlertRequest.RemoveTarget.class,
+        AlertRequest.ListTargets.class,
+        AlertRequest.TestTarget.class,
+        AlertRequest.Acknowledge.class,
         ScrubRequest.Start.class,
         JournalRequest.SalvageJournal.class,
         RecoveryRequest.Accept.class,
@@ -214,6 +223,7 @@ public final class RoleTable {
         SecurityRequest.Revoke.class);
     require(
         Privilege.OBSERVE,
+        AlertRequest.ListEvents.class,
         RecoveryRequest.ReadBackup.class,
         RecoveryRequest.PinBackup.class,
         RecoveryRequest.KeepBackup.class,
@@ -237,6 +247,7 @@ public final class RoleTable {
         MasterRequest.BlockReport.class,
         ScrubRequest.Locate.class,
         ScrubRequest.CorrectParity.class);
+    require(Privilege.SERVER, AlertRequest.PollDeliveries.class);
   }
 
   private RoleTable() {}

@@ -155,6 +155,7 @@ public sealed interface MasterReply extends Message {
    * @param encrypted whether it refuses a directory that is not encrypted
    * @param diskFull whether its file system is nearly full
    * @param slowDisk null unless the disk of its log is slow
+   * @param release empty before 0.6.0
    */
   @Tag(315)
   record Introduced(
@@ -169,7 +170,8 @@ public sealed interface MasterReply extends Message {
       long clockMs,
       boolean encrypted,
       boolean diskFull,
-      @Nullable SlowDisk slowDisk)
+      @Nullable SlowDisk slowDisk,
+      String release)
       implements MasterReply {
     public Introduced(
         String name,
@@ -195,7 +197,8 @@ public sealed interface MasterReply extends Message {
           clockMs,
           encrypted,
           diskFull,
-          null);
+          null,
+          "");
     }
 
     public Introduced(

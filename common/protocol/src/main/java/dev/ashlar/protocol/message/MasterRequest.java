@@ -250,6 +250,7 @@ public sealed interface MasterRequest extends Message {
    * @param probed results of earlier {@link MasterReply.Orders#probes}
    * @param clockMs the server's wall clock, in ms since 1970; 0 if not reported
    * @param encrypted whether it refuses disks that are not encrypted
+   * @param release empty before 0.6.0
    */
   @Tag(150)
   record Heartbeat(
@@ -269,8 +270,48 @@ public sealed interface MasterRequest extends Message {
       List<BlankDisk> blank,
       List<Probe.Result> probed,
       long clockMs,
-      boolean encrypted)
+      boolean encrypted,
+      String release)
       implements MasterRequest {
+    public Heartbeat(
+        String server,
+        String address,
+        String domain,
+        long boot,
+        List<DiskReport> disks,
+        List<TaskResult> results,
+        List<BadBlock> bad,
+        int freeSlots,
+        long beat,
+        long[] tasks,
+        long startedMs,
+        int featureLevel,
+        String host,
+        List<BlankDisk> blank,
+        List<Probe.Result> probed,
+        long clockMs,
+        boolean encrypted) {
+      this(
+          server,
+          address,
+          domain,
+          boot,
+          disks,
+          results,
+          bad,
+          freeSlots,
+          beat,
+          tasks,
+          startedMs,
+          featureLevel,
+          host,
+          blank,
+          probed,
+          clockMs,
+          encrypted,
+          "");
+    }
+
     public Heartbeat(
         String server,
         String address,
@@ -343,7 +384,8 @@ public sealed interface MasterRequest extends Message {
           blank,
           probed,
           clockMs,
-          encrypted);
+          encrypted,
+          release);
     }
   }
 

@@ -1,8 +1,10 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.DiskDetails;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Replies to a {@link MonitorRequest}. Rates are in bytes per second. */
 public sealed interface MonitorReply extends MasterReply.Monitor {
@@ -70,4 +72,25 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
   /** For Ashlar's own commands; the entries may change with any release. */
   @Tag(5101)
   record Disks(List<DiskDetails> disks) implements MonitorReply {}
+
+  /** For Ashlar's own commands. Servers that have not reported to this leader are left out. */
+  @Tag(5104)
+  record Processes(List<ServerRelease> servers, List<ClientProcess> clients)
+      implements MonitorReply {
+    public static final Processes NONE = new Processes(List.of(), List.of());
+
+    /** The release of a master or a chunk server; null if it is unknown. */
+    public @Nullable String release(boolean master, String name) {
+      return servers.stream()
+          .filter(server -> server.master == master && server.name.equals(name))
+          .map(ServerRelease::release)
+          .findAny()
+          .orElse(null);
+    }
+  }
+
+  record ServerRelease(boolean master, String name, String release) {}
+
+  /** Replies about events and notifications. */
+  sealed interface Alert extends MonitorReply permits AlertReply {}
 }

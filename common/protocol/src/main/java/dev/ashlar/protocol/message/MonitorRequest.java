@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.internal.ClientProcess;
 import java.time.Duration;
 import java.util.List;
 
@@ -76,4 +77,18 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   /** Answered by {@link MonitorReply.Disks}. */
   @Tag(5100)
   record GetDiskDetails() implements MonitorRequest {}
+
+  /**
+   * Says that a gateway or a mount is running. The leader keeps that for three intervals. Answered
+   * by {@link MasterReply.Done}.
+   */
+  @Tag(5102)
+  record ReportClient(ClientProcess process) implements MonitorRequest {}
+
+  /** Answered by {@link MonitorReply.Processes}. */
+  @Tag(5103)
+  record ListProcesses() implements MonitorRequest {}
+
+  /** Requests about events and notifications. */
+  sealed interface Alert extends MonitorRequest permits AlertRequest {}
 }

@@ -37,7 +37,7 @@ class RoleTableTest {
           CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
-          GetPendingUsage ListFrozenSettings LeaseVersion
+          GetPendingUsage ListFrozenSettings LeaseVersion ReportClient
           """;
   private static final String WRITE =
       """
@@ -55,6 +55,7 @@ class RoleTableTest {
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
       ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption GetDiskDetails
+      ListProcesses ListAcknowledgements
       """;
 
   private static final String OBJECTS =
@@ -84,6 +85,7 @@ class RoleTableTest {
             + "CreateAccessKey CreateLimitedKey RemoveAccessKey ListAccessKeys ListKeyLimits "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " SetQuota ReadManifest ReadBackupBlock"
+            + " ListEvents AddTarget RemoveTarget ListTargets TestTarget Acknowledge"
             + BACKUP);
   }
 
@@ -96,11 +98,12 @@ class RoleTableTest {
             + SCAN
             + OBJECTS
             + "Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
-            + " FoldJournal"
+            + " FoldJournal ListEvents PollDeliveries"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
-        ANY + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic");
+        ANY
+            + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic PollDeliveries");
   }
 
   @Test

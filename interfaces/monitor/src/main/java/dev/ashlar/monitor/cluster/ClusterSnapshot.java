@@ -1,6 +1,7 @@
 package dev.ashlar.monitor.cluster;
 
 import dev.ashlar.cli.internal.DiskDetailsQuery;
+import dev.ashlar.cli.internal.ProcessesQuery;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -26,6 +27,7 @@ public record ClusterSnapshot(
     Map<String, DiskDetails> diskDetails,
     ScrubReply.Status scrub,
     MonitorReply.Activity activity,
+    MonitorReply.Processes processes,
     RecoveryReply.Protection protection) {
   static ClusterSnapshot fetch(AshlarFileSystem fs) throws AshlarException {
     HealthReport health = fs.admin().health(); // waits for a leader, which the status does not
@@ -42,6 +44,7 @@ public record ClusterSnapshot(
         DiskDetailsQuery.fetch(fs.admin()),
         fs.admin().scrubStatus(),
         fetchActivity(fs),
+        ProcessesQuery.fetch(fs.admin()),
         fs.admin().protection());
   }
 

@@ -130,6 +130,7 @@ public final class Console {
       case "/api/replication" ->
           ReplicationView.read(reader.fs(), System.currentTimeMillis(), offset(request, "offset"));
       case "/api/jobs" -> Page.of(reader.fs().admin().jobs(), offset(request, "offset"));
+      case "/api/events" -> EventsView.read(reader.fs(), offset(request, "before"));
       case "/api/risk" -> RiskView.read(reader, request.values("server"), request.values("disk"));
       default -> throw new AshlarException(ErrorCode.NOT_FOUND, "Not found");
     };

@@ -47,6 +47,7 @@ record StatusView(
       ClusterStatus.Rebuild rebuild,
       Inventory.Movement movement,
       List<Server> servers,
+      MonitorReply.Processes processes,
       List<MonitorReply.Sample> history,
       Protection protection) {}
 
@@ -167,6 +168,7 @@ record StatusView(
         status.rebuild(),
         now.inventory().movement(),
         servers(now),
+        now.processes(),
         now.activity().history(),
         Protection.of(now.protection(), System.currentTimeMillis()));
   }

@@ -3,6 +3,7 @@ import { get } from './api.js';
 import { html, update } from './dom.js';
 import { badge, empty, notice } from './widgets.js';
 import * as buckets from './views/buckets.js';
+import * as events from './views/events.js';
 import * as files from './views/files.js';
 import * as jobs from './views/jobs.js';
 import * as overview from './views/overview.js';
@@ -14,7 +15,9 @@ import * as volumes from './views/volumes.js';
 import * as whatIf from './views/what-if.js';
 
 const VIEWS = new Map(
-  Object.entries({ overview, servers, volumes, buckets, files, snapshots, replication, quotas, jobs, 'what-if': whatIf }));
+  Object.entries({
+    overview, servers, events, volumes, buckets, files, snapshots, replication, quotas, jobs, 'what-if': whatIf,
+  }));
 const STATUS_INTERVAL_MS = 2000;
 const VIEW_INTERVAL_MS = 10_000;
 const UNAUTHORIZED = 401;

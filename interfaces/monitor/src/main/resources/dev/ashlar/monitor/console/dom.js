@@ -6,7 +6,11 @@ export const html = (spec, ...content) => element('http://www.w3.org/1999/xhtml'
 export const svg = (spec, ...content) => element('http://www.w3.org/2000/svg', spec, content);
 
 const isShown = value => value !== null && value !== undefined && value !== false && value !== '';
-const flatten = content => [content].flat(Infinity).filter(isShown);
+const flatten = content => [content].flat(Infinity).filter(isShown).map(escaped);
+
+/** Spells out the characters that would break a line or reverse the text, as the command line does. */
+const escaped = value => typeof value !== 'string' ? value : value.replace(
+  /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 function element(namespace, spec, content) {
   const [tag, ...classes] = spec.split('.');

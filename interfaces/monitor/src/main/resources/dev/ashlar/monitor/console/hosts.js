@@ -28,7 +28,16 @@ export function stateOf({ state, mode, details }) {
   return AILMENTS.includes(details?.condition) ? details.condition : state;
 }
 
-export const fillOf = disk => share(disk.usedBytes, disk.usedBytes + disk.freeBytes);
+/** A disk without free bytes is not full if it has failed or cannot be written. */
+export const fillOf = disk => ['failed', 'read-only', 'hung'].includes(stateOf(disk))
+  ? 0
+  : share(disk.usedBytes, disk.usedBytes + disk.freeBytes);
+
+function hostState({ servers, disks }) {
+  const failed = disks.filter(disk => disk.state === 'failed').length;
+  const ofDisks = failed === 0 ? 'up' : failed === disks.length ? 'failed' : 'degraded';
+  return servers.map(stateOf).find(each => each !== 'up') ?? ofDisks;
+}
 
 /** Draws a disk as a link. Its state is spelled out, so that color is never the only signal. */
 export function diskTile(disk, attributes, state = stateOf(disk)) {
@@ -44,7 +53,7 @@ export function diskTile(disk, attributes, state = stateOf(disk)) {
 /** `drawDisk` and `drawFooter` supply the parts that differ between views. */
 export function hostMap(cluster, drawDisk, drawFooter) {
   return html('div.hosts', hostsOf(cluster).map(host => {
-    const state = host.servers.map(stateOf).find(each => each !== 'up') ?? 'up';
+    const state = hostState(host);
     return html(`article.host.${host.disks.length > 2 ? 'wide' : ''}`, { 'data-host': host.name },
       html('header', html('h3', name(host.name)), badge(state)),
       html('div.disks', host.disks.length > 0 ? host.disks.map(drawDisk) : html('p.muted', 'No disks')),

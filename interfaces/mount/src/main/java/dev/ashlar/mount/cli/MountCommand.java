@@ -5,6 +5,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.GatewayMonitor;
@@ -123,7 +124,8 @@ public final class MountCommand extends DescribedCommand {
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
         AshlarMount mount =
             AshlarMount.start(
-                fs, remote, target, options, timeout, in.has("writeback"), in.has("cache-names"))) {
+                fs, remote, target, options, timeout, in.has("writeback"), in.has("cache-names"));
+        var _ = ClientAnnouncer.start(fs, "mount", remote + " on " + target.normalize())) {
       if (monitor != null) {
         mount.observe(monitor.mount(target.normalize().toString()));
         monitor.addGateway(fs, config.masters());

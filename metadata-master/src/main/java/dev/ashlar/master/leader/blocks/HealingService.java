@@ -36,6 +36,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -74,7 +75,7 @@ public final class HealingService {
   private final LongSupplier clock;
   private final Runnable wakeUp;
   private final HealingPlanner planner;
-  private final HealingLog log = new HealingLog();
+  private final HealingLog log;
   private final AtomicLong movedBlocks = new AtomicLong();
   private final Map<BlockKey, RebuildTask> busy = new HashMap<>();
   private final Map<BlockKey, Failure> failed = new HashMap<>();
@@ -111,7 +112,9 @@ public final class HealingService {
       TokenIssuer tokenIssuer,
       PlacementSettings settings,
       LongSupplier clock,
+      Consumer<String> history,
       Runnable wakeUp) {
+    log = new HealingLog(history);
     this.metadata = metadata;
     this.liveness = liveness;
     this.dispatcher = dispatcher;

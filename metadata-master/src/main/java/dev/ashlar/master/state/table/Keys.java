@@ -39,6 +39,16 @@ public final class Keys {
     /** (disk), to its {@link DiskLedgerRow.Repairs}. */
     DISK_REPAIRS(77),
     SERVERS(13),
+    /** (kind, id) of the events of the history. */
+    EVENTS(170),
+    /** The last ids of events and targets, and the number of events of each kind. */
+    EVENT_HEAD(171),
+    /** (hash of the subject, code) of the problems without a recovery, to their event. */
+    OPEN_PROBLEMS(172),
+    /** (id) of the targets of notifications, with what they have received. */
+    NOTIFY_TARGETS(173),
+    /** The acknowledged warnings. */
+    ACKNOWLEDGEMENTS(174),
     LEASES(14),
     LEASE_EPOCHS(15),
     /** (client, epoch) of open leases. */

@@ -21,11 +21,25 @@ export function render({ status, parameters }) {
   return [
     !only && mastersCard(status),
     card('Chunk servers', only && link('servers', {}, 'Show all'),
-      servers.length > 0 ? serverTable(servers) : empty('No chunk servers'),
+      servers.length > 0 ? serverTable(servers, status.cluster) : empty('No chunk servers'),
       pager('servers', parameters, 'start', end < all.length ? end : null)),
     servers.length > 0 && card('Disks', '', diskTable(disks)),
     known.length > 0 && card('Drives', 'Errors and repairs count since the disk was added', driveTable(known)),
+    !only && clientsCard(status.cluster.processes.clients),
   ];
+}
+
+const release = (cluster, master, { name }) =>
+  cluster?.processes.servers.find(each => each.master === master && each.name === name)?.release ?? '–';
+
+function clientsCard(clients) {
+  return card('Gateways and mounts', '', clients.length === 0 ? empty('None is running') : table('Gateways and mounts', clients, [
+    ['Kind', client => name(client.kind)],
+    ['Host', client => name(client.host)],
+    ['Process', client => client.pid, 'number'],
+    ['Release', client => name(client.release)],
+    ['Serves', client => name(client.detail), 'wrap'],
+  ]));
 }
 
 export function mastersCard({ masters, term, cluster }) {
@@ -37,17 +51,19 @@ export function mastersCard({ masters, term, cluster }) {
   return card('Masters', `Raft term ${term}`, table('Masters', sorted(masters, 'name'), [
     ['Name', master => name(master.name)],
     ['State', role],
+    ['Release', master => release(cluster, true, master)],
     ['Client address', master => master.clientAddress],
     ['Raft address', master => master.raftAddress],
     ['Log index', master => master.applied < 0 ? '–' : number(master.applied), 'number'],
   ]));
 }
 
-function serverTable(servers) {
+function serverTable(servers, cluster) {
   const silence = server => ['suspect', 'down'].includes(server.state) && ` silent for ${duration(server.silentMs)}`;
   return table('Chunk servers', servers, [
     ['Name', server => link('servers', { server: server.name }, name(server.name))],
     ['State', server => [badge(stateOf(server)), silence(server)]],
+    ['Release', server => release(cluster, false, server)],
     ['Address', server => server.address],
     ['Failure domain', server => name(server.domain)],
     ['Read', server => rate(server.readRate), 'number'],

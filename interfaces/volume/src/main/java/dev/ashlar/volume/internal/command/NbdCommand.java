@@ -6,6 +6,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.GatewayMonitor;
@@ -99,7 +100,8 @@ public final class NbdCommand extends DescribedCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 clientConfig(in, memory), CredentialsOption.loadForServing(in));
-        GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
+        GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
+        var _ = ClientAnnouncer.start(fs, "nbd", "volumes at " + endpoint)) {
       String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
       volumes.requireSupport();

@@ -1,0 +1,22 @@
+package dev.ashlar.cli.internal;
+
+import dev.ashlar.client.ClusterAdmin;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
+
+/** Asks the leader for the releases of the servers, and for the gateways and mounts. */
+public final class ProcessesQuery {
+  private ProcessesQuery() {}
+
+  /** Masters before 0.6.0 know none, and limited credentials see none. */
+  public static MonitorReply.Processes fetch(ClusterAdmin admin) throws AshlarException {
+    return Calls.orElse(
+        () -> admin.monitor(new MonitorRequest.ListProcesses(), MonitorReply.Processes.class),
+        MonitorReply.Processes.NONE,
+        ErrorCode.UNSUPPORTED_VERSION,
+        ErrorCode.PERMISSION);
+  }
+}

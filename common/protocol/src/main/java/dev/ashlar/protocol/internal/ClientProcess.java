@@ -1,0 +1,23 @@
+package dev.ashlar.protocol.internal;
+
+import java.time.Duration;
+
+/**
+ * A gateway or a mount, as it describes itself.
+ *
+ * @param kind mount, s3, nbd or mapping
+ * @param detail what it serves, and where
+ */
+public record ClientProcess(String kind, String host, long pid, String release, String detail) {
+  public static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
+
+  private static final int MAX_TEXT = 200;
+
+  /** Bounds the texts, and removes their control characters. */
+  public ClientProcess {
+    kind = JobRunner.printable(kind, MAX_TEXT);
+    host = JobRunner.printable(host, MAX_TEXT);
+    release = JobRunner.printable(release, MAX_TEXT);
+    detail = JobRunner.printable(detail, MAX_TEXT);
+  }
+}

@@ -1,0 +1,102 @@
+package dev.ashlar.protocol.internal;
+
+import dev.ashlar.protocol.message.HealthReason;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * An entry of the cluster's history.
+ *
+ * @param id ascending; 0 until it is stored
+ * @param code that of the health reason, for a problem and its recovery
+ * @param subject tells apart the problems with one code, such as the id of a disk
+ * @param actor who sent the request, for an action
+ */
+public record Event(
+    long id,
+    long timeMs,
+    Kind kind,
+    HealthReason.Severity severity,
+    String code,
+    String subject,
+    String actor,
+    String message,
+    String remedy) {
+  private static final int MAX_TEXT = 1_000;
+
+  /** Each kind has its own share of the history. The order is the stored format. */
+  public enum Kind {
+    PROBLEM,
+    RECOVERY,
+    /** A change of a server, a disk or the leader, or the start or end of a rebuild. */
+    CLUSTER,
+    /** An action that only admins can take. */
+    ADMIN,
+    /** A change of snapshots, schedules or the settings of a bucket. */
+    USER
+  }
+
+  /** Bounds the texts, and removes their control characters. */
+  public Event {
+    subject = JobRunner.printable(subject, MAX_TEXT);
+    actor = JobRunner.printable(actor, MAX_TEXT);
+    message = JobRunner.printable(message, MAX_TEXT);
+    remedy = JobRunner.printable(remedy, MAX_TEXT);
+  }
+
+  public static Event problem(long timeMs, HealthReason reason, String subject) {
+    return new Event(
+        0,
+        timeMs,
+        Kind.PROBLEM,
+        reason.severity(),
+        reason.code(),
+        subject,
+        "",
+        reason.message(),
+        reason.remedy());
+  }
+
+  /** An event that is no change of health. */
+  public static Event of(long timeMs, Kind kind, String actor, String message) {
+    return new Event(0, timeMs, kind, HealthReason.Severity.OK, "", "", actor, message, "");
+  }
+
+  /** The end of this problem. */
+  public Event recovery(long nowMs) {
+    return new Event(
+        0, nowMs, Kind.RECOVERY, HealthReason.Severity.OK, code, subject, "", message, "");
+  }
+
+  public Event withId(long stored) {
+    return new Event(stored, timeMs, kind, severity, code, subject, actor, message, remedy);
+  }
+
+  /** The event as a sentence, without its remedy. */
+  public String text() {
+    return switch (kind) {
+      case PROBLEM -> severity + " " + code + ": " + message;
+      case RECOVERY -> "Resolved " + code + " (was: " + message + ")";
+      case CLUSTER -> message;
+      case ADMIN, USER -> actor + " " + message;
+    };
+  }
+
+  /** The fields of its JSON form, which users' programs read. */
+  public Map<String, Object> json() {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("id", id);
+    fields.put("time", Instant.ofEpochMilli(timeMs).toString());
+    fields.put("kind", kind.name().toLowerCase(Locale.ROOT));
+    fields.put("severity", severity.name());
+    fields.put("code", code);
+    fields.put("subject", subject);
+    fields.put("actor", actor);
+    fields.put("message", message);
+    fields.put("remedy", remedy);
+    fields.put("text", text());
+    return fields;
+  }
+}

@@ -1,0 +1,62 @@
+package dev.ashlar.protocol.message;
+
+import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.NotifyTarget;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Replies to an {@link AlertRequest}. */
+public sealed interface AlertReply extends MonitorReply.Alert {
+  /** Newest first. */
+  @Tag(5120)
+  record Events(List<Event> events) implements AlertReply {}
+
+  @Tag(5121)
+  record Targets(List<TargetStatus> targets) implements AlertReply {}
+
+  /**
+   * @param waiting the changes of health that it has not received yet
+   * @param deliveredMs the time of the last delivery; 0 if there was none
+   * @param failures the failed attempts since then, under this leader
+   * @param error that of the last attempt
+   * @param tests the outcome of the last test
+   */
+  record TargetStatus(
+      NotifyTarget target,
+      int waiting,
+      long deliveredMs,
+      int failures,
+      String error,
+      List<Test> tests) {}
+
+  /**
+   * @param error empty after a success, null until the host has answered
+   */
+  record Test(String host, @Nullable String error) {}
+
+  @Tag(5122)
+  record Acknowledgements(List<Acknowledgement> all) implements AlertReply {}
+
+  /**
+   * @param roster null if the sender is none of the notifiers in use
+   */
+  @Tag(5123)
+  record Deliveries(List<Delivery> deliveries, @Nullable Notifiers roster) implements AlertReply {}
+
+  /**
+   * One message.
+   *
+   * @param lastEvent what the target has received once this has succeeded
+   */
+  record Delivery(NotifyTarget target, boolean test, List<Event> events, long lastEvent) {}
+
+  /**
+   * What a notifier needs while there is no leader.
+   *
+   * @param all the first that runs reports an outage
+   */
+  record Notifiers(long cluster, List<Notifier> all, List<NotifyTarget> targets) {}
+
+  record Notifier(boolean master, String name, String address) {}
+}

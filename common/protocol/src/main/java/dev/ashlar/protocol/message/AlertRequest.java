@@ -1,0 +1,63 @@
+package dev.ashlar.protocol.message;
+
+import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.NotifyTarget;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Requests about events, notifications and acknowledgements. They need feature level 6, and serve
+ * Ashlar's own commands and servers.
+ */
+public sealed interface AlertRequest extends MonitorRequest.Alert {
+  /** The newest events with an id below {@code before}. Answered by {@link AlertReply.Events}. */
+  @Tag(5110)
+  record ListEvents(long sinceMs, long before, int limit) implements AlertRequest {
+    public static final int MAX_LIMIT = 250;
+  }
+
+  /** Adding a target twice has no effect. Answered by {@link AlertReply.Targets} with this one. */
+  @Tag(5111)
+  record AddTarget(NotifyTarget target) implements AlertRequest {}
+
+  /** Answered by {@link MasterReply.Done}. */
+  @Tag(5112)
+  record RemoveTarget(long id) implements AlertRequest {}
+
+  /** Answered by {@link AlertReply.Targets}. */
+  @Tag(5113)
+  record ListTargets() implements AlertRequest {}
+
+  /** Has each host send a test to a target. Answered by {@link MasterReply.Done}. */
+  @Tag(5114)
+  record TestTarget(long id) implements AlertRequest {}
+
+  /** Answered by {@link MasterReply.Done}. */
+  @Tag(5115)
+  record Acknowledge(Acknowledgement acknowledgement, boolean undo) implements AlertRequest {}
+
+  /** Answered by {@link AlertReply.Acknowledgements}. */
+  @Tag(5116)
+  record ListAcknowledgements() implements AlertRequest {}
+
+  /**
+   * A server's notifier asks for deliveries. Answered by {@link AlertReply.Deliveries}.
+   *
+   * @param results of the deliveries that no leader has heard of yet
+   * @param outageSinceMs when the outage began that this notifier has reported; 0 if none did
+   */
+  @Tag(5117)
+  record PollDeliveries(
+      boolean master, String name, String host, List<Result> results, long outageSinceMs)
+      implements AlertRequest {
+    public static final Duration INTERVAL = Duration.ofSeconds(3);
+
+    /** The one problem that notifiers send by themselves. */
+    public static final String OUTAGE = "NO_LEADER";
+  }
+
+  /**
+   * @param error empty after a success
+   */
+  record Result(long target, boolean test, long lastEvent, String error) {}
+}

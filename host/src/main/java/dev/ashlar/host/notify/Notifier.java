@@ -1,0 +1,192 @@
+package dev.ashlar.host.notify;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.AlertRequest.PollDeliveries;
+import dev.ashlar.protocol.message.HealthReason;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends the messages that the leader assigns to this server. It remembers the targets, also across
+ * restarts, so that it can report by itself that there is no leader. Only the first of the
+ * notifiers that still runs does that. Not thread-safe.
+ */
+final class Notifier {
+  private static final Logger LOG = LoggerFactory.getLogger(Notifier.class);
+
+  /** Much longer than an election. */
+  private static final Duration OUTAGE = Duration.ofSeconds(30);
+
+  private static final Duration UNUSED_INTERVAL = Duration.ofSeconds(30);
+  private static final Duration OUTAGE_RETRY = Duration.ofSeconds(30);
+
+  /** The network, as a notifier uses it. */
+  interface Peers {
+    /**
+     * @param known further addresses of masters
+     */
+    AlertReply.Deliveries poll(PollDeliveries request, List<String> known) throws AshlarException;
+
+    boolean isRunning(AlertReply.Notifier other);
+
+    /** The result is the error, or an empty string. It completes within a limited time. */
+    CompletableFuture<String> send(NotifyTarget target, Notice notice);
+  }
+
+  /**
+   * @param roster null unless the leader uses this notifier
+   * @param outageSinceMs the start of the outage that this has reported; 0 if there is none
+   * @param told the targets that have received that report
+   */
+  record Memory(
+      AlertReply.@Nullable Notifiers roster, long outageSinceMs, List<NotifyTarget> told) {
+    static final Memory EMPTY = new Memory(null, 0, List.of());
+  }
+
+  private final boolean master;
+  private final String name;
+  private final String host;
+  private final Peers peers;
+  private final World world;
+  private final Consumer<Memory> store;
+  private Memory memory;
+  private List<AlertRequest.Result> results = List.of();
+  private long heardNs;
+
+  Notifier(
+      boolean master,
+      String name,
+      String host,
+      Peers peers,
+      World world,
+      Memory memory,
+      Consumer<Memory> store) {
+    this.master = master;
+    this.name = name;
+    this.host = host;
+    this.peers = peers;
+    this.world = world;
+    this.memory = memory;
+    this.store = store;
+    heardNs = world.nanoTime();
+  }
+
+  /** Returns the pause before the next round. */
+  Duration round() {
+    AlertReply.Notifiers roster = memory.roster;
+    List<String> masters =
+        roster == null
+            ? List.of()
+            : roster.all().stream()
+                .filter(AlertReply.Notifier::master)
+                .map(AlertReply.Notifier::address)
+                .toList();
+    try {
+      return deliver(
+          peers.poll(
+              new PollDeliveries(master, name, host, results, memory.outageSinceMs), masters));
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.UNSUPPORTED_VERSION && roster == null) {
+        return UNUSED_INTERVAL;
+      }
+      long silentNs = world.nanoTime() - heardNs;
+      return roster != null && silentNs >= OUTAGE.toNanos()
+          ? reportOutage(roster, silentNs)
+          : PollDeliveries.INTERVAL;
+    }
+  }
+
+  private Duration deliver(AlertReply.Deliveries orders) {
+    AlertReply.Notifiers roster = orders.roster();
+    remember(new Memory(roster, 0, List.of()));
+    long cluster = roster == null ? 0 : roster.cluster();
+    List<CompletableFuture<AlertRequest.Result>> sent =
+        orders.deliveries().stream()
+            .map(d ->
+                send(d.target(), new Notice(cluster, host, d.events()))
+                    .thenApply(error ->
+                        new AlertRequest.Result(d.target().id(), d.test(), d.lastEvent(), error)))
+            .toList();
+    results = sent.stream().map(CompletableFuture::join).toList();
+    heardNs = world.nanoTime();
+    return !results.isEmpty()
+        ? Duration.ZERO
+        : roster == null ? UNUSED_INTERVAL : PollDeliveries.INTERVAL;
+  }
+
+  private Duration reportOutage(AlertReply.Notifiers roster, long silentNs) {
+    if (memory.outageSinceMs == 0) {
+      if (roster.all().stream()
+          .takeWhile(other -> other.master() != master || !other.name().equals(name))
+          .anyMatch(peers::isRunning)) {
+        return PollDeliveries.INTERVAL;
+      }
+      remember(new Memory(roster, world.wallMs() - silentNs / 1_000_000, List.of()));
+    }
+    List<NotifyTarget> targets =
+        roster.targets().stream().filter(target -> !memory.told.contains(target)).toList();
+    if (targets.isEmpty()) {
+      return PollDeliveries.INTERVAL;
+    }
+    Notice notice =
+        new Notice(
+            roster.cluster(),
+            host,
+            List.of(Event.problem(memory.outageSinceMs, outage(roster), "")));
+    List<CompletableFuture<String>> errors =
+        targets.stream().map(target -> send(target, notice)).toList();
+    List<NotifyTarget> told = new ArrayList<>(memory.told);
+    for (int i = 0; i < targets.size(); i++) {
+      if (errors.get(i).join().isEmpty()) {
+        told.add(targets.get(i));
+      }
+    }
+    remember(new Memory(roster, memory.outageSinceMs, told));
+    return told.size() < roster.targets().size() ? OUTAGE_RETRY : PollDeliveries.INTERVAL;
+  }
+
+  private HealthReason outage(AlertReply.Notifiers roster) {
+    List<String> absent =
+        roster.all().stream()
+            .filter(other -> other.master() && !peers.isRunning(other))
+            .map(other -> other.name() + " (" + other.address() + ")")
+            .toList();
+    return HealthReason.error(
+        PollDeliveries.OUTAGE,
+        host + " reaches no leading master. Without one, nothing can be read or written",
+        absent.isEmpty()
+            ? "All masters run: check their logs, and the network between them"
+            : "Start these masters, or repair the network: " + String.join(", ", absent));
+  }
+
+  private CompletableFuture<String> send(NotifyTarget target, Notice notice) {
+    return peers
+        .send(target, notice)
+        .thenApply(error -> {
+          if (!error.isEmpty()) {
+            LOG.warn("Cannot notify {}: {}", target.describe(), JobRunner.printable(error));
+          }
+          return error;
+        });
+  }
+
+  private void remember(Memory next) {
+    if (!next.equals(memory)) {
+      memory = next;
+      store.accept(next);
+    }
+  }
+}

@@ -1,0 +1,166 @@
+package dev.ashlar.master.alert;
+
+import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.master.state.AlertTables.TargetRow;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertReply.Delivery;
+import dev.ashlar.protocol.message.AlertReply.Notifier;
+import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.AlertRequest.PollDeliveries;
+import dev.ashlar.protocol.message.HealthReason;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.LongSupplier;
+
+/**
+ * Hands the waiting messages to the notifiers that ask for them, during one term. A target has one
+ * message in flight, so its messages stay in order. After a failure another notifier tries, with
+ * growing pauses. Thread-safe.
+ */
+public final class DeliveryBoard {
+  private static final int EVENTS_PER_MESSAGE = 50;
+  private static final int REPORTED_FAILURES = 3;
+  private static final int MAX_ERROR_LENGTH = 300;
+  private static final long FIRST_PAUSE_NS = Duration.ofSeconds(5).toNanos();
+  private static final long MAX_PAUSE_NS = Duration.ofMinutes(5).toNanos();
+
+  /** Longer than a notifier may take for a delivery. */
+  private static final long ASSIGNMENT_NS = Duration.ofSeconds(45).toNanos();
+
+  /** All notifiers that run have asked within this time, and reported what they have sent. */
+  private static final long ROUND_NS = 3 * PollDeliveries.INTERVAL.toNanos();
+
+  private record Visit(String host, long atNs) {}
+
+  private static final class Attempts {
+    long dueNs;
+    int failures;
+    String error = "";
+    final Set<Notifier> failed = new HashSet<>();
+
+    /** By host. */
+    final Map<String, AlertReply.Test> tests = new TreeMap<>();
+
+    final Set<String> unsentTests = new HashSet<>();
+  }
+
+  private final LongSupplier nanoTime;
+  private final long startNs;
+  private final Map<Notifier, Visit> visits = new HashMap<>();
+  private final Map<Long, Attempts> targets = new HashMap<>();
+
+  public DeliveryBoard(LongSupplier nanoTime) {
+    this.nanoTime = nanoTime;
+    startNs = nanoTime.getAsLong();
+  }
+
+  private Attempts of(long target) {
+    return targets.computeIfAbsent(
+        target,
+        _ -> {
+          Attempts attempts = new Attempts();
+          attempts.dueNs = startNs + ROUND_NS;
+          return attempts;
+        });
+  }
+
+  /** Records the outcome of a delivery. The tables must have a success already. */
+  public synchronized void finished(Notifier notifier, String host, AlertRequest.Result result) {
+    Attempts attempts = of(result.target());
+    String error = JobRunner.printable(result.error(), MAX_ERROR_LENGTH);
+    if (result.test()) {
+      attempts.tests.replace(host, new AlertReply.Test(host, error));
+      if (error.isEmpty()
+          && attempts.failures > 0
+          && attempts.dueNs - nanoTime.getAsLong() > ASSIGNMENT_NS) {
+        attempts.dueNs = nanoTime.getAsLong() + ASSIGNMENT_NS; // one may be in flight
+      }
+    } else if (error.isEmpty()) {
+      attempts.dueNs = nanoTime.getAsLong();
+      attempts.failures = 0;
+      attempts.error = "";
+      attempts.failed.clear();
+    } else {
+      attempts.dueNs =
+          nanoTime.getAsLong()
+              + Math.min(MAX_PAUSE_NS, FIRST_PAUSE_NS << Math.min(attempts.failures++, 10));
+      attempts.error = "on " + host + ", " + error;
+      attempts.failed.add(notifier);
+    }
+  }
+
+  /** Returns the messages that this notifier must send now. */
+  public synchronized List<Delivery> assign(Notifier notifier, String host, AlertTables tables) {
+    long nowNs = nanoTime.getAsLong();
+    visits.put(notifier, new Visit(host, nowNs));
+    visits.values().removeIf(visit -> nowNs - visit.atNs > ROUND_NS);
+    List<TargetRow> rows = tables.targets();
+    targets.keySet().retainAll(rows.stream().map(row -> row.target().id()).toList());
+    List<Delivery> deliveries = new ArrayList<>();
+    for (TargetRow row : rows) {
+      Attempts attempts = of(row.target().id());
+      if (attempts.unsentTests.remove(host)) {
+        deliveries.add(new Delivery(row.target(), true, List.of(), 0));
+      }
+      if (attempts.failed.containsAll(visits.keySet())) {
+        attempts.failed.clear();
+      }
+      boolean due = nowNs - attempts.dueNs >= 0 && !attempts.failed.contains(notifier);
+      List<Event> events = due ? tables.waitingFor(row, EVENTS_PER_MESSAGE) : List.of();
+      if (!events.isEmpty()) {
+        attempts.dueNs = nowNs + ASSIGNMENT_NS;
+        long last = row.lastEvent() == 0 ? tables.lastEvent() : events.getLast().id();
+        deliveries.add(new Delivery(row.target(), false, events, last));
+      }
+    }
+    return deliveries;
+  }
+
+  /** Has one notifier of each host send a test. */
+  public synchronized void test(long target) throws AshlarException {
+    if (visits.isEmpty() || nanoTime.getAsLong() - startNs < ROUND_NS / 2) {
+      throw new AshlarException(ErrorCode.RETRY, "The leader is waiting for the notifiers");
+    }
+    Attempts attempts = of(target);
+    attempts.tests.clear();
+    visits
+        .values()
+        .forEach(visit -> attempts.tests.put(visit.host, new AlertReply.Test(visit.host, null)));
+    attempts.unsentTests.clear();
+    attempts.unsentTests.addAll(attempts.tests.keySet());
+  }
+
+  public synchronized AlertReply.TargetStatus status(TargetRow row, AlertTables tables) {
+    Attempts attempts = of(row.target().id());
+    return new AlertReply.TargetStatus(
+        row.target(),
+        tables.waitingFor(row, 2 * AlertTables.KEPT_EVENTS).size(),
+        row.deliveredMs(),
+        attempts.failures,
+        attempts.error,
+        List.copyOf(attempts.tests.values()));
+  }
+
+  public synchronized List<HealthReason> reasons(AlertTables tables) {
+    return tables.targets().stream()
+        .map(TargetRow::target)
+        .filter(target -> of(target.id()).failures >= REPORTED_FAILURES)
+        .map(target ->
+            HealthReason.warn(
+                "NOTIFY_FAILING",
+                "Notifications do not reach " + target.describe() + ": " + of(target.id()).error,
+                "Remove the cause and run 'ashlar notify test %s', or run 'ashlar notify rm %1$s'"
+                    .formatted(target.id())))
+        .toList();
+  }
+}

@@ -1,0 +1,102 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ClusterStatus.Master;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.HealthReport.Tolerance;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * The losses of hosts that the majority of the masters survives. Masters with the same address
+ * share a host. In a trial cluster on loopback addresses, each master counts as a host.
+ *
+ * @param machines the machine that each chunk server reported, if it did
+ */
+public record MasterTolerance(ClusterStatus status, Map<String, String> machines) {
+  private static final int REDUNDANT_HOSTS = 3;
+
+  private static String hostOf(String address) {
+    return address.substring(0, Math.max(0, address.lastIndexOf(':')));
+  }
+
+  private static String host(Master master) {
+    String host = hostOf(master.clientAddress());
+    return host.matches("|localhost|127\\..*|\\[::1]") ? master.name() : host;
+  }
+
+  private String domain(Master master) {
+    return status.servers().stream()
+        .filter(server -> hostOf(server.address()).equals(host(master)))
+        .map(ClusterStatus.Server::domain)
+        .findFirst()
+        .orElse(host(master));
+  }
+
+  /** How many units may fail, whichever they are, while these masters keep a majority. */
+  private int tolerated(Predicate<Master> running, Function<Master, String> unit) {
+    Collection<Long> sizes =
+        status.masters().stream()
+            .filter(running)
+            .collect(Collectors.groupingBy(unit, Collectors.counting()))
+            .values();
+    long spare =
+        sizes.stream().mapToLong(Long::longValue).sum() - (status.masters().size() / 2 + 1);
+    int units = 0;
+    for (long size : sizes.stream().sorted(Comparator.reverseOrder()).toList()) {
+      spare -= size;
+      units += spare >= 0 ? 1 : 0;
+    }
+    return units;
+  }
+
+  /** The machines with a chunk server. One that has not reported counts once there are several. */
+  private long machineCount() {
+    return Set.copyOf(machines.values()).size() < 2
+        ? 1
+        : status.servers().stream()
+            .map(server -> machines.getOrDefault(server.name(), server.name()))
+            .distinct()
+            .count();
+  }
+
+  /** Data that survives the loss of a host is of no use if the masters do not. */
+  public Tolerance limit(Tolerance data) {
+    return machineCount() == 1
+        ? data
+        : new Tolerance(
+            data.disks(),
+            Math.min(data.hosts(), tolerated(Master::reachable, MasterTolerance::host)),
+            Math.min(data.domains(), tolerated(Master::reachable, this::domain)),
+            data.masters());
+  }
+
+  /**
+   * Warns if one failure stops the masters even while all run, and other masters would do better.
+   */
+  public List<HealthReason> reasons() {
+    int masters = status.masters().size();
+    boolean enoughHosts = machineCount() >= REDUNDANT_HOSTS;
+    if (tolerated(_ -> true, MasterTolerance::host) > 0 || !(enoughHosts || masters == 2)) {
+      return List.of();
+    }
+    String remedy =
+        enoughHosts
+            ? "Run three masters on three hosts: repeat 'ashlar invite NAME | ssh NAME ashlar join -' for each host without one, or see 'ashlar masters add --help'"
+            : "Add a third host with 'ashlar invite', or a third master with 'ashlar masters add'";
+    return List.of(
+        HealthReason.warn(
+            "MASTERS_NOT_REDUNDANT",
+            masters < REDUNDANT_HOSTS
+                ? "The cluster has " + Plural.of(masters, "master") + ", so it stops if one fails"
+                : "Too many masters share a host, so the cluster stops if that host fails",
+            remedy + ". To accept the risk, run 'ashlar acknowledge MASTERS_NOT_REDUNDANT'"));
+  }
+}

@@ -1,0 +1,144 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.alert.DeliveryBoard;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.state.AlertCommand;
+import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.master.state.AlertTables.TargetRow;
+import dev.ashlar.master.state.Roster;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertReply.Notifier;
+import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.AlertRequest.PollDeliveries;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.Message;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/** Answers the requests about events, notifications and acknowledgements. Thread-safe. */
+public final class AlertService {
+  /** These report an outage if no master runs at all. */
+  private static final int NOTIFYING_CHUNK_SERVERS = 3;
+
+  private final Metadata metadata;
+  private final DeliveryBoard board;
+
+  AlertService(Metadata metadata) {
+    this.metadata = metadata;
+    board = new DeliveryBoard(metadata.world()::nanoTime);
+  }
+
+  /** May wait for the log. */
+  public Message answer(AlertRequest request) throws AshlarException {
+    FeatureLevel.require(metadata.level(), FeatureLevel.EVENTS, "Keeping events and notifications");
+    return switch (request) {
+      case AlertRequest.ListEvents m -> {
+        int limit = Math.clamp(m.limit(), 1, AlertRequest.ListEvents.MAX_LIMIT);
+        yield new AlertReply.Events(read(t -> t.events(m.sinceMs(), m.before(), limit)));
+      }
+      case AlertRequest.AddTarget m -> {
+        requireValid(m.target().fault().isEmpty() ? "" : "The address " + m.target().fault());
+        metadata.proposeAndWait(new AlertCommand.AddTarget(m.target()));
+        yield read(t -> status(t, t.find(m.target()).stream().toList()));
+      }
+      case AlertRequest.RemoveTarget m ->
+          metadata.proposeAndWait(new AlertCommand.RemoveTarget(m.id()));
+      case AlertRequest.ListTargets _ -> read(t -> status(t, t.targets()));
+      case AlertRequest.TestTarget m -> {
+        board.test(read(t -> t.target(m.id())).target().id());
+        yield new MasterReply.Done();
+      }
+      case AlertRequest.Acknowledge m -> {
+        requireValid(m.acknowledgement().fault());
+        yield metadata.proposeAndWait(new AlertCommand.Acknowledge(m.acknowledgement(), m.undo()));
+      }
+      case AlertRequest.ListAcknowledgements _ ->
+          new AlertReply.Acknowledgements(read(AlertTables::acknowledgements));
+      case PollDeliveries m -> poll(m);
+    };
+  }
+
+  private static void requireValid(String fault) throws AshlarException {
+    if (!fault.isEmpty()) {
+      throw new AshlarException(ErrorCode.INVALID, fault);
+    }
+  }
+
+  private <T> T read(Function<AlertTables, T> query) {
+    return metadata.read(t -> query.apply(new AlertTables(t)));
+  }
+
+  private AlertReply.Targets status(AlertTables tables, List<TargetRow> rows) {
+    return new AlertReply.Targets(rows.stream().map(row -> board.status(row, tables)).toList());
+  }
+
+  private AlertReply.Deliveries poll(PollDeliveries poll) throws AshlarException {
+    List<Notifier> all = notifiers();
+    Notifier sender =
+        all.stream()
+            .filter(each -> each.master() == poll.master() && each.name().equals(poll.name()))
+            .findAny()
+            .orElse(null);
+    String host = JobRunner.printable(poll.host(), 100);
+    long nowMs = metadata.world().wallMs();
+    if (poll.outageSinceMs() != 0) {
+      String message =
+          host
+              + " reached no leading master since "
+              + Instant.ofEpochSecond(poll.outageSinceMs() / 1000);
+      Event outage =
+          Event.problem(
+              poll.outageSinceMs(), HealthReason.error(PollDeliveries.OUTAGE, message, ""), "");
+      metadata.proposeAndWait(
+          new AlertCommand.AppendEvents(List.of(outage, outage.recovery(nowMs))));
+    }
+    if (sender == null) {
+      return new AlertReply.Deliveries(List.of(), null);
+    }
+    List<NotifyTarget> targets =
+        read(AlertTables::targets).stream().map(TargetRow::target).toList();
+    for (AlertRequest.Result result : poll.results()) {
+      if (targets.stream().anyMatch(target -> target.id() == result.target())) {
+        if (!result.test() && result.error().isEmpty()) {
+          metadata.proposeAndWait(
+              new AlertCommand.MarkDelivered(result.target(), result.lastEvent(), nowMs));
+        }
+        board.finished(sender, host, result);
+      }
+    }
+    List<AlertReply.Delivery> deliveries;
+    synchronized (board) { // a transaction from before another's success would send that again
+      deliveries = read(t -> board.assign(sender, host, t));
+    }
+    return new AlertReply.Deliveries(
+        deliveries,
+        new AlertReply.Notifiers(metadata.topology().cluster().cluster(), all, targets));
+  }
+
+  private List<Notifier> notifiers() {
+    List<String> members =
+        metadata.replicator().members().stream().map(Replicator.Member::name).toList();
+    return Stream.concat(
+            metadata.read(Roster::all).stream()
+                .filter(master -> members.contains(master.name()))
+                .map(master -> new Notifier(true, master.name(), master.clientAddress())),
+            metadata.topology().servers().values().stream()
+                .limit(NOTIFYING_CHUNK_SERVERS)
+                .map(server -> new Notifier(false, server.server(), server.address())))
+        .toList();
+  }
+
+  List<HealthReason> healthReasons() {
+    return read(board::reasons);
+  }
+}

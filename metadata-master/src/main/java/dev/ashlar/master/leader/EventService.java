@@ -1,0 +1,65 @@
+package dev.ashlar.master.leader;
+
+import dev.ashlar.master.alert.ProblemTracker;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.AlertCommand;
+import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.message.HealthReason;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+
+/** Writes the history during one term. Below feature level 6 there is none. Thread-safe. */
+public final class EventService {
+  private static final int MAX_QUEUED = 1_000;
+
+  private final Metadata metadata;
+  private final ProblemTracker problems;
+  private final BlockingQueue<Event> queued = new ArrayBlockingQueue<>(MAX_QUEUED);
+
+  EventService(Metadata metadata) {
+    this.metadata = metadata;
+    problems = new ProblemTracker(metadata.world().nanoTime());
+  }
+
+  /** Queues a change in the cluster for the next {@link #flush}. The caller logs it too. */
+  void note(String line) {
+    var _ = queued.offer(Event.of(metadata.world().wallMs(), Event.Kind.CLUSTER, "", line));
+  }
+
+  /** Queues the changes of health. For the duty thread. */
+  void observe(List<HealthReason> reasons, Topology topology) {
+    Set<String> names = new HashSet<>(topology.servers().keySet());
+    topology.disks().keySet().forEach(disk -> names.add(DiskName.id(disk)));
+    metadata.replicator().members().forEach(master -> names.add(master.name()));
+    List<Event> open = metadata.read(t -> new AlertTables(t).openProblems());
+    World world = metadata.world();
+    for (Event event :
+        problems.observe(reasons, open, names::contains, world.nanoTime(), world.wallMs())) {
+      var _ = queued.offer(event); // or it comes again
+    }
+  }
+
+  void flush() {
+    List<Event> events = new ArrayList<>();
+    if (queued.drainTo(events, AlertCommand.AppendEvents.MAX_EVENTS) > 0) {
+      var _ = metadata.propose(new AlertCommand.AppendEvents(events));
+    }
+  }
+
+  /** Stores an action. The result tells when that has ended, and never fails. */
+  public CompletableFuture<Boolean> record(Event.Kind kind, String actor, String text) {
+    Event event = Event.of(metadata.world().wallMs(), kind, actor, text);
+    return metadata
+        .propose(new AlertCommand.AppendEvents(List.of(event)))
+        .handle((_, failure) -> failure == null);
+  }
+}

@@ -1,0 +1,111 @@
+package dev.ashlar.master.server;
+
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.FeatureRequest;
+import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.message.ScrubRequest;
+import dev.ashlar.protocol.message.SecurityRequest;
+import dev.ashlar.protocol.message.TreeCommand;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Describes requests in plain words, for the history and the audit log. */
+record Actions(Metadata metadata) {
+  /** What the sender has done, or null for a request that the history leaves out. */
+  @Nullable String describe(Message request) {
+    return switch (request) {
+      case MasterRequest.Submit m -> describeCommand(m.command());
+      case MasterRequest.Administer m -> "ran '" + commandLine(m) + "'";
+      case FeatureRequest.Upgrade _ -> "ran 'upgrade'";
+      case ScrubRequest.Start _ -> "started a scrub";
+      case JournalRequest.SalvageJournal m -> "salvaged the journal of " + path(m.inode());
+      case RecoveryRequest.Accept _ -> "accepted metadata that is older than the disks";
+      case RecoveryRequest.Purge _ -> "purged the blocks that the metadata does not know";
+      case SecurityRequest.RotateKeys _ -> "replaced the keys that sign block tokens";
+      case SecurityRequest.Revoke m -> "revoked the credentials of " + m.name();
+      case MonitorRequest.GetConsole m when m.login() -> "asked for a login to the console";
+      case AlertRequest.AddTarget m ->
+          "added notifications to "
+              + metadata
+                  .read(t -> new AlertTables(t).find(m.target()))
+                  .map(row -> row.target().describe())
+                  .orElse("a target");
+      case AlertRequest.RemoveTarget m -> "removed target " + m.id() + " of the notifications";
+      case AlertRequest.Acknowledge m ->
+          (m.undo() ? "withdrew the acknowledgement of " : "acknowledged ")
+              + m.acknowledgement().describe();
+      default -> null;
+    };
+  }
+
+  private @Nullable String describeCommand(Command command) {
+    return switch (command) {
+      case TreeCommand.SetQuota m ->
+          "set the quota of %s to %s and %s"
+              .formatted(
+                  path(m.directory()), limit(m.maxBytes(), "byte"), limit(m.maxFiles(), "file"));
+      case ObjectCommand.CreateAccessKey m -> "created the S3 key " + m.key().id();
+      case ObjectCommand.CreateLimitedKey m -> describeCommand(m.key());
+      case ObjectCommand.RemoveAccessKey m -> "removed the S3 key " + m.id();
+      case TreeCommand.CreateSnapshot m -> snapshot("created", m.directory(), m.name());
+      case TreeCommand.CreateLockedSnapshot m ->
+          snapshot("created and locked", m.directory(), m.snapshot().name());
+      case TreeCommand.DeleteSnapshot m -> snapshot("removed", m.directory(), m.name());
+      case TreeCommand.LockSnapshot m -> snapshot("locked", m.directory(), m.name());
+      case TreeCommand.HoldSnapshot m ->
+          snapshot("placed the hold " + m.holder() + " on", m.directory(), m.name());
+      case TreeCommand.ReleaseSnapshot m ->
+          snapshot("released the hold " + m.holder() + " of", m.directory(), m.name());
+      case TreeCommand.SetSchedule m -> schedule(m.directory(), m.volume(), m.everyMs());
+      case TreeCommand.ConfigureSchedule m -> schedule(m.directory(), m.volume(), m.everyMs());
+      case ObjectCommand.SetVersioning m ->
+          (m.enabled() ? "enabled" : "suspended") + " the versioning of " + path(m.bucket());
+      case ObjectCommand.SetBucketLock m -> "configured the object lock of " + path(m.bucket());
+      case ObjectCommand.SetLifecycle m -> "changed the lifecycle rules of " + path(m.bucket());
+      default -> null;
+    };
+  }
+
+  private static String commandLine(MasterRequest.Administer request) {
+    String action = request.action();
+    String words =
+        switch (action) {
+          case "default-policy" -> "policy default";
+          case "add-master", "remove-master", "replace-master" ->
+              "masters " + action.replace("-master", "");
+          default -> action.contains("-") ? action.replace('-', ' ') : "masters " + action;
+        };
+    int shown = action.equals("server-maintenance") ? 1 : Integer.MAX_VALUE; // the rest is in ms
+    return Stream.concat(Stream.of(words), request.arguments().stream().limit(shown))
+        .collect(Collectors.joining(" "));
+  }
+
+  private String snapshot(String verb, long directory, String name) {
+    return verb + " the snapshot " + name + " of " + path(directory);
+  }
+
+  private String schedule(long directory, String volume, long everyMs) {
+    return (everyMs == 0 ? "ended" : "set")
+        + " the snapshot schedule of "
+        + (volume.isEmpty() ? path(directory) : "volume " + volume);
+  }
+
+  private static String limit(long count, String unit) {
+    return count == 0 ? "unlimited " + unit + "s" : Plural.of(count, unit);
+  }
+
+  private String path(long inode) {
+    return metadata.read(t -> Inodes.path(t, inode));
+  }
+}

@@ -1,0 +1,30 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.message.Tag;
+import java.util.List;
+
+/** The leader's commands on the {@link AlertTables}. */
+public sealed interface AlertCommand extends LogCommand.Alert {
+  /** Ignores a problem that is open already, and the recovery from one that is not. */
+  @Tag(5110)
+  record AppendEvents(List<Event> events) implements AlertCommand {
+    public static final int MAX_EVENTS = 100;
+  }
+
+  /** Ignores a target that exists. */
+  @Tag(5111)
+  record AddTarget(NotifyTarget target) implements AlertCommand {}
+
+  @Tag(5112)
+  record RemoveTarget(long id) implements AlertCommand {}
+
+  /** Records that a target has received the changes of health up to an event. */
+  @Tag(5113)
+  record MarkDelivered(long target, long lastEvent, long timeMs) implements AlertCommand {}
+
+  @Tag(5114)
+  record Acknowledge(Acknowledgement acknowledgement, boolean undo) implements AlertCommand {}
+}

@@ -1,0 +1,194 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.message.AlertRequest;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The history of events, the open problems, the targets of notifications and the acknowledgements.
+ */
+public record AlertTables(Tables tables) {
+  /** For each kind of event, so that a flood of one kind does not displace the others. */
+  public static final int KEPT_EVENTS = 2_000;
+
+  public static final int MAX_OPEN_PROBLEMS = 200;
+  static final int MAX_TARGETS = 16;
+  static final int MAX_ACKNOWLEDGEMENTS = 64;
+
+  record Head(long lastEvent, long lastTarget, long[] counts) {}
+
+  /**
+   * @param lastEvent the last that it needs no more; 0 while it lacks the problems that were open
+   *     when it was added
+   */
+  public record TargetRow(NotifyTarget target, long lastEvent, long deliveredMs) {}
+
+  record Acknowledgements(List<Acknowledgement> all) {}
+
+  @SuppressWarnings("EnumOrdinal") // the order is the stored format
+  private static int number(Event.Kind kind) {
+    return kind.ordinal();
+  }
+
+  private Head head() {
+    return tables.getOrDefault(Head.class, Table.EVENT_HEAD.key(), new Head(0, 0, new long[0]));
+  }
+
+  public long lastEvent() {
+    return head().lastEvent;
+  }
+
+  /** The newest events since a time, with an id below {@code before}. */
+  public List<Event> events(long sinceMs, long before, int limit) {
+    return tables.rows(Event.class, Table.EVENTS.key()).stream()
+        .filter(event -> event.timeMs() >= sinceMs && event.id() < before)
+        .sorted(Comparator.comparingLong(Event::id).reversed())
+        .limit(limit)
+        .toList();
+  }
+
+  public List<Event> openProblems() {
+    return tables.rows(Event.class, Table.OPEN_PROBLEMS.key()).stream()
+        .sorted(Comparator.comparingLong(Event::id))
+        .toList();
+  }
+
+  /** The oldest changes of health that a target has not received. */
+  public List<Event> waitingFor(TargetRow row, int limit) {
+    if (row.lastEvent == 0) {
+      return openProblems();
+    }
+    return Stream.of(Event.Kind.PROBLEM, Event.Kind.RECOVERY)
+        .map(AlertTables::number)
+        .flatMap(kind ->
+            tables
+                .rows(
+                    Event.class,
+                    Table.EVENTS.key(kind),
+                    Table.EVENTS.key(kind, row.lastEvent + 1),
+                    limit)
+                .stream())
+        .sorted(Comparator.comparingLong(Event::id))
+        .limit(limit)
+        .filter(event ->
+            event.kind() != Event.Kind.PROBLEM
+                || !event.code().equals(AlertRequest.PollDeliveries.OUTAGE))
+        .toList();
+  }
+
+  public List<TargetRow> targets() {
+    return tables.rows(TargetRow.class, Table.NOTIFY_TARGETS.key());
+  }
+
+  public TargetRow target(long id) {
+    TargetRow row = tables.get(TargetRow.class, Table.NOTIFY_TARGETS.key(id));
+    if (row == null) {
+      throw new Refusal(
+          ErrorCode.NOT_FOUND, "There is no target " + id + ": see 'ashlar notify list'");
+    }
+    return row;
+  }
+
+  /** The stored target with this kind and address. */
+  public Optional<TargetRow> find(NotifyTarget wanted) {
+    return targets().stream()
+        .filter(row ->
+            row.target.kind() == wanted.kind() && row.target.address().equals(wanted.address()))
+        .findAny();
+  }
+
+  public List<Acknowledgement> acknowledgements() {
+    return tables.getOrDefault(
+            Acknowledgements.class, Table.ACKNOWLEDGEMENTS.key(), new Acknowledgements(List.of()))
+        .all;
+  }
+
+  static void apply(Changes c, AlertCommand command) {
+    c.requireLevel(FeatureLevel.EVENTS, "Recording events");
+    AlertTables alerts = new AlertTables(c);
+    switch (command) {
+      case AlertCommand.AppendEvents m -> m.events().forEach(event -> alerts.append(c, event));
+      case AlertCommand.AddTarget m -> alerts.add(c, m.target());
+      case AlertCommand.RemoveTarget m ->
+          c.delete(Table.NOTIFY_TARGETS.key(alerts.target(m.id()).target.id()));
+      case AlertCommand.MarkDelivered m -> {
+        TargetRow row = alerts.target(m.target());
+        long last = Math.clamp(m.lastEvent(), row.lastEvent, alerts.lastEvent());
+        c.put(Table.NOTIFY_TARGETS.key(m.target()), new TargetRow(row.target, last, m.timeMs()));
+      }
+      case AlertCommand.Acknowledge m -> alerts.acknowledge(c, m.acknowledgement(), m.undo());
+    }
+  }
+
+  private void append(Changes c, Event event) {
+    Head head = head();
+    Event stored = event.withId(head.lastEvent + 1);
+    byte[] open = Table.OPEN_PROBLEMS.key(event.subject().hashCode(), event.code());
+    if (event.kind() == Event.Kind.PROBLEM) {
+      if (c.bytes(open) != null) {
+        return;
+      }
+      c.put(open, stored);
+    } else if (event.kind() == Event.Kind.RECOVERY) {
+      if (c.bytes(open) == null) {
+        return;
+      }
+      c.delete(open);
+    }
+    int kind = number(event.kind());
+    long[] counts = Arrays.copyOf(head.counts, Math.max(head.counts.length, kind + 1));
+    if (counts[kind] < KEPT_EVENTS) {
+      counts[kind]++;
+    } else {
+      c.keys(Table.EVENTS.key(kind), 1).forEach(c::delete);
+    }
+    c.put(Table.EVENTS.key(kind, stored.id()), stored);
+    c.put(Table.EVENT_HEAD.key(), new Head(stored.id(), head.lastTarget, counts));
+  }
+
+  private void add(Changes c, NotifyTarget wanted) {
+    if (find(wanted).isPresent()) {
+      return;
+    }
+    if (targets().size() >= MAX_TARGETS) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "A cluster has at most " + MAX_TARGETS + " targets: remove one first");
+    }
+    Head head = head();
+    NotifyTarget target = new NotifyTarget(head.lastTarget + 1, wanted.kind(), wanted.address());
+    c.put(
+        Table.NOTIFY_TARGETS.key(target.id()),
+        new TargetRow(target, openProblems().isEmpty() ? head.lastEvent : 0, 0));
+    c.put(Table.EVENT_HEAD.key(), new Head(head.lastEvent, target.id(), head.counts));
+  }
+
+  private void acknowledge(Changes c, Acknowledgement one, boolean undo) {
+    List<Acknowledgement> all = new ArrayList<>(acknowledgements());
+    if (!all.remove(one) && undo) {
+      throw new Refusal(
+          ErrorCode.NOT_FOUND, one.describe() + " is not acknowledged: see 'ashlar health'");
+    }
+    if (!undo && all.add(one) && all.size() > MAX_ACKNOWLEDGEMENTS) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "A cluster has at most "
+              + MAX_ACKNOWLEDGEMENTS
+              + " acknowledgements: acknowledge a common parent directory instead");
+    }
+    c.put(Table.ACKNOWLEDGEMENTS.key(), new Acknowledgements(all));
+  }
+}

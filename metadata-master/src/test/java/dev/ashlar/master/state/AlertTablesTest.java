@@ -1,0 +1,228 @@
+package dev.ashlar.master.state;
+
+import static dev.ashlar.master.state.StateFixture.done;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.alert.DeliveryBoard;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.NotifyTarget;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertReply.Delivery;
+import dev.ashlar.protocol.message.AlertReply.Notifier;
+import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.HealthReason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Function;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** The history, and the deliveries that a leader makes from it. */
+final class AlertTablesTest {
+  private static final Notifier A = new Notifier(true, "a", "a:1");
+  private static final Notifier B = new Notifier(false, "b", "b:1");
+  private static final NotifyTarget HOOK =
+      new NotifyTarget(0, NotifyTarget.Kind.WEBHOOK, "https://chat.example.org/secret");
+
+  private final StateFixture w = new StateFixture(new MemoryStore(), "rs-2-1");
+  private long nowNs;
+  private DeliveryBoard board = new DeliveryBoard(() -> nowNs);
+
+  @AfterEach
+  void close() {
+    w.close();
+  }
+
+  private static Event problem(String subject) {
+    return Event.problem(
+        1, HealthReason.warn("DISK_FAILED", subject + " failed", "Replace it"), subject);
+  }
+
+  private void append(Event... events) {
+    done(w.apply(new AlertCommand.AppendEvents(List.of(events))));
+  }
+
+  private <T> T read(Function<AlertTables, T> query) {
+    return w.tables(t -> query.apply(new AlertTables(t)));
+  }
+
+  private void addTarget() {
+    append(Event.of(1, Event.Kind.CLUSTER, "", "started"));
+    done(w.apply(new AlertCommand.AddTarget(HOOK)));
+    pass(10);
+  }
+
+  private void pass(int seconds) {
+    nowNs += Duration.ofSeconds(seconds).toNanos();
+  }
+
+  private List<Delivery> poll(Notifier notifier) {
+    return read(t -> board.assign(notifier, notifier.name(), t));
+  }
+
+  /** Returns the kinds and subjects of what the notifier was given. */
+  private List<String> deliver(Notifier notifier, String error) {
+    List<Delivery> deliveries = poll(notifier);
+    for (Delivery d : deliveries) {
+      if (error.isEmpty() && !d.test()) {
+        done(w.apply(new AlertCommand.MarkDelivered(d.target().id(), d.lastEvent(), 5)));
+      }
+      board.finished(
+          notifier,
+          notifier.name(),
+          new AlertRequest.Result(d.target().id(), d.test(), d.lastEvent(), error));
+    }
+    return deliveries.stream()
+        .flatMap(d -> d.events().stream())
+        .map(e -> e.kind() + " " + e.subject())
+        .toList();
+  }
+
+  @Test
+  void eachChangeIsSentOnceAcrossAFailover() {
+    addTarget();
+    append(problem("x"), problem("x"), problem("y").recovery(2));
+    assertEquals(List.of("PROBLEM x"), deliver(A, ""));
+    assertEquals(List.of(), deliver(B, ""));
+    board = new DeliveryBoard(() -> nowNs);
+    append(problem("x"), problem("x").recovery(2), problem("y"), problem("x").recovery(2));
+    assertEquals(List.of(), deliver(B, ""), "a report to the new leader may be on its way");
+    pass(10);
+    assertEquals(List.of("RECOVERY x", "PROBLEM y"), deliver(B, ""));
+    assertEquals(List.of(), deliver(A, ""));
+  }
+
+  @Test
+  void newTargetGetsOnlyThePresentProblems() {
+    append(problem("old"), problem("open"), problem("old").recovery(2));
+    addTarget();
+    assertEquals(List.of("PROBLEM open"), deliver(A, ""));
+    assertEquals(List.of(), deliver(A, ""));
+  }
+
+  @Test
+  void outageIsNotSentAgainButItsEndIs() {
+    addTarget();
+    Event outage = Event.problem(1, HealthReason.error("NO_LEADER", "m", ""), "");
+    append(outage, outage.recovery(2));
+    assertEquals(List.of("RECOVERY "), deliver(A, ""));
+  }
+
+  @Test
+  void silentNotifierLosesItsMessage() {
+    addTarget();
+    append(problem("x"));
+    assertEquals(1, poll(A).size());
+    pass(40);
+    assertEquals(List.of(), deliver(B, ""));
+    pass(10);
+    assertEquals(List.of("PROBLEM x"), deliver(B, ""));
+  }
+
+  @Test
+  void failedDeliveryMovesToAnotherHostAndIsShown() {
+    addTarget();
+    append(problem("x"));
+    assertEquals(1, deliver(A, "refused").size());
+    assertEquals(List.of(), poll(B), "it pauses");
+    pass(5);
+    assertEquals(List.of(), poll(A), "the other has not tried yet");
+    assertEquals(1, deliver(B, "refused").size());
+    assertEquals(List.of(), read(board::reasons));
+    pass(10);
+    assertEquals(1, deliver(B, "refused").size());
+    String warning = read(board::reasons).getFirst().message();
+    assertTrue(
+        warning.contains("chat.example.org")
+            && warning.contains("refused")
+            && !warning.contains("secret"),
+        warning);
+    var status = read(t -> board.status(t.target(1), t));
+    assertEquals(List.of(1, 3), List.of(status.waiting(), status.failures()));
+    pass(20);
+    assertEquals(List.of("PROBLEM x"), deliver(A, ""));
+    assertEquals(List.of(), read(board::reasons));
+  }
+
+  @Test
+  void eachHostSendsOneTest() throws AshlarException {
+    addTarget();
+    assertEquals(ErrorCode.RETRY, assertThrows(AshlarException.class, () -> board.test(1)).code());
+    poll(A);
+    poll(B);
+    board.test(1);
+    deliver(A, "");
+    assertEquals(List.of(), poll(A));
+    deliver(B, "no sendmail");
+    assertEquals(
+        List.of(new AlertReply.Test("a", ""), new AlertReply.Test("b", "no sendmail")),
+        read(t -> board.status(t.target(1), t)).tests());
+  }
+
+  @Test
+  void floodOfOneKindKeepsTheOthers() {
+    append(problem("x"));
+    Event[] batch = new Event[AlertCommand.AppendEvents.MAX_EVENTS];
+    Arrays.fill(batch, Event.of(9, Event.Kind.USER, "tenant", "did\nit"));
+    for (int i = 0; i < AlertTables.KEPT_EVENTS / batch.length + 2; i++) {
+      append(batch);
+    }
+    List<Event> all = read(t -> t.events(0, Long.MAX_VALUE, Integer.MAX_VALUE));
+    assertEquals(AlertTables.KEPT_EVENTS + 1, all.size());
+    assertEquals(List.of(2_201L, 1L), List.of(all.getFirst().id(), all.getLast().id()));
+    assertEquals("tenant did?it", all.getFirst().text());
+    assertEquals(List.of(202L), read(t -> t.events(2, 203, 5)).stream().map(Event::id).toList());
+  }
+
+  /** With -Dashlar.record=FILE, this also records the log for {@link #recordedLogReplays}. */
+  @Test
+  void targetsAndAcknowledgementsAreBounded() throws IOException {
+    addTarget();
+    addTarget();
+    append(problem("x"), problem("y"), problem("x").recovery(2));
+    assertEquals(3, deliver(A, "").size());
+    for (int i = 1; i < AlertTables.MAX_TARGETS; i++) {
+      done(
+          w.apply(
+              new AlertCommand.AddTarget(new NotifyTarget(0, NotifyTarget.Kind.MAIL, "u" + i))));
+    }
+    var extra = new AlertCommand.AddTarget(new NotifyTarget(0, NotifyTarget.Kind.COMMAND, "/p"));
+    StateFixture.refused(ErrorCode.TOO_LARGE, w.apply(extra));
+    done(w.apply(new AlertCommand.RemoveTarget(16)));
+    StateFixture.refused(ErrorCode.NOT_FOUND, w.apply(new AlertCommand.RemoveTarget(16)));
+    done(w.apply(extra));
+    assertEquals(17, read(AlertTables::targets).getLast().target().id());
+
+    for (int i = 0; i < AlertTables.MAX_ACKNOWLEDGEMENTS; i++) {
+      done(
+          w.apply(
+              new AlertCommand.Acknowledge(new Acknowledgement("NO_REDUNDANCY", "/" + i), false)));
+    }
+    Acknowledgement more = new Acknowledgement("MASTERS_NOT_REDUNDANT", "");
+    StateFixture.refused(ErrorCode.TOO_LARGE, w.apply(new AlertCommand.Acknowledge(more, false)));
+    StateFixture.refused(ErrorCode.NOT_FOUND, w.apply(new AlertCommand.Acknowledge(more, true)));
+    String file = System.getProperty("ashlar.record");
+    if (file != null) {
+      RecordedLog.write(Path.of(file), new MetadataState(), w.log);
+    }
+  }
+
+  @Test
+  void recordedLogReplays() throws Exception {
+    assertEquals(6, FeatureGate.neededLevel(new AlertCommand.AppendEvents(List.of())));
+    try (MemoryStore store = new MemoryStore();
+        WriteTxn txn = store.write()) {
+      RecordedLog.replay("6-events", new MetadataState(), txn);
+    }
+  }
+}

@@ -1,0 +1,112 @@
+package dev.ashlar.master.state;
+
+import static dev.ashlar.master.state.StateFixture.done;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.health.FailureTolerance;
+import dev.ashlar.master.health.SingleCopies;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.internal.Acknowledgement;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.TreeCommand;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A cluster that began with mirror-1, and has three hosts now. */
+final class SingleCopiesTest {
+  private final StateFixture w = new StateFixture(new MemoryStore(), "mirror-1");
+  private SingleCopies scan = new SingleCopies();
+  private long group;
+  private long scratch;
+
+  @BeforeEach
+  void start() {
+    w.servers(1, 1);
+    w.open(StateFixture.CLIENT);
+    group = w.group(w.firstDisks());
+    scratch = w.mkdir(Attr.ROOT, "scratch");
+    w.file(scratch, "a", 3, group);
+  }
+
+  @AfterEach
+  void close() {
+    w.close();
+  }
+
+  /** Returns the remedy of the warning, or an empty string. */
+  private String remedy() {
+    return w.tables(t -> scan.check(t, Topology.load(t)).reasons()).stream()
+        .map(HealthReason::remedy)
+        .collect(Collectors.joining());
+  }
+
+  private int disksMayFail() {
+    return w.tables(t -> {
+      Topology topology = Topology.load(t);
+      return new FailureTolerance(
+              t, topology, new TestView(), Map.of(), 100, scan.check(t, topology))
+          .figures(0)
+          .disks();
+    });
+  }
+
+  private void grow() {
+    w.servers(3, 1);
+    assertTrue(remedy().contains("policy default"), remedy());
+    done(w.apply(new LogCommand.SetPolicy("mirror-3")));
+    done(w.apply(new LogCommand.CreateGroup("mirror-3", new long[] {100, 101, 102})));
+  }
+
+  private void acknowledge(String path) {
+    done(w.apply(new AlertCommand.Acknowledge(new Acknowledgement("NO_REDUNDANCY", path), false)));
+  }
+
+  @Test
+  void oneDiskAllowsNoMore() {
+    assertEquals("", remedy());
+    assertEquals(0, disksMayFail());
+  }
+
+  @Test
+  void acknowledgedTreeHidesNeitherTheFigureNorOtherFiles() {
+    long other = w.mkdir(Attr.ROOT, "scratch2");
+    w.file(other, "b", 1, group);
+    grow();
+    assertTrue(remedy().contains("policy set -r /scratch mirror-3"), remedy());
+    acknowledge("/scratch");
+    assertTrue(remedy().contains("/scratch2"), remedy());
+    assertEquals(0, disksMayFail());
+    done(w.ask(new Command.Unlink(other, "b")));
+    assertEquals("", remedy());
+    assertEquals(2, disksMayFail());
+  }
+
+  @Test
+  void snapshotWithTheOnlyCopyIsNamed() {
+    w.ask(new TreeCommand.CreateSnapshot(Attr.ROOT, "monday", 7, false, 0));
+    done(w.ask(new Command.Unlink(scratch, "a")));
+    grow();
+    assertTrue(remedy().contains("NO_REDUNDANCY /.snapshots/monday'"), remedy());
+    acknowledge("/scratch");
+    assertEquals("", remedy());
+  }
+
+  @Test
+  void scanGoesOnWhereItStoppedAndKeepsItsFinding() {
+    w.file(Attr.ROOT, "$(last)", 1, group);
+    grow();
+    acknowledge("/scratch");
+    scan = new SingleCopies(4);
+    assertEquals("", remedy());
+    for (int i = 0; i < 3; i++) {
+      assertTrue(remedy().contains("policy set -r PATH mirror-3"), remedy());
+    }
+  }
+}
