@@ -64,6 +64,14 @@ public final class ClusterAdmin {
     return seen;
   }
 
+  /**
+   * Returns the addresses of the present masters, which this client also uses from now on. It waits
+   * only two seconds for a leader. Masters before 0.6.0 answer with UNSUPPORTED_VERSION.
+   */
+  public List<String> masterAddresses() throws AshlarException {
+    return masters.refreshMasters();
+  }
+
   /** The status as seen by whichever master answers. Only the leader knows the chunk servers. */
   private ClusterStatus ownStatus() throws AshlarException {
     return masters.query(new MasterRequest.GetStatus(), MasterReply.StatusReply.class).status();

@@ -6,6 +6,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.rpc.RpcServer;
@@ -77,6 +79,10 @@ public final class FakeCluster implements AutoCloseable {
     AshlarException fault = masterFault.apply(message);
     if (fault != null) {
       request.fail(fault);
+      return;
+    }
+    if (message instanceof MonitorRequest.GetMasterAddresses) {
+      request.reply(new MonitorReply.MasterAddresses(config().masters()));
       return;
     }
     try {

@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.internal.process.ExitHook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
@@ -25,11 +26,13 @@ public final class Connection implements AutoCloseable {
   private final AshlarFileSystem fs;
   private final ExitHook stopHook;
   private final OutageNotice notice;
+  private final KnownMasters masters;
   private volatile Runnable beforeStop = () -> {};
 
   private Connection(ClientConfig config, Invocation in) throws IOException {
     fs = AshlarFileSystem.connect(config, CredentialsOption.load(in));
     notice = new OutageNotice(fs, config, in.terminal().err());
+    masters = KnownMasters.follow(fs, in);
     stopHook = ExitHook.add("close-session", this::stop);
   }
 
@@ -109,6 +112,7 @@ public final class Connection implements AutoCloseable {
   @Override
   public void close() {
     notice.close();
+    masters.close();
     if (stopHook.cancel()) { // otherwise the hook closes the session
       fs.close();
     }

@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.internal.config.ClientFile;
 import dev.ashlar.client.ClientConfig;
 import java.io.IOException;
@@ -17,7 +18,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -65,12 +65,13 @@ public record HostDefaults(List<String> masters, @Nullable Path credentials) {
     }
     try {
       ClientFile settings = new ClientFile(file, environment, text -> warn(text, err));
-      Set<String> masters = new LinkedHashSet<>();
+      List<Path> learned =
+          new ArrayList<>(KnownMasters.files(directory, settings.masters(), environment));
       if (directory.equals(SYSTEM_DIRECTORY)) {
-        masters.addAll(readMasters(KNOWN_MASTERS));
+        learned.addFirst(KNOWN_MASTERS);
       }
-      masters.addAll(settings.masters());
-      return new HostDefaults(List.copyOf(masters), settings.credentials());
+      return new HostDefaults(
+          KnownMasters.merge(settings.masters(), learned), settings.credentials());
     } catch (UsageException e) {
       throw new UncheckedIOException(new FailedException(String.valueOf(e.getMessage()), e));
     } catch (IOException e) {

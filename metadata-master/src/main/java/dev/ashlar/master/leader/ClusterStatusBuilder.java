@@ -79,6 +79,15 @@ public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
         c.dataBytes());
   }
 
+  /** The addresses at which clients reach the members. */
+  public List<String> clientAddresses() {
+    return masters().stream()
+        .map(ClusterStatus.Master::clientAddress)
+        .filter(address -> !address.isEmpty())
+        .sorted()
+        .toList();
+  }
+
   private List<ClusterStatus.Master> masters() {
     Replicator r = metadata.replicator();
     Map<String, String> clients = new HashMap<>();

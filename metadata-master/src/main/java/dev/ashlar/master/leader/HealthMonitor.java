@@ -137,7 +137,7 @@ public final class HealthMonitor {
   }
 
   /** Adds a source of reasons to every later report. */
-  void register(HealthCheck check) {
+  public void register(HealthCheck check) {
     checks.add(check);
   }
 

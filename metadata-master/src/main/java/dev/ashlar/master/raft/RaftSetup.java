@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * @param raftAddress host:port to listen on, as the other masters know it
  * @param members the founding members, including this one, or empty for a master that joins later;
  *     used only at the first start
- * @param addresses the current addresses of masters by name, which override those in the log
+ * @param addresses the current addresses of masters by name, which override those in the log. The
+ *     map may change at any time
  */
 public record RaftSetup(
     String name,
@@ -31,6 +32,11 @@ public record RaftSetup(
     Map<String, String> addresses,
     RaftSettings settings,
     @Nullable Credentials credentials) {
+  /** The present address of a master, for which the log may have an earlier one. */
+  public String addressOf(String master, String logged) {
+    return master.equals(name) ? raftAddress : addresses.getOrDefault(master, logged);
+  }
+
   /** Parses an address that a master listens on; {@code kind} names it in the error. */
   public static InetSocketAddress listenAddress(String kind, String hostPort)
       throws AshlarException {

@@ -2,11 +2,15 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.server.MasterIdentity.Founder;
 import dev.ashlar.master.state.Roster;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterReply.KnownMaster;
 import dev.ashlar.protocol.message.MasterRequest.Introduce;
+import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
+import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +23,7 @@ final class IdentityService {
   private final boolean encrypted;
   private final BooleanSupplier diskFull;
   private volatile MasterIdentity identity;
+  private volatile @Nullable PeerDiscovery discovery;
 
   IdentityService(
       MasterIdentity identity, String restoredFrom, boolean encrypted, BooleanSupplier diskFull) {
@@ -31,6 +36,18 @@ final class IdentityService {
   /** To be called after the identity was saved. */
   void update(MasterIdentity saved) {
     identity = saved;
+  }
+
+  void discoverWith(PeerDiscovery started) {
+    discovery = started;
+  }
+
+  PeerAddresses answer(AnnounceMaster other) throws AshlarException {
+    PeerDiscovery started = discovery;
+    if (started == null) {
+      throw new AshlarException(ErrorCode.RETRY, "This master is starting");
+    }
+    return started.answer(other);
   }
 
   Introduced answer(Introduce asked, @Nullable MasterNode node) {

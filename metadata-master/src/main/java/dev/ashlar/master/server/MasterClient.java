@@ -4,6 +4,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
+import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -44,6 +46,12 @@ final class MasterClient implements AutoCloseable {
         throw e;
       }
       return ask(leader, join);
+    }
+  }
+
+  PeerAddresses announce(String address, AnnounceMaster self) throws AshlarException {
+    try (RpcReply reply = client.call(address, self, TIMEOUT)) {
+      return (PeerAddresses) reply.message();
     }
   }
 

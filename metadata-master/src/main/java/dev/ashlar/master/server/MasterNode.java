@@ -10,7 +10,6 @@ import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.raft.replication.RatisReplicator;
-import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
@@ -24,8 +23,8 @@ import dev.ashlar.protocol.rpc.RpcSender;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +47,7 @@ record MasterNode(
   static MasterNode start(
       MasterConfig config,
       MasterIdentity identity,
+      Map<String, String> raftAddresses,
       MasterClient others,
       RpcSender toServers,
       FatalHandler fatal)
@@ -62,7 +62,7 @@ record MasterNode(
             config.dir(),
             config.raftAddress(),
             members,
-            config.others().stream().collect(Collectors.toMap(Peer::name, Peer::raftAddress)),
+            raftAddresses,
             config.raft(),
             config.credentials());
     RestoredDirectory.install(setup);

@@ -107,6 +107,8 @@ final class MasterRequestHandler implements RpcHandler {
     MasterNode node = nodes.get();
     if (request instanceof MasterRequest.Introduce i) {
       pooled(r, () -> identities.answer(i, node));
+    } else if (request instanceof MonitorRequest.AnnounceMaster other && node != null) {
+      pooled(r, () -> identities.answer(other));
     } else if (node == null) {
       r.fail(
           ErrorCode.NOT_LEADER,
@@ -167,6 +169,8 @@ final class MasterRequestHandler implements RpcHandler {
         pooled(
             r, () -> leader.processes().recordClient(m.process(), peer == null ? "" : peer.name()));
       }
+      case MonitorRequest.GetMasterAddresses _ ->
+          pooled(r, () -> new MonitorReply.MasterAddresses(node.status().clientAddresses()));
       case MonitorRequest.GetTrustedTime _ ->
           pooled(r, () -> new MonitorReply.TrustedTime(leader.clock().trustedMs()));
       case MasterRequest.ReportBad b ->

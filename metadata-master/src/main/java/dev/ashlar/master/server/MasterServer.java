@@ -49,6 +49,7 @@ public final class MasterServer implements AutoCloseable {
   private final RpcServer rpc;
   private final CompletableFuture<Void> started = new CompletableFuture<>();
   private final WorkerThread starter;
+  private final WorkerThread peerWatcher;
   private volatile @Nullable MasterNode node;
   private volatile boolean closed;
 
@@ -99,6 +100,7 @@ public final class MasterServer implements AutoCloseable {
       }
     }
     revocations.start();
+    peerWatcher = new WorkerThread(config.name() + "-peers");
     starter = new WorkerThread(config.name() + "-start").start(() -> begin(identity));
   }
 
@@ -111,8 +113,12 @@ public final class MasterServer implements AutoCloseable {
       }
       MasterIdentity formed = identity.formed() ? identity : form(identity);
       identities.update(formed);
-      MasterNode n = MasterNode.start(config, formed, others, toServers, fatal);
+      PeerDiscovery discovery = new PeerDiscovery(config, formed.group(), others::announce);
+      identities.discoverWith(discovery);
+      MasterNode n =
+          MasterNode.start(config, formed, discovery.raftAddresses(), others, toServers, fatal);
       node = n;
+      peerWatcher.repeat(PeerDiscovery.INTERVAL, new PeerWatch(config.name(), n, discovery)::round);
       if (closed) {
         n.close();
       }
@@ -231,6 +237,7 @@ public final class MasterServer implements AutoCloseable {
     revocations.close();
     rpc.close();
     var _ = starter.interrupt().join(Duration.ofSeconds(60));
+    var _ = peerWatcher.interrupt().join(Duration.ofSeconds(10));
     pools.close();
     MasterNode n = node;
     if (n != null) {

@@ -233,6 +233,32 @@ final class MasterServerTest {
 
   /** A majority of the remaining masters must be up, or nothing could commit again. */
   @Test
+  @Tag("slow")
+  void movedFollowerIsFoundAndRegisteredAlthoughNoOtherMasterIsTold() throws Exception {
+    try (TestCluster c = new TestCluster(dir, 3, t -> t)) {
+      var _ = c.new Client(1);
+      String leader = c.leader();
+      String moved = c.follower();
+      c.stop(moved);
+      MasterConfig.Peer now = c.name(moved);
+      c.start(moved);
+      MasterRequest ask = new MonitorRequest.GetMasterAddresses();
+      TestCluster.await(
+          "the new address",
+          () ->
+              assertDoesNotThrow(() -> (MonitorReply.MasterAddresses) c.call(ask))
+                  .addresses()
+                  .contains(now.clientAddress()));
+      c.stop(leader);
+      var _ = c.new Client(2); // needs the moved master's vote
+      assertTrue(
+          ((MasterReply.StatusReply) c.call(new MasterRequest.GetStatus()))
+              .status().masters().stream()
+                  .anyMatch(master -> master.raftAddress().equals(now.raftAddress())));
+    }
+  }
+
+  @Test
   void noMasterIsRemovedWhileTheOthersAreTooFew() throws Exception {
     try (TestCluster c = new TestCluster(dir, 3, t -> t)) {
       TestCluster.Client client = c.new Client(5);

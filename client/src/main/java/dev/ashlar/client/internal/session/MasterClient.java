@@ -13,6 +13,8 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeReply;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixRequest;
@@ -42,6 +44,7 @@ public final class MasterClient implements AutoCloseable {
   /** How long {@link #close} tries to end the session, which otherwise expires. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
+  private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
   private static final Duration PAUSE_MARGIN = Duration.ofSeconds(5);
 
   private final World world;
@@ -106,6 +109,19 @@ public final class MasterClient implements AutoCloseable {
   /** Sends the next request to {@code address}, which a master has named as the leader. */
   public void preferLeader(String address) {
     finder.hint("", address);
+  }
+
+  /** Asks briefly for the addresses of the present masters, and uses them from now on. */
+  public List<String> refreshMasters() throws AshlarException {
+    MasterRequest request = new MonitorRequest.GetMasterAddresses();
+    List<String> present =
+        expect(
+                new Attempts(REFRESH_TIMEOUT).run(request),
+                MonitorReply.MasterAddresses.class,
+                request)
+            .addresses();
+    finder.answered(present);
+    return present;
   }
 
   /** Why no master has served a request for at least this long; empty if one has. */

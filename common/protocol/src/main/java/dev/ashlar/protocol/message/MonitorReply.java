@@ -43,6 +43,20 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
       long compactionRequests)
       implements MonitorReply {}
 
+  /** The client addresses of the members. */
+  @Tag(5701)
+  record MasterAddresses(List<String> addresses) implements MonitorReply {}
+
+  /**
+   * Where the answering master is.
+   *
+   * @param others the client addresses at which it knows the other members
+   */
+  @Tag(5703)
+  record PeerAddresses(
+      String group, String name, String raftAddress, String clientAddress, List<String> others)
+      implements MonitorReply {}
+
   @Tag(4202)
   record Jobs(List<JobStatus> jobs) implements MonitorReply {}
 

@@ -91,4 +91,19 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
 
   /** Requests about events and notifications. */
   sealed interface Alert extends MonitorRequest permits AlertRequest {}
+
+  /** Answered by {@link MonitorReply.MasterAddresses}. */
+  @Tag(5700)
+  record GetMasterAddresses() implements MonitorRequest {}
+
+  /**
+   * Tells another master where the sender is. Any master answers, with {@link
+   * MonitorReply.PeerAddresses}.
+   *
+   * @param group the id of the sender's Raft group
+   * @param missing the members that the sender would not find after a restart
+   */
+  @Tag(5702)
+  record AnnounceMaster(String group, String name, String clientAddress, List<String> missing)
+      implements MonitorRequest {}
 }

@@ -26,7 +26,8 @@ class RoleTableTest {
 
   // Each list states all that an identity may send, independently of the table.
   private static final String ANY =
-      "GetStatus GetFeatures GetRevocations ReportBad ReadBlock ReadBlocks StatBlock GetServerState ";
+      "GetStatus GetFeatures GetRevocations ReportBad ReadBlock ReadBlocks StatBlock GetServerState "
+          + "GetMasterAddresses ";
   private static final String READ =
       ANY
           + """
@@ -98,7 +99,7 @@ class RoleTableTest {
             + SCAN
             + OBJECTS
             + "Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
-            + " FoldJournal ListEvents PollDeliveries"
+            + " FoldJournal ListEvents PollDeliveries AnnounceMaster"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),

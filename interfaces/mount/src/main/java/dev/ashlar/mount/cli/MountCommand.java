@@ -9,6 +9,7 @@ import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.GatewayMonitor;
+import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.internal.process.BackgroundProcess;
 import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.Logs;
@@ -121,6 +122,7 @@ public final class MountCommand extends DescribedCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 config.withMasterDeadline(timeout), CredentialsOption.loadForServing(in));
+        KnownMasters _ = KnownMasters.follow(fs, in);
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
         AshlarMount mount =
             AshlarMount.start(

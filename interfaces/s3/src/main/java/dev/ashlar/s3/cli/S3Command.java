@@ -9,6 +9,7 @@ import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.GatewayMonitor;
+import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.internal.process.GarbageLimit;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ShutdownHook;
@@ -116,6 +117,7 @@ public final class S3Command extends CompoundCommand {
             AshlarFileSystem.connect(
                 Connection.config(in).withMemoryBytes(BUFFER_BYTES),
                 CredentialsOption.loadForServing(in));
+        KnownMasters _ = KnownMasters.follow(fs, in);
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
         var _ = ClientAnnouncer.start(fs, "s3", settings.root() + " at " + endpoint)) {
       S3Gateway.requireSupport(fs, settings.root());

@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft.replication;
 
+import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.raft.apply.LogStateMachine;
 import dev.ashlar.master.raft.transport.PeerLink;
@@ -7,7 +8,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
-import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,7 +27,6 @@ import org.apache.ratis.protocol.SetConfigurationRequest;
 import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.RaftServer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,7 +49,7 @@ public final class RatisAdmin {
   private final RaftServer.Division division;
   private final LogStateMachine machine;
   private final ReadLease lease;
-  private final @Nullable Credentials credentials;
+  private final RaftSetup setup;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
   private final Object snapshots = new Object();
@@ -61,8 +60,8 @@ public final class RatisAdmin {
       RaftServer.Division division,
       LogStateMachine machine,
       ReadLease lease,
-      @Nullable Credentials credentials) {
-    this.credentials = credentials;
+      RaftSetup setup) {
+    this.setup = setup;
     this.server = server;
     this.division = division;
     this.machine = machine;
@@ -183,17 +182,18 @@ public final class RatisAdmin {
         with(without(current, old), member));
   }
 
-  private static List<RaftPeer> with(List<RaftPeer> members, Member member) throws AshlarException {
+  private List<RaftPeer> with(List<RaftPeer> members, Member member) throws AshlarException {
     for (RaftPeer other : members) {
       boolean sameName = other.getId().toString().equals(member.name());
-      boolean sameAddress = other.getAddress().equals(member.raftAddress());
+      String address = setup.addressOf(other.getId().toString(), other.getAddress());
+      boolean sameAddress = address.equals(member.raftAddress());
       if (sameName && sameAddress) {
         return members;
       }
       if (sameName) {
         throw new AshlarException(
             ErrorCode.EXISTS,
-            "A master " + member.name() + " at " + other.getAddress() + " is already a member");
+            "A master " + member.name() + " at " + address + " is already a member");
       }
       if (sameAddress) {
         throw new AshlarException(
@@ -258,7 +258,7 @@ public final class RatisAdmin {
   private void requireReachable(String operation, RaftPeer member) throws AshlarException {
     Deadline deadline = new Deadline(RealWorld.INSTANCE, GREETING_WAIT);
     try (PeerLink link =
-        new PeerLink(member.getId().toString(), member.getAddress(), credentials)) {
+        new PeerLink(member.getId().toString(), member.getAddress(), setup.credentials())) {
       while (true) {
         try {
           link.greet();

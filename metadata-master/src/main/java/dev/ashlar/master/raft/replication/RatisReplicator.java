@@ -223,7 +223,7 @@ public final class RatisReplicator implements Replicator {
             RatisReplicator::wallClockNs,
             ProposalBatcher.BATCH_DELAY,
             fatal);
-    admin = new RatisAdmin(server, division, machine, lease, setup.credentials());
+    admin = new RatisAdmin(server, division, machine, lease, setup);
     rpc = (PeerRpc) server.getServerRpc();
     disk = new DiskStallDetector(setup.settings().diskLimit(), System.nanoTime());
     ticker = new WorkerThread(setup.name() + "-tick");
@@ -421,7 +421,8 @@ public final class RatisReplicator implements Replicator {
   @Override
   public List<Member> members() {
     return division.getRaftConf().getCurrentPeers().stream()
-        .map(p -> new Member(p.getId().toString(), p.getAddress()))
+        .map(p ->
+            new Member(p.getId().toString(), setup.addressOf(p.getId().toString(), p.getAddress())))
         .toList();
   }
 

@@ -364,7 +364,8 @@ public final class PeerRpc implements RaftServerRpc {
   private byte[] call(RaftRpcRequestProto head, byte kind, MessageLite message, Duration timeout)
       throws IOException {
     ByteString peer = head.getReplyId();
-    PeerLink link = links.get(RaftPeerId.valueOf(peer));
+    PeerLink link =
+        links.computeIfPresent(RaftPeerId.valueOf(peer), (id, old) -> link(id, old.address(), old));
     if (link == null) {
       throw new IOException("No address of master " + peer.toStringUtf8() + " is known");
     }
@@ -375,13 +376,13 @@ public final class PeerRpc implements RaftServerRpc {
   @Override
   public void addRaftPeers(Collection<RaftPeer> peers) {
     for (RaftPeer peer : peers) {
-      links.compute(peer.getId(), (id, link) -> link(peer, link));
+      links.compute(peer.getId(), (id, link) -> link(id, peer.getAddress(), link));
     }
   }
 
-  private PeerLink link(RaftPeer peer, @Nullable PeerLink old) {
-    String name = peer.getId().toString();
-    String address = self.others().getOrDefault(name, peer.getAddress());
+  private PeerLink link(RaftPeerId peer, String lastAddress, @Nullable PeerLink old) {
+    String name = peer.toString();
+    String address = self.others().getOrDefault(name, lastAddress);
     if (old != null) {
       if (old.address().equals(address)) {
         return old;

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.security.HandshakeLimit;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.protocol.security.TlsFailure;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.Socket;
 import javax.net.ssl.SSLException;
@@ -52,6 +53,9 @@ final class PeerSocket implements AutoCloseable {
     try (HandshakeLimit.Ticket _ = limit.begin(this::close)) {
       tls.startHandshake();
     } catch (SSLException e) {
+      if (!connecting && e.getCause() instanceof EOFException end) {
+        throw end; // a check of the port, which is no refusal
+      }
       throw new AshlarException(ErrorCode.PERMISSION, TlsFailure.describe(e), e);
     }
     PeerIdentity peer = credentials.peers().authenticate(tls.getSession());

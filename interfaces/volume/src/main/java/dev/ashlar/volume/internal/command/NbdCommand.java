@@ -10,6 +10,7 @@ import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.GatewayMonitor;
+import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.internal.process.GarbageLimit;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ShutdownHook;
@@ -100,6 +101,7 @@ public final class NbdCommand extends DescribedCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 clientConfig(in, memory), CredentialsOption.loadForServing(in));
+        KnownMasters _ = KnownMasters.follow(fs, in);
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
         var _ = ClientAnnouncer.start(fs, "nbd", "volumes at " + endpoint)) {
       String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";

@@ -9,6 +9,7 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.ClientAnnouncer;
+import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.internal.process.BackgroundProcess;
 import dev.ashlar.cli.internal.process.GarbageLimit;
 import dev.ashlar.cli.internal.process.JavaCommand;
@@ -173,7 +174,7 @@ public final class MappingProcesses {
     Settings settings = Settings.parse(arguments.subList(2, arguments.size()));
     try {
       if (arguments.getFirst().equals(GATEWAY)) {
-        runGateway(set, settings);
+        runGateway(set, settings, terminal);
       } else {
         Logs.toFile(Path.of(arguments.get(5)));
         MappingSetSupervisor supervisor = new MappingSetSupervisor(set, settings);
@@ -189,10 +190,11 @@ public final class MappingProcesses {
     }
   }
 
-  private static void runGateway(MappingSet set, Settings settings)
+  private static void runGateway(MappingSet set, Settings settings, Terminal terminal)
       throws IOException, InterruptedException {
     Logs.toStandardError();
-    ClientConfig config = ClientConfig.of(settings.cluster);
+    List<String> given = ClientConfig.of(settings.cluster).masters();
+    ClientConfig config = ClientConfig.of(KnownMasters.update(given, terminal));
     AshlarFileSystem fs =
         AshlarFileSystem.connect(
             config.withMemoryBytes(Math.min(config.memoryBytes(), GATEWAY_MEMORY_BYTES / 2)),
@@ -213,10 +215,12 @@ public final class MappingProcesses {
             set.gatewaySocket(), new MappingExports(set, fs, host), NbdServer.STALL_TIMEOUT);
     GarbageLimit.start(GATEWAY_MEMORY_BYTES);
     JobReporter announcer = ClientAnnouncer.start(fs, "mapping", "mapped volumes");
+    KnownMasters masters = KnownMasters.follow(fs, given, terminal);
     ShutdownHook.await(() -> {
       announcer.close();
       server.close();
       host.stopBackgroundWork();
+      masters.close();
       fs.close();
     });
   }

@@ -1,0 +1,168 @@
+package dev.ashlar.cli.internal;
+
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.config.ClientFile;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.linux.AtomicFile;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.WorkerThread;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HexFormat;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a client's list of masters up to date while it runs. For the cluster of {@code
+ * client.conf}, it also stores the list for later processes, one address to a line. The file's name
+ * derives from the configured addresses, so it does not apply once those name another cluster.
+ */
+public final class KnownMasters implements AutoCloseable {
+  public static final String PREFIX = "masters-";
+  private static final Duration INTERVAL = Duration.ofSeconds(10);
+
+  private final AshlarFileSystem fs;
+  private final List<Path> files;
+  private final WorkerThread worker = new WorkerThread("known-masters");
+
+  private KnownMasters(AshlarFileSystem fs, List<Path> files) {
+    this.fs = fs;
+    this.files = files;
+    worker.every(INTERVAL, this::refresh);
+  }
+
+  /** Follows the masters of the cluster that a command has selected. */
+  public static KnownMasters follow(AshlarFileSystem fs, Invocation in) {
+    boolean named =
+        in.has(Connection.OPTION) || in.terminal().variable(Connection.VARIABLE) != null;
+    return new KnownMasters(fs, named ? List.of() : files(in.terminal()));
+  }
+
+  /** The same for a process that was given the addresses by a command, perhaps long ago. */
+  public static KnownMasters follow(AshlarFileSystem fs, List<String> given, Terminal terminal) {
+    return new KnownMasters(fs, filesOf(given, terminal));
+  }
+
+  /** Adds the stored addresses to those that a command has passed on. */
+  public static List<String> update(List<String> given, Terminal terminal) {
+    return merge(given, filesOf(given, terminal));
+  }
+
+  private static List<Path> filesOf(List<String> given, Terminal terminal) {
+    try {
+      HostDefaults defaults = HostDefaults.load(terminal);
+      return defaults == null || Collections.disjoint(given, defaults.masters())
+          ? List.of()
+          : files(terminal);
+    } catch (UncheckedIOException e) {
+      return List.of(); // the process does not depend on client.conf
+    }
+  }
+
+  /** The files for the client.conf that applies, if any. */
+  private static List<Path> files(Terminal terminal) {
+    for (Path directory :
+        List.of(HostDefaults.userDirectory(terminal), HostDefaults.SYSTEM_DIRECTORY)) {
+      try {
+        Path file = directory.resolve(HostDefaults.FILE);
+        if (Files.isReadable(file)) {
+          ClientFile settings = new ClientFile(file, terminal::variable, _ -> {});
+          return files(directory, settings.masters(), terminal::variable);
+        }
+      } catch (IOException | UsageException e) {
+        break; // HostDefaults reports it
+      }
+    }
+    return List.of();
+  }
+
+  /** The files for the client.conf in a directory. The first that can be written is used. */
+  public static List<Path> files(
+      Path directory, List<String> configured, Function<String, @Nullable String> environment) {
+    String name = PREFIX + HexFormat.of().toHexDigits(configured.hashCode());
+    if (!directory.equals(HostDefaults.SYSTEM_DIRECTORY)) {
+      return List.of(directory.resolve(name));
+    }
+    // A unit of systemd has no HOME, and sudo may keep that of another user.
+    String state =
+        Objects.requireNonNullElse(
+            environment.apply("XDG_STATE_HOME"), System.getProperty("user.home") + "/.local/state");
+    return List.of(HostDefaults.KNOWN_MASTERS.resolveSibling(name), Path.of(state, "ashlar", name));
+  }
+
+  /** Orders the addresses, so that a configured one comes first unless it has no master now. */
+  public static List<String> merge(List<String> configured, List<Path> files) {
+    List<String> learned =
+        files.stream().flatMap(file -> HostDefaults.readMasters(file).stream()).toList();
+    if (learned.isEmpty()) {
+      return configured;
+    }
+    Set<String> all = new LinkedHashSet<>();
+    Stream.of(configured.stream().filter(learned::contains).toList(), learned, configured)
+        .forEach(all::addAll);
+    return List.copyOf(all);
+  }
+
+  private void refresh() {
+    try {
+      store(fs.admin().masterAddresses());
+    } catch (AshlarException e) {
+      // The cluster is unavailable, or of 0.5.0. The addresses stay as they are.
+    }
+  }
+
+  private void store(List<String> masters) {
+    for (Path file : files) {
+      try {
+        if (!HostDefaults.readMasters(file).equals(masters)) {
+          write(file, String.join("\n", masters) + "\n");
+        }
+        return;
+      } catch (IOException e) {
+        // The next file may work. Otherwise 'ashlar doctor' reports the masters that are unknown.
+      }
+    }
+  }
+
+  /** Follows no link, because root writes to a directory of the services. */
+  private static void write(Path file, String text) throws IOException {
+    Path fresh =
+        Files.createDirectories(file.resolveSibling(""))
+            .resolve(file.getFileName() + "." + ThreadLocalRandom.current().nextLong());
+    try (FileChannel channel =
+        FileChannel.open(fresh, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+      channel.write(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)));
+      channel.force(true);
+      AtomicFile.rename(fresh, file);
+    } finally {
+      Files.deleteIfExists(fresh);
+    }
+  }
+
+  /** Stores the list once more, which for a short command is the only time. */
+  @Override
+  public void close() {
+    worker.stop();
+    if (!files.isEmpty() && fs.outage(Duration.ZERO).isEmpty()) {
+      refresh();
+    }
+  }
+}
