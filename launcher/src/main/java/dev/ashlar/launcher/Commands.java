@@ -17,6 +17,7 @@ import dev.ashlar.host.setup.InitCommand;
 import dev.ashlar.host.setup.InviteCommand;
 import dev.ashlar.host.setup.JoinCommand;
 import dev.ashlar.host.setup.LeaveCommand;
+import dev.ashlar.host.setup.ReaddressCommand;
 import dev.ashlar.launcher.demo.DemoCommand;
 import dev.ashlar.launcher.local.DownCommand;
 import dev.ashlar.launcher.local.LocalRecovery;
@@ -65,6 +66,7 @@ final class Commands {
             new InviteCommand(),
             new JoinCommand(Host.LOCAL),
             new LeaveCommand(Host.LOCAL),
+            new ReaddressCommand(Host.LOCAL),
             new DoctorCommand(),
             new ClusterCommand(Host.LOCAL),
             new DiskCommand(DiskActions.ALL),
@@ -79,7 +81,7 @@ final class Commands {
     List<Program.Section> sections =
         List.of(
             all.take("Try it on one machine", "demo up down"),
-            all.take("Set up hosts", "init invite join leave doctor"),
+            all.take("Set up hosts", "init invite join leave readdress doctor"),
             all.take(
                 "Work with files", "put get cat ls stat du mkdir cp mv rm chmod chown lock watch"),
             all.take("Serve data to programs", "mount umount volume nbd s3 csi"),

@@ -3,6 +3,7 @@ package dev.ashlar.launcher;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.security.Credentials;
@@ -13,6 +14,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.Date;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
@@ -42,6 +45,24 @@ final class SecurityCommandTest {
     assertEquals(
         CertificateAuthority.open(dir.resolve("ca")).expires(),
         Credentials.load(dir.resolve("out")).identity().expires());
+  }
+
+  @Test
+  void onlyCertificatesThatNobodyRenewsAreValidLongBeforeTheirIssue() throws Exception {
+    Instant past = Instant.now().minus(Duration.ofDays(1000));
+    Date earlier = Date.from(past);
+    ashlar(ISSUE + "--role client --name a").expect(0);
+    assertTrue(
+        Credentials.load(dir.resolve("out"))
+            .certificate()
+            .getNotBefore()
+            .toInstant()
+            .isAfter(past));
+    CertificateAuthority ca = CertificateAuthority.open(dir.resolve("ca"));
+    ca.certificate().checkValidity(earlier);
+    ca.renew(dir.resolve("out"), CertificateAuthority.DEFAULT_CA_VALIDITY)
+        .certificate()
+        .checkValidity(earlier);
   }
 
   @Test

@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
@@ -43,7 +44,7 @@ final class ServedDisk {
 
   private final ScrubStatus scrub = new ScrubStatus();
   private final RecordFile<BackupManifest> manifest =
-      new RecordFile<>(this, "metadata.manifest", BackupManifest.class);
+      new RecordFile<>(this, DiskDirectory.MANIFEST, BackupManifest.class);
   private final RecordFile<RecoveryNotes> notes =
       new RecordFile<>(this, "metadata.notes", RecoveryNotes.class);
   private final Set<BlockKey> damage = ConcurrentHashMap.newKeySet();

@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.security.Credentials;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,7 +53,20 @@ public final class CredentialsOption {
   }
 
   public static @Nullable Credentials loadForServing(Invocation in) throws AshlarException {
-    Path directory = directoryForServing(in);
+    return load(directoryForServing(in));
+  }
+
+  private static @Nullable Credentials load(@Nullable Path directory) throws AshlarException {
+    if (directory != null
+        && directory.startsWith(HostDefaults.SYSTEM_DIRECTORY)
+        && Files.isDirectory(directory)
+        && !Files.isExecutable(directory)) {
+      throw new AshlarException(
+          ErrorCode.INVALID,
+          "This user may not read the host's credentials in "
+              + directory
+              + ". Use root, or give the user credentials: run 'ashlar invite NAME --client' on a server, and pass its output to 'ashlar join -' as this user");
+    }
     return directory == null ? null : Credentials.load(directory);
   }
 
@@ -67,7 +81,6 @@ public final class CredentialsOption {
   }
 
   public static @Nullable Credentials load(Invocation in) throws AshlarException {
-    Path directory = directory(in);
-    return directory == null ? null : Credentials.load(directory);
+    return load(directory(in));
   }
 }

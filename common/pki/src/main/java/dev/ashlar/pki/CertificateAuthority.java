@@ -33,6 +33,9 @@ public final class CertificateAuthority {
   public static final Duration DEFAULT_VALIDITY = Duration.ofDays(365);
   public static final Duration DEFAULT_CA_VALIDITY = Duration.ofDays(7300);
 
+  /** Certificates are valid from this long before their issue. */
+  private static final Duration CLOCK_SKEW = Duration.ofDays(1);
+
   /** The file names that libnbd and QEMU look for. */
   private static final Map<String, String> NBD_ALIASES =
       Map.of(
@@ -66,10 +69,9 @@ public final class CertificateAuthority {
     }
     try (PemDirectory files = new PemDirectory(directory)) {
       KeyPair keys = Certificates.newKeyPair();
-      Instant now = Instant.now();
       files.addKey(KEY_FILE, keys);
       files.addCertificates(
-          PemFiles.CA, List.of(Certificates.authority(keys, now, now.plus(validity))));
+          PemFiles.CA, List.of(Certificates.authority(keys, Instant.now().plus(validity))));
       files.commit();
     } catch (GeneralSecurityException e) {
       throw new IOException("Cannot create a CA: " + e.getMessage(), e);
@@ -124,6 +126,9 @@ public final class CertificateAuthority {
           ErrorCode.INVALID, "The CA expired at " + expires() + ": create a new one");
     }
     Instant end = Collections.min(List.of(now.plus(validity), expires()));
+    // Nobody renews such a long certificate, so it must outlive the correction of a wrong clock.
+    Instant start =
+        validity.compareTo(DEFAULT_CA_VALIDITY) < 0 ? now.minus(CLOCK_SKEW) : Instant.EPOCH;
     PeerIdentity identity = holder.withCertificate(Certificates.newSerial(), now, end);
     try {
       checkReplaceable(out, identity);
@@ -132,7 +137,7 @@ public final class CertificateAuthority {
           out,
           identity.role(),
           keys,
-          Certificates.leaf(identity, hosts, keys.getPublic(), certificate(), key));
+          Certificates.leaf(identity, start, hosts, keys.getPublic(), certificate(), key));
     } catch (GeneralSecurityException e) {
       throw new IOException("Cannot issue credentials in " + out + ": " + e.getMessage(), e);
     }

@@ -13,7 +13,6 @@ import java.security.SecureRandom;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.security.spec.ECGenParameterSpec;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Date;
 import java.util.HexFormat;
@@ -39,9 +38,6 @@ import org.bouncycastle.util.IPAddress;
 
 /** Builds DER certificates with ECDSA P-256 keys, which browsers, Go and GnuTLS all accept. */
 final class Certificates {
-  /** Certificates are valid from this long before their issue. */
-  private static final Duration CLOCK_SKEW = Duration.ofDays(1);
-
   private static final List<String> LOOPBACK = List.of("localhost", "127.0.0.1", "::1");
   private static final String LABEL = "[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?";
   private static final Pattern HOST_NAME =
@@ -60,7 +56,7 @@ final class Certificates {
     return new BigInteger(126, RANDOM).setBit(126);
   }
 
-  static byte[] authority(KeyPair keys, Instant issued, Instant expires)
+  static byte[] authority(KeyPair keys, Instant expires)
       throws GeneralSecurityException, IOException {
     X500Principal name =
         new X500Principal("CN=Ashlar cluster CA " + HexFormat.of().toHexDigits(RANDOM.nextInt()));
@@ -68,7 +64,7 @@ final class Certificates {
         new JcaX509v3CertificateBuilder(
                 name,
                 newSerial(),
-                Date.from(issued.minus(CLOCK_SKEW)),
+                Date.from(Instant.EPOCH),
                 Date.from(expires),
                 name,
                 keys.getPublic())
@@ -82,6 +78,7 @@ final class Certificates {
   /** Every role may act as a TLS server: clients run NBD gateways and metrics endpoints. */
   static byte[] leaf(
       PeerIdentity identity,
+      Instant validFrom,
       List<String> hosts,
       PublicKey key,
       X509Certificate issuer,
@@ -97,7 +94,7 @@ final class Certificates {
         new JcaX509v3CertificateBuilder(
                 issuer,
                 identity.serial(),
-                Date.from(identity.issued().minus(CLOCK_SKEW)),
+                Date.from(validFrom),
                 Date.from(identity.expires()),
                 new X500Principal("CN=" + identity.name() + ",OU=" + identity.role().label()),
                 key)

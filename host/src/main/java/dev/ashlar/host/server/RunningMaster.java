@@ -2,11 +2,15 @@ package dev.ashlar.host.server;
 
 import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.maintenance.Worker;
+import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.LoggerFactory;
 
 /**
  * A running master together with its maintenance jobs and its notifier.
@@ -29,9 +33,12 @@ public record RunningMaster(MasterConfig config, MasterServer server, Runnable s
   public static RunningMaster start(
       MasterConfig config, Duration repackEvery, Duration backupEvery, boolean busy, Jobs jobs)
       throws IOException {
+    CompletableFuture<Void> stopped = new CompletableFuture<>();
+    boolean sharesProcess = jobs == Jobs.THIS_PROCESS && config.peers().size() > 1;
     MasterServer server;
     try {
-      server = MasterServer.start(config);
+      server =
+          MasterServer.start(config, sharesProcess ? sparingOthers(stopped) : FatalHandler.halt());
     } catch (IOException e) {
       throw ServerRunner.explainBindFailure(
           "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);
@@ -51,13 +58,33 @@ public record RunningMaster(MasterConfig config, MasterServer server, Runnable s
             () -> List.of(config.clientAddress()),
             config.credentials(),
             config.dir());
-    return new RunningMaster(
-        config,
-        server,
-        () -> {
-          notifier.close();
-          stopJobs.run();
-        });
+    RunningMaster running =
+        new RunningMaster(
+            config,
+            server,
+            () -> {
+              notifier.close();
+              stopJobs.run();
+            });
+    var _ = stopped.thenRun(() -> new WorkerThread(config.name() + "-stop").start(running::close));
+    return running;
+  }
+
+  /** The removal of a master must not end the other servers in its process. */
+  private static FatalHandler sparingOthers(CompletableFuture<Void> stopped) {
+    return new FatalHandler() {
+      @Override
+      public void fatal(String reason, Throwable cause) {
+        FatalHandler.halt().fatal(reason, cause);
+      }
+
+      @Override
+      public void stopped(String reason, Throwable cause) {
+        if (stopped.complete(null)) {
+          LoggerFactory.getLogger(RunningMaster.class).warn("{}", reason);
+        }
+      }
+    };
   }
 
   @Override

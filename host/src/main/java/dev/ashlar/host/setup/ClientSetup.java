@@ -27,8 +27,7 @@ final class ClientSetup {
                 + " does not apply: invite without --client for a server");
       }
     }
-    Path directory =
-        host.machine.isSuperuser() ? host.etc : HostDefaults.userDirectory(in.terminal());
+    Path directory = host.configDirectory(in.terminal());
     Path credentials = directory.resolve("credentials").resolve(IdentityRole.CLIENT.label());
     Host.requireOurs(directory);
     if (!invitation.fits(credentials)
@@ -45,7 +44,7 @@ final class ClientSetup {
           host.mark(directory);
           invitation.unpack(host, credentials);
           if (host.machine.isSuperuser() && host.succeeds("id", Host.USER)) {
-            host.run("chown", "-R", "-h", Host.USER + ":", credentials.toString());
+            host.giveToService(credentials);
           }
           configure(host, directory, invitation.masters(), IdentityRole.CLIENT);
         });

@@ -145,27 +145,30 @@ public final class ClusterCommand extends CompoundCommand {
   private void start(Invocation in) throws UsageException, IOException, InterruptedException {
     try (Closeable _ = host.lock();
         Cluster cluster = Cluster.open(host, in.terminal())) {
-      List<String> hosts =
-          Files.exists(stoppedHosts)
-              ? Host.lines(stoppedHosts)
-              : cluster.servers().stream().map(Inventory.Server::name).toList();
+      List<String> first = Files.exists(stoppedHosts) ? Host.lines(stoppedHosts) : names(cluster);
+      List<String> hosts = new ArrayList<>();
       List<String> started = new ArrayList<>();
       Plan plan = new Plan();
       plan.add(
-          "Start the servers on " + String.join(", ", hosts),
-          () -> {
-            for (String name : hosts) {
-              try {
-                systemctl(in, List.of(name), "start", Host.MASTER_UNIT, Host.SERVER_UNIT);
-                started.add(name);
-              } catch (FailedException e) {
-                cluster.warn(Program.explain(e));
-              }
-            }
-          });
+          "Start the servers on " + String.join(", ", first),
+          () -> startServers(in, cluster, first, started));
       plan.add(
-          "Wait for them, and end the maintenance",
+          "Start any others that are in maintenance, wait for all, and end the maintenance",
           () -> {
+            // The note may be from an earlier stop, after which another host started the cluster.
+            cluster.awaitService(
+                Host.MASTER_UNIT, "The masters have no leader:", () -> !names(cluster).isEmpty());
+            names(cluster).stream().filter(first::contains).forEach(hosts::add);
+            started.retainAll(hosts);
+            List<String> others =
+                cluster.servers().stream()
+                    .filter(
+                        server -> server.maintenanceLeftMs() > 0 && !first.contains(server.name()))
+                    .map(Inventory.Server::name)
+                    .toList();
+            startServers(in, cluster, others, started);
+            // One that cannot be reached may be away for repair, and keeps its maintenance.
+            others.stream().filter(started::contains).forEach(hosts::add);
             cluster.awaitService(
                 Host.SERVER_UNIT,
                 "Not all servers are up:",
@@ -201,6 +204,26 @@ public final class ClusterCommand extends CompoundCommand {
             cluster.describe();
           });
       plan.execute(in);
+    }
+  }
+
+  private static List<String> names(Cluster cluster) throws IOException {
+    return cluster.servers().stream().map(Inventory.Server::name).toList();
+  }
+
+  /**
+   * @param started receives the hosts that could be reached
+   */
+  private void startServers(
+      Invocation in, Cluster cluster, List<String> hosts, List<String> started)
+      throws UsageException, IOException {
+    for (String name : hosts) {
+      try {
+        systemctl(in, List.of(name), "start", Host.MASTER_UNIT, Host.SERVER_UNIT);
+        started.add(name);
+      } catch (FailedException e) {
+        cluster.warn(Program.explain(e));
+      }
     }
   }
 

@@ -12,7 +12,6 @@ import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.Inventory;
-import dev.ashlar.protocol.security.PemFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -59,7 +58,7 @@ public final class DiskActions {
     return List.of(
         Action.of(
             "add [NEW]...",
-            "format and mount blank devices, or take directories, and serve them on this host",
+            "serve blank devices, directories, or disks from another host of the cluster on this host",
             in -> change(in, null, in.operands()),
             ServerSetup.SSD,
             Plan.DRY_RUN),
@@ -91,14 +90,10 @@ public final class DiskActions {
         sources.replaceAll(disk -> disk.withSsd(ssd));
       }
       Plan plan = new Plan();
-      Path credentials = Cluster.settings(host).credentials();
-      String ca = credentials == null ? "" : Files.readString(credentials.resolve(PemFiles.CA));
+      EarlierData earlier = new EarlierData(host);
+      earlier.expect(cluster, server.name());
       List<DiskDir> disks =
-          new Storage(
-                  host,
-                  plan,
-                  Storage.label(ca, server.name()),
-                  host.requiresEncryption(in.terminal()))
+          new Storage(host, plan, earlier, host.requiresEncryption(in.terminal()))
               .addDisks(sources, server.disks());
       MasterConfig master = host.master(in.terminal());
       if (master != null) {

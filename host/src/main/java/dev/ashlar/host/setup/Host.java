@@ -164,8 +164,14 @@ public final class Host {
         path.toString());
   }
 
+  /** Changes the owner of a tree, whose files may have the uid of an earlier installation. */
   void giveToService(Path path) throws IOException {
-    run("chown", "-h", USER + ":", path.toString());
+    run("chown", "-R", "-h", USER + ":", path.toString());
+  }
+
+  /** The directory into which this user's set-up commands write. */
+  Path configDirectory(Terminal terminal) {
+    return machine.isSuperuser() ? etc : HostDefaults.userDirectory(terminal);
   }
 
   /** The settings of this host's master without its credentials, or null if it has no master. */
@@ -245,6 +251,17 @@ public final class Host {
     } else {
       machine.write(file, content, 0644);
     }
+  }
+
+  /** Replaces the lines of some keys in a configuration file. */
+  void set(Path file, Map<String, String> settings) throws IOException {
+    edit(
+        file,
+        line -> settings.containsKey(line.split("=", 2)[0].strip()),
+        settings.entrySet().stream()
+            .map(setting -> setting.getKey() + "=" + setting.getValue())
+            .sorted()
+            .toArray(String[]::new));
   }
 
   /** Converts text to the form of {@link #lines}. */

@@ -2,6 +2,7 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
@@ -12,11 +13,13 @@ import dev.ashlar.cli.internal.config.Addresses;
 import dev.ashlar.cli.internal.config.Setting;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.protocol.security.PemFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -28,6 +31,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -39,6 +43,7 @@ import org.jspecify.annotations.Nullable;
 final class HostChecks {
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
   private static final Duration RENEWAL_NOTICE = Duration.ofDays(30);
+  private static final Duration CLOCK_LEAD = Duration.ofHours(1);
   private static final int MIN_FREE_PERCENT = 10;
 
   /** The components are the JSON fields. */
@@ -49,6 +54,8 @@ final class HostChecks {
   private final StorageAdvice advice;
   private final List<Finding> findings = new ArrayList<>();
   private final Set<String> addresses = new TreeSet<>();
+  private final Set<Path> failedDisks = new HashSet<>();
+  private boolean hasCredentials = true;
   private String check = "";
   private @Nullable MasterConfig master;
   private @Nullable ChunkServerConfig server;
@@ -65,10 +72,7 @@ final class HostChecks {
         "configuration",
         "Correct that file; --check-config of each server shows its settings",
         this::readConfiguration);
-    check(
-        "credentials",
-        "Renew them with 'ashlar security renew " + host.ca + " DIR', or invite this host again",
-        this::checkCredentials);
+    check("credentials", "See 'dmesg' for errors of the system's disk", this::checkCredentials);
     check("clock", "Install a time service, such as systemd-timesyncd or chrony", this::checkClock);
     if (client == null && server == null && master == null) {
       check(
@@ -76,6 +80,12 @@ final class HostChecks {
           "Give 'ashlar init' or 'ashlar join' an --address whose ports are free",
           this::checkReadiness);
       return findings;
+    }
+    if (client != null && hasCredentials) {
+      check(
+          "cluster and versions",
+          "Start a majority of the masters, and check the network. If the servers have moved, run 'ashlar readdress' with their new addresses",
+          this::checkCluster);
     }
     if (server != null || master != null) {
       check(
@@ -86,12 +96,6 @@ final class HostChecks {
           "file systems and free space",
           "See 'dmesg' for errors of the disk",
           this::checkDirectories);
-    }
-    if (client != null) {
-      check(
-          "cluster and versions",
-          "Start a majority of the masters, and check the network",
-          this::checkCluster);
     }
     check("names and ports", "Correct the name in DNS or /etc/hosts", this::checkPorts);
     return findings;
@@ -123,13 +127,37 @@ final class HostChecks {
           "There is no "
               + host.etc.resolve(HostDefaults.FILE)
               + ", so commands need flags, and a shutdown does not wait for other hosts",
-          "Write the lines cluster=HOST:PORT,... and credentials=DIR into it");
+          Host.isMarked(host.etc)
+              ? "Run " + repeatSetup()
+              : "Write the lines cluster=HOST:PORT,... and credentials=DIR into it");
     }
     if (master != null && Host.isMarked(host.etc) && !OwnAddress.isLocal(master.clientAddress())) {
       problem(
           "This host no longer has the address " + Quorum.hostOf(master.clientAddress()),
-          "Restore it. Or, if two other masters are up, run 'ashlar leave --force' and join again with the same name and disks");
+          "Restore it, or run 'ashlar readdress'");
     }
+  }
+
+  /** The command that writes this host's files again, and keeps its data. */
+  private String repeatSetup() {
+    if (server == null) {
+      return "'ashlar invite NAME --client' on a server, and pass its output to 'ashlar join -' as this user";
+    }
+    return master != null && master.peers().getFirst().name().equals(master.name())
+        ? "'ashlar init'"
+        : "'%s' on another server".formatted(joinAgain());
+  }
+
+  private String joinAgain() {
+    return "ashlar invite %1$s | ssh %1$s ashlar join -"
+        .formatted(server == null ? "NAME" : server.name());
+  }
+
+  private String replaceMaster() {
+    return Host.isMarked(host.etc)
+        ? "run 'systemctl stop %s' here, and '%s --master-disk DISK' on another server. If no majority of the masters is left, run 'ashlar init --master-disk DISK' here instead, which recovers the last backup"
+            .formatted(Host.MASTER_UNIT, joinAgain())
+        : "start a master with a new name and an empty directory, and run 'ashlar masters replace'";
   }
 
   private void checkCredentials() throws IOException {
@@ -150,13 +178,41 @@ final class HostChecks {
     }
     Optional.ofNullable(client).map(HostDefaults::credentials).ifPresent(directories::add);
     for (Path directory : directories) {
+      if (Files.isDirectory(directory) && !Files.isExecutable(directory)) {
+        hasCredentials = false;
+        problem("This user may not read " + directory, "Use root, or run " + repeatSetup());
+      } else {
+        checkCredentials(directory);
+      }
+    }
+  }
+
+  private void checkCredentials(Path directory) {
+    boolean isOurs = Host.isMarked(directory.resolve("../..").normalize());
+    try {
       Credentials credentials = Credentials.load(directory);
       credentials.checkValidity();
-      if (credentials.identity().expires().isBefore(Instant.now().plus(RENEWAL_NOTICE))) {
+      PeerIdentity identity = credentials.identity();
+      String renew =
+          isOurs ? "Run " + repeatSetup() : "Run 'ashlar security renew CA-DIR " + directory + "'";
+      if (identity.expires().isBefore(Instant.now().plus(RENEWAL_NOTICE))) {
+        problem(directory + " expires at " + identity.expires(), renew);
+      } else if (identity.issued().isAfter(Instant.now().plus(CLOCK_LEAD))) {
         problem(
-            directory + " expires at " + credentials.identity().expires(),
-            "Run 'ashlar security renew " + host.ca + " " + directory + "'");
+            "%s was issued at %s by a clock that was ahead, and cannot be revoked before then"
+                .formatted(directory, identity.issued()),
+            renew);
       }
+    } catch (AshlarException e) {
+      hasCredentials = false;
+      problem(
+          Program.explain(e),
+          isOurs
+              ? "Check the clock. If it is right, run 'rm -r "
+                  + directory
+                  + "', and then "
+                  + repeatSetup()
+              : "Check the clock. If it is right, make new credentials with 'ashlar security issue'");
     }
   }
 
@@ -189,7 +245,10 @@ final class HostChecks {
       if (service.restarts() > 0 && isNew(Long.parseLong(pid))) {
         problem(
             unit + " has just failed; " + service.lastError(),
-            "Remove the cause; systemd restarts it by itself");
+            "Remove the cause; systemd restarts it by itself"
+                + (unit.equals(Host.MASTER_UNIT)
+                    ? ". If it was removed, or its directory is lost, " + replaceMaster()
+                    : ""));
       } else if (!host.succeeds("systemctl", "is-enabled", unit) || pid.equals("0")) {
         problem(
             unit + (pid.equals("0") ? " is not running" : " does not start at boot"),
@@ -222,17 +281,26 @@ final class HostChecks {
     if (master != null && !Files.isDirectory(master.dir())) {
       problem(
           master.dir() + " does not exist: its device is missing, locked or dead",
-          "Mount it, or join again with another --master-disk");
+          "Mount it. Otherwise " + replaceMaster());
     } else if (master != null) {
       checkDirectory(master.dir(), Host.MASTER_UNIT);
     }
     for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
-      if (DiskHome.exists(disk.path())) {
+      if (!answers(disk.path())
+          || (failedDisks.contains(disk.path()) && DiskHome.exists(disk.path()))) {
+        problem(
+            disk.path() + " has failed, or does not answer",
+            "See 'dmesg' for errors of its device. If that is dead, run 'ashlar disk replace "
+                + disk.path()
+                + " NEW'");
+      } else if (DiskHome.exists(disk.path())) {
         checkDirectory(disk.path(), Host.SERVER_UNIT);
       } else if (host.machine.isMounted(disk.path())) {
         problem(
             disk.path() + " is mounted, but holds no disk",
-            "See its state in 'ashlar disk list', and 'dmesg' for errors of the device");
+            "See its state in 'ashlar disk list', and 'dmesg' for errors of the device. If that is dead, run 'ashlar disk replace "
+                + disk.path()
+                + " NEW'");
       } else {
         problem(
             disk.path() + " holds no disk: its device is missing, locked or dead",
@@ -240,7 +308,13 @@ final class HostChecks {
                 + disk.path()
                 + "', or 'ashlar disk replace "
                 + disk.path()
-                + " NEW'");
+                + " NEW'. If it has moved to another host, delete its lines in "
+                + host.serverConfig
+                + " and "
+                + host.fstab
+                + ", and run 'systemctl reload "
+                + Host.SERVER_UNIT
+                + "'");
       }
       for (String line : Host.lines(host.fstab)) {
         if (Storage.hasField(line, 1, disk.path().toString())
@@ -254,6 +328,16 @@ final class HostChecks {
         }
       }
     }
+  }
+
+  /** Reads a disk's identity past the page cache, in a process that may hang. */
+  private boolean answers(Path disk) throws IOException {
+    return host.machine.succeedsWithin(
+        TIMEOUT,
+        "sh",
+        "-c",
+        "[ ! -e \"$0\" ] || { dd if=\"$0\" iflag=nocache count=0 && cat \"$0\"; }",
+        disk.resolve(DiskDirectory.IDENTITY).toString());
   }
 
   private void checkDirectory(Path directory, String unit) throws UsageException, IOException {
@@ -294,9 +378,13 @@ final class HostChecks {
           && server == null) {
         problem(
             "This host knows only a minority of the masters",
-            "Invite it again, or add them to cluster= in " + HostDefaults.FILE);
+            "Run 'ashlar status', which stores them. If that does not help, add them to cluster= in "
+                + HostDefaults.FILE);
       }
       cluster.servers().forEach(known -> addresses.add(known.address()));
+      cluster.disksOf(server == null ? "" : server.name()).stream()
+          .filter(disk -> disk.state().equals("failed"))
+          .forEach(disk -> failedDisks.add(Path.of(disk.path())));
       FeatureReply.Features features = cluster.masters().features();
       if (features.supported() != FeatureLevel.LATEST) {
         problem(

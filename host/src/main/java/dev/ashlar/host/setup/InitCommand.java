@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar init}: founds a cluster on this host. */
 public final class InitCommand extends DescribedCommand {
@@ -25,7 +26,8 @@ public final class InitCommand extends DescribedCommand {
         "create a cluster on this host",
         """
         Formats and mounts the devices, creates a CA, and starts a master and a chunk server under systemd.
-        A device that is not blank is refused. After an interruption, run the command again.
+        If the disks hold a cluster that has lost its masters, it brings that cluster back, from its backup if need be.
+        Any other device that is not blank is refused. After an interruption, run the command again.
         'ashlar invite' adds further hosts.
         """,
         "ashlar init --disk /dev/sdb --disk /dev/sdc --ssd /dev/nvme0n1",
@@ -38,7 +40,17 @@ public final class InitCommand extends DescribedCommand {
     return ServerSetup.options()
         .addOption(
             CommandOptions.value(
-                "name", "NAME", "this host's name in the cluster (default: its host name)"));
+                "name", "NAME", "this host's name in the cluster (default: its host name)"))
+        .addOption(
+            CommandOptions.value(
+                "ca",
+                "DIR",
+                "use this CA, such as a copy of /etc/ashlar/ca of the earlier cluster"))
+        .addOption(
+            CommandOptions.value(
+                "servers",
+                "HOST,...",
+                "for a recovery: also read the backup from these hosts, which need the same CA"));
   }
 
   @Override
@@ -48,13 +60,17 @@ public final class InitCommand extends DescribedCommand {
       ChunkServerConfig server = host.server(in.terminal());
       String name =
           Invitation.checkName(in.text("name", server == null ? host.name() : server.name()));
-      new ServerSetup(host, in, invitation(name)).run();
+      new ServerSetup(host, in, invitation(name, in.text("ca"))).run();
     }
     return ExitCode.GOOD;
   }
 
-  /** The first host invites itself, with a new CA or that of an interrupted run. */
-  private Invitation invitation(String name) throws IOException {
+  /** The first host invites itself, with the given CA, that of an earlier run, or a new one. */
+  private Invitation invitation(String name, @Nullable String ca) throws IOException {
+    if (ca != null) {
+      host.machine.requireCa(Path.of(ca));
+      return Invitation.of(name, List.of(), false, Path.of(ca));
+    }
     if (Files.exists(host.ca.resolve(PemFiles.CA))) {
       return Invitation.of(name, List.of(), false, host.ca);
     }

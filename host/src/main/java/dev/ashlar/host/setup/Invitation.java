@@ -17,6 +17,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
@@ -59,22 +61,25 @@ record Invitation(String name, List<String> peers, boolean encrypted, Map<String
 
   /** Skips other lines, such as a greeting that a remote shell has printed. */
   static Invitation read(InputStream in) throws UsageException, IOException {
+    // Mail may break or quote any line, or encode it as quoted-printable. Base64 needs no padding.
     String text =
-        new String(in.readNBytes(MAX_BYTES), StandardCharsets.ISO_8859_1).replace("\0", "");
-    int start = text.indexOf(PREFIX);
-    if (start < 0) {
+        new String(in.readNBytes(MAX_BYTES), StandardCharsets.ISO_8859_1)
+            .replace("\0", "")
+            .replace("=2E", ".")
+            .replaceAll("=3D|[\\s=>]", "");
+    Matcher start = Pattern.compile(PREFIX + "(\\d+:)").matcher(text);
+    if (!start.find()) {
       throw new FailedException(
           "The input holds no invitation: pass the output of 'ashlar invite NAME'");
     }
-    if (!text.startsWith(VERSION, start + PREFIX.length())) {
+    if (!start.group(1).equals(VERSION)) {
       throw new FailedException(
           "The invitation is from a newer release: upgrade Ashlar on this host");
     }
     Properties fields = new Properties();
     byte[] packed;
     try {
-      // The MIME decoder skips the line breaks that mail and terminals add.
-      String body = text.substring(start + PREFIX.length() + VERSION.length());
+      String body = text.substring(start.end());
       packed = Base64.getMimeDecoder().decode(body.substring(0, Math.max(0, body.indexOf('.'))));
       try (InputStream unpacked = new GZIPInputStream(new ByteArrayInputStream(packed))) {
         fields.load(new ByteArrayInputStream(unpacked.readNBytes(MAX_BYTES)));

@@ -8,6 +8,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.host.admin.SecurityCommand;
 import dev.ashlar.master.server.MasterConfig;
@@ -16,10 +17,12 @@ import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
@@ -59,8 +62,7 @@ public final class LeaveCommand extends DescribedCommand {
     if (operands.isEmpty()
         && !Files.exists(host.masterConfig)
         && !Files.exists(host.serverConfig)) {
-      Path directory =
-          host.machine.isSuperuser() ? host.etc : HostDefaults.userDirectory(in.terminal());
+      Path directory = host.configDirectory(in.terminal());
       stopClients(plan, directory);
       forget(plan, directory);
       plan.execute(in);
@@ -180,6 +182,7 @@ public final class LeaveCommand extends DescribedCommand {
             Storage.release(host, master.dir().resolve("..").normalize(), () -> {});
           }
           Files.deleteIfExists(host.knownMasters);
+          Files.deleteIfExists(host.knownMasters.resolveSibling("notifier"));
           host.machine.delete(host.masterConfig);
         });
     forget(plan, host.etc);
@@ -214,10 +217,26 @@ public final class LeaveCommand extends DescribedCommand {
         || fstabLine.strip().startsWith("/run/ashlar-volumes/");
   }
 
+  private static void deleteLearnedMasters(Path directory) throws IOException {
+    if (Files.isWritable(directory)) {
+      try (DirectoryStream<Path> files =
+          Files.newDirectoryStream(directory, KnownMasters.PREFIX + "?".repeat(8))) {
+        for (Path file : files) {
+          if (Files.isRegularFile(file)) {
+            Files.delete(file);
+          }
+        }
+      }
+    }
+  }
+
   private void forget(Plan plan, Path directory) {
     plan.add(
         "Delete the configuration and the credentials in " + directory,
         () -> {
+          for (Path home : Set.of(directory, host.knownMasters.resolve("..").normalize())) {
+            deleteLearnedMasters(home);
+          }
           for (IdentityRole role : IdentityRole.values()) {
             host.machine.delete(directory.resolve("credentials").resolve(role.label()));
           }

@@ -2,6 +2,7 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.drive.DriveFinder;
 import dev.ashlar.chunkserver.drive.Medium;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.io.Mount;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Sizes;
@@ -23,6 +24,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeoutException;
@@ -30,6 +32,7 @@ import java.util.concurrent.TimeoutException;
 /** The machine that this process runs on. */
 final class LinuxMachine implements Machine {
   private static final int PROBE_BYTES = 4 << 20;
+  private static final Instant EARLIEST_DATE = Instant.parse("2026-01-01T00:00:00Z");
 
   @Override
   public Path root() {
@@ -83,15 +86,25 @@ final class LinuxMachine implements Machine {
 
   @Override
   public void createCa(Path directory) throws IOException {
-    var _ = CertificateAuthority.create(directory);
+    var _ = CertificateAuthority.create(directory, validity());
+  }
+
+  /** A clock that has not been set yet must not shorten the life of the certificates. */
+  private static Duration validity() {
+    Duration behind = Duration.between(Instant.now(), EARLIEST_DATE);
+    return CertificateAuthority.DEFAULT_CA_VALIDITY.plus(
+        behind.isPositive() ? behind : Duration.ZERO);
+  }
+
+  @Override
+  public void requireCa(Path directory) throws IOException {
+    var _ = CertificateAuthority.open(directory);
   }
 
   @Override
   public void issue(Path ca, PeerIdentity holder, List<String> hostNames, Path directory)
       throws IOException {
-    var _ =
-        CertificateAuthority.open(ca)
-            .issue(holder, hostNames, CertificateAuthority.DEFAULT_CA_VALIDITY, directory);
+    var _ = CertificateAuthority.open(ca).issue(holder, hostNames, validity(), directory);
   }
 
   @Override
@@ -144,6 +157,11 @@ final class LinuxMachine implements Machine {
   @Override
   public void requireFree(String address, int port) throws UsageException, IOException {
     OwnAddress.requireFree(address, port);
+  }
+
+  @Override
+  public DiskDirectory.Identity identityOf(Path disk) throws IOException {
+    return DiskDirectory.read(disk);
   }
 
   @Override

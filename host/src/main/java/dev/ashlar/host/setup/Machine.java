@@ -1,6 +1,7 @@
 package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.drive.Medium;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.linux.Programs;
@@ -36,6 +37,9 @@ interface Machine {
 
   void createCa(Path directory) throws IOException;
 
+  /** Fails unless a directory holds a CA with its key. */
+  void requireCa(Path directory) throws IOException;
+
   /** Writes credentials that last as long as the CA, so that nobody has to renew them. */
   void issue(Path ca, PeerIdentity holder, List<String> hostNames, Path directory)
       throws IOException;
@@ -52,6 +56,8 @@ interface Machine {
 
   /** Fails unless other hosts could reach a server at this address, and its port is free. */
   void requireFree(String address, int port) throws UsageException, IOException;
+
+  DiskDirectory.Identity identityOf(Path disk) throws IOException;
 
   boolean isMounted(Path point) throws IOException;
 

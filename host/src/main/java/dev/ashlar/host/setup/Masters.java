@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -32,6 +33,17 @@ interface Masters extends AutoCloseable {
   void administer(String action, List<String> arguments) throws IOException;
 
   void backUp(Consumer<String> warnings) throws IOException;
+
+  /** Whether the cluster is read-only until its older metadata is accepted. */
+  boolean isHeld() throws IOException;
+
+  /**
+   * Fills a master's directory from the backup on the disks. It needs no master.
+   *
+   * @return false while the first of the chunk servers does not answer
+   */
+  boolean recover(List<String> servers, Path directory, Consumer<String> warnings)
+      throws IOException;
 
   /** Runs a command of the command line, and returns its exit code. */
   int run(CliCommand command, Invocation in)

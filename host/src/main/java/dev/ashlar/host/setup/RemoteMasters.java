@@ -6,16 +6,25 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.DiskBackups;
 import dev.ashlar.maintenance.BackgroundBackup;
+import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
+import dev.ashlar.protocol.rpc.Role;
+import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
@@ -79,6 +88,33 @@ record RemoteMasters(AshlarFileSystem fs) implements Masters {
     var _ =
         BackgroundBackup.take(
             fs.admin(), new SecureRandom().nextLong(), RecoveryRequest.PinBackup.DEFAULT, warnings);
+  }
+
+  @Override
+  public boolean isHeld() throws IOException {
+    return !fs.admin()
+        .recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class)
+        .holdReason()
+        .isEmpty();
+  }
+
+  @Override
+  public boolean recover(List<String> servers, Path directory, Consumer<String> warnings)
+      throws IOException {
+    try (RpcClient rpc = new RpcClient("recovery", Role.CHUNK_SERVER, fs.credentials())) {
+      rpc.call(servers.getFirst(), new ChunkRequest.GetServerState(), Duration.ofSeconds(5))
+          .close();
+    } catch (AshlarException e) {
+      return false;
+    }
+    Path file = RestoredDirectory.scratchFile(directory);
+    try {
+      DiskBackups.download(servers, fs.credentials(), file, warnings);
+      RestoredDirectory.create(file, directory);
+      return true;
+    } finally {
+      Files.deleteIfExists(file);
+    }
   }
 
   @Override

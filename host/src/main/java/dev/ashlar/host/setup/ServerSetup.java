@@ -14,10 +14,11 @@ import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
-import dev.ashlar.protocol.security.PemFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +26,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -40,11 +42,19 @@ import org.jspecify.annotations.Nullable;
 final class ServerSetup {
   private static final Duration FIRST_CONTACT = Duration.ofSeconds(20);
 
+  private static final Duration LEADER_SEARCH = Duration.ofSeconds(10);
+
   static final Option SSD =
       CommandOptions.repeated(
           "ssd",
           "DISK",
           "an SSD, as a blank device or a directory: it stores journals and the policies that end in @ssd");
+
+  static final Option ADDRESS =
+      CommandOptions.value(
+          "address",
+          "HOST",
+          "the fixed address at which others reach this host (default: detected)");
 
   private final Host host;
   private final Invocation in;
@@ -56,11 +66,13 @@ final class ServerSetup {
   private final @Nullable ChunkServerConfig server;
   private final String address;
   private final Plan plan = new Plan();
+  private final EarlierData earlier;
 
   ServerSetup(Host host, Invocation in, Invitation invitation) throws UsageException, IOException {
     this.host = host;
     this.in = in;
     this.invitation = invitation;
+    earlier = new EarlierData(host);
     name = invitation.name();
     founder = invitation.peers().isEmpty();
     master = host.master(in.terminal());
@@ -81,16 +93,13 @@ final class ServerSetup {
         CommandOptions.repeated(
             "disk",
             "DISK",
-            "a blank device, which is formatted, or a directory; repeat for each disk"),
+            "a blank device, which is formatted, a directory, or an earlier disk; repeat for each disk"),
         SSD,
         CommandOptions.value(
             "master-disk",
             "DISK",
             "a blank device or a directory for the metadata, best on an SSD (default: the system's disk)"),
-        CommandOptions.value(
-            "address",
-            "HOST",
-            "the fixed address at which others reach this host (default: detected)"),
+        ADDRESS,
         CommandOptions.flag("encrypt", "put the disks and the metadata on LUKS, and refuse others"),
         Plan.DRY_RUN);
   }
@@ -149,39 +158,40 @@ final class ServerSetup {
     if (server == null) {
       host.machine.requireFree(address, Host.SERVER_PORT);
     }
-    if (!founder) {
-      checkCluster();
-    }
-    if (master != null
-        && masterSource != null
-        && !Storage.holds(host, masterSource, master.dir())) {
-      dropMaster(master.dir());
-    }
-
-    plan.add(
-        "Write the CA and the credentials of " + name + " to " + host.etc, this::writeCredentials);
-    Storage storage =
-        new Storage(
-            host,
-            plan,
-            Storage.label(invitation.files().getOrDefault(PemFiles.CA, ""), name),
-            encrypted);
+    boolean isSpare = !founder && checkCluster();
     List<DiskDir> configured = server == null ? List.of() : server.disks();
-    List<DiskDir> disks = storage.addDisks(sources, configured);
-    for (DiskDir disk : disks) {
-      if (founder && master == null && DiskHome.exists(disk.path())) {
-        throw new FailedException(
-            disk.path() + " holds a disk of another cluster: choose an empty directory");
+    for (DiskDir disk : founder || isSpare ? configured : List.<DiskDir>of()) {
+      if (DiskHome.exists(disk.path())) {
+        earlier.checkDisk(disk, disk.path());
       }
     }
-    String masterName = master == null ? Quorum.newName(name) : master.name();
+    MasterConfig dropped =
+        master != null && (isSpare || isLost(master, masterSource)) ? master : null;
+    if (dropped != null) {
+      dropMaster(dropped.dir(), masterSource, isSpare);
+    }
+    plan.add(
+        "Write the CA and the credentials of " + name + " to " + host.etc, this::writeCredentials);
+    Storage storage = new Storage(host, plan, earlier, encrypted);
+    List<DiskDir> disks = storage.addDisks(sources, configured);
+    String newName = Quorum.newName(name);
     Path masterDirectory =
-        master == null ? storage.addMaster(masterSource, masterName) : master.dir();
+        master != null
+            ? master.dir()
+            : dropped != null && masterSource == null
+                ? storage.addMasterBeside(dropped.dir(), newName)
+                : storage.addMaster(
+                    masterSource, () -> earlier.soleMaster().filter(_ -> founder).orElse(newName));
+    String masterName =
+        master != null ? master.name() : String.valueOf(masterDirectory.getFileName());
     Storage.requireApart(
         masterDirectory, Stream.concat(disks.stream(), configured.stream()).toList());
     plan.add(
         "Configure a master and a chunk server at " + address + ", with TLS",
         () -> configure(masterName, masterDirectory, disks));
+    if (founder && earlier.cluster() != 0 && (master == null || !master.join())) {
+      bringBack(masterDirectory, master != null && Recovery.hasMetadata(masterDirectory));
+    }
     plan.add(
         "Enable and start their services",
         () -> host.run("systemctl", "enable", "--now", Host.MASTER_UNIT, Host.SERVER_UNIT));
@@ -195,7 +205,10 @@ final class ServerSetup {
 
   private void checkEarlierSetup() throws UsageException, IOException {
     Host.requireOurs(host.etc);
-    boolean foundedHere = master == null || master.peers().getFirst().name().equals(master.name());
+    boolean foundedHere =
+        master == null
+            || master.peers().getFirst().name().equals(master.name())
+            || in.has("master-disk");
     boolean isClient =
         !Files.exists(host.ca)
             && Files.exists(host.credentials.resolve(IdentityRole.CLIENT.label()));
@@ -212,7 +225,7 @@ final class ServerSetup {
       throw new FailedException(
           "This host already has the address "
               + master.clientAddress()
-              + ": leave out --address, or run 'ashlar leave' first");
+              + ": leave out --address, or move it with 'ashlar readdress'");
     }
     if (server != null && encrypted && !host.requiresEncryption(in.terminal())) {
       throw new FailedException(
@@ -220,49 +233,133 @@ final class ServerSetup {
     }
   }
 
-  /** The others answer without this master, so a new one can take its place. */
-  private void dropMaster(Path directory) throws IOException {
-    if (founder || host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)) {
-      throw new FailedException(
-          "This host's master is in "
-              + directory
-              + ". To replace it, run 'systemctl stop "
-              + Host.MASTER_UNIT
-              + "', and join with an invitation from another host");
+  /**
+   * Whether --master-disk asks for a new master. A joining host gives its master up once that is
+   * stopped, because the others answer without it. The first host does so only without its log.
+   */
+  private boolean isLost(MasterConfig old, @Nullable Path source) throws IOException {
+    if (source == null) {
+      return false;
     }
+    boolean lost =
+        !host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)
+            && (!founder || (old.join() && !Files.isDirectory(old.dir().resolve("raft"))));
+    if (!lost && !Storage.holds(host, source, old.dir())) {
+      throw new FailedException(
+          "This host's master is in %s. To replace it, run 'systemctl stop %s', and join with an invitation from another host. If no majority of the masters is left, also move that directory away, and use 'ashlar init'"
+              .formatted(old.dir(), Host.MASTER_UNIT));
+    }
+    return lost;
+  }
+
+  /**
+   * @param successor the place of the new master, or null for that of the old one
+   * @param isSpare whether the cluster runs without it as a member, so its directory is useless
+   */
+  private void dropMaster(Path directory, @Nullable Path successor, boolean isSpare)
+      throws IOException {
     master = null;
+    boolean moves = successor != null && !Storage.holds(host, successor, directory);
     plan.add(
         "Give up the master in " + directory,
         () -> {
-          host.run("systemctl", "stop", Host.MASTER_UNIT);
-          Storage.release(host, directory.resolve("..").normalize(), () -> {});
-          host.machine.delete(host.masterConfig);
+          host.run("systemctl", "disable", "--now", Host.MASTER_UNIT);
+          if (isSpare) {
+            host.machine.delete(directory);
+          }
+          if (moves) {
+            Storage.release(host, directory.resolve("..").normalize(), () -> {});
+          }
         });
   }
 
-  /** Checks with temporary credentials that the cluster answers, and that the name is free. */
-  private void checkCluster() throws IOException {
+  /**
+   * Plans the return of the cluster whose disks the first host has been given.
+   *
+   * @param restored whether an interrupted run has got past the recovery
+   */
+  private void bringBack(Path masterDirectory, boolean restored)
+      throws UsageException, IOException {
+    Recovery recovery = new Recovery(host, in);
+    if (!restored) {
+      List<String> masters = new ArrayList<>(server == null ? List.of() : server.masters());
+      recovery
+          .otherServers()
+          .forEach(other -> masters.add(Quorum.hostOf(other) + ":" + Host.MASTER_PORT));
+      if (!masters.isEmpty() && ask(masters, LEADER_SEARCH, ServerSetup::hasLeader)) {
+        throw new FailedException(
+            "The cluster still runs, so it needs no recovery: join it with 'ashlar invite %1$s | ssh %1$s ashlar join -' and the same options"
+                .formatted(name));
+      }
+      if (earlier.soleMaster().isEmpty()) {
+        recovery.addTo(plan, earlier, address + ":" + Host.SERVER_PORT, masterDirectory);
+      }
+    }
+    if (!host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)) {
+      plan.add("Use the metadata in " + masterDirectory, () -> host.giveToService(masterDirectory));
+    }
+  }
+
+  private static boolean hasLeader(Cluster cluster) throws IOException {
+    try {
+      var _ = cluster.status();
+      return true;
+    } catch (AshlarException e) {
+      if (!Retry.isTemporary(e)) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /**
+   * Checks that the cluster answers, and that the name is free.
+   *
+   * @return whether this host has a master that is no member. It may have been removed, or stem
+   *     from before a recovery, so a new one takes its place
+   */
+  private boolean checkCluster() throws IOException {
+    return ask(
+        invitation.masters(),
+        FIRST_CONTACT,
+        cluster -> {
+          if (in.has("ssd")) {
+            cluster.requireDeviceClasses();
+          }
+          Optional<Inventory.Server> namesake =
+              cluster.server(name).filter(known -> known.state().equals("up"));
+          if (server == null && namesake.isPresent()) {
+            throw new FailedException(
+                "A host named "
+                    + name
+                    + " already runs at "
+                    + namesake.get().address()
+                    + ": invite this one under another name");
+          }
+          earlier.expect(cluster, name);
+          MasterConfig own = master;
+          return own != null
+              && !cluster.masters().isHeld()
+              && cluster.status().masters().stream().noneMatch(m -> m.name().equals(own.name()));
+        });
+  }
+
+  @FunctionalInterface
+  private interface Question {
+    boolean ask(Cluster cluster) throws IOException;
+  }
+
+  /** Connects with temporary credentials, because nothing may have changed yet. */
+  private boolean ask(List<String> masters, Duration deadline, Question question)
+      throws IOException {
     Path temporary = host.temporaryDirectory();
     try {
       invitation.unpack(host, temporary);
       Path admin = temporary.resolve("admin");
       host.machine.issue(temporary, PeerIdentity.of(name, IdentityRole.ADMIN), List.of(), admin);
       try (Cluster cluster =
-          new Cluster(
-              host, new HostDefaults(invitation.masters(), admin), in.terminal(), FIRST_CONTACT)) {
-        if (in.has("ssd")) {
-          cluster.requireDeviceClasses();
-        }
-        Optional<Inventory.Server> namesake =
-            cluster.server(name).filter(known -> known.state().equals("up"));
-        if (server == null && namesake.isPresent()) {
-          throw new FailedException(
-              "A host named "
-                  + name
-                  + " already runs at "
-                  + namesake.get().address()
-                  + ": invite this one under another name");
-        }
+          new Cluster(host, new HostDefaults(masters, admin), in.terminal(), deadline)) {
+        return question.ask(cluster);
       }
     } finally {
       LocalFiles.delete(temporary);
@@ -272,6 +369,10 @@ final class ServerSetup {
   private void writeCredentials() throws IOException {
     host.mark(host.etc);
     invitation.unpack(host, host.ca);
+    issueCredentials(host, name, address);
+  }
+
+  static void issueCredentials(Host host, String name, String address) throws IOException {
     Host.makeDirectory(host.credentials, 0755);
     List<String> hosts =
         Stream.of(name, address.replaceAll("[\\[\\]]", ""))
@@ -282,7 +383,7 @@ final class ServerSetup {
       Path directory = host.credentials.resolve(role.label());
       host.machine.issue(host.ca, PeerIdentity.of(name, role), hosts, directory);
       if (role != IdentityRole.ADMIN) {
-        host.run("chown", "-R", "-h", Host.USER + ":", directory.toString());
+        host.giveToService(directory);
       }
     }
   }
@@ -323,6 +424,14 @@ final class ServerSetup {
               "masters=" + String.join(",", masters),
               "masters-file=" + host.knownMasters,
               disks.stream().map(DiskActions::line).collect(Collectors.joining("\n"))));
+    } else if (!server.masters().containsAll(masters)) {
+      host.set(
+          host.serverConfig,
+          Map.of(
+              "masters",
+              Stream.concat(masters.stream(), server.masters().stream())
+                  .distinct()
+                  .collect(Collectors.joining(","))));
     }
     new DiskActions(host).configure(in.terminal(), disks);
     ClientSetup.configure(host, host.etc, masters, IdentityRole.ADMIN);
@@ -352,8 +461,16 @@ final class ServerSetup {
           () -> cluster.masterAt(address + ":" + Host.MASTER_PORT).isPresent());
       // If the directory is ever lost, the master must not found a second cluster.
       host.edit(host.masterConfig, "join=true"::equals, "join=true");
-      cluster.endMaintenance(name); // that of a reinstalled host
+      if (cluster.masters().isHeld()) {
+        cluster.awaitService(
+            Host.SERVER_UNIT,
+            "The chunk server has not reached the master:",
+            () -> cluster.server(name).filter(own -> own.state().equals("up")).isPresent());
+        Recovery.advise(cluster, name);
+        return;
+      }
       cluster.admit(name, disks, true);
+      cluster.endMaintenance(name); // that of a reinstalled host
       new Quorum(cluster).complete();
       DiskActions.forgetUnconfigured(cluster, host.requireServer(in.terminal()));
       cluster.describe();

@@ -2,7 +2,6 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.drive.Medium;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
-import dev.ashlar.chunkserver.store.directory.BlankPath;
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.io.Mount;
@@ -13,7 +12,6 @@ import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -23,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -33,11 +32,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A device gets ext4, if need be inside LUKS, and a mount point that is named after its UUID.
  * Only root may write to the bare mount point, so a server cannot format a disk that is missing or
- * locked. The label tells a device of an interrupted run from one with other people's data.
+ * locked. The label tells a device of Ashlar from one with other people's data.
  *
- * @param label of the devices that this host has formatted for this cluster
+ * @param earlier decides whether the files on a disk may be used
  */
-record Storage(Host host, Plan plan, String label, boolean encrypted) {
+record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
   private static final String MOUNT_POINTS = "/srv/ashlar";
   private static final String STATE = "/var/lib/ashlar";
   private static final String MASTER_IMAGE = "/var/lib/ashlar-master.luks";
@@ -60,39 +59,32 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   /** A damaged file system becomes read-only, so that its disk still serves reads. */
   static final String ON_ERRORS = "errors=remount-ro";
 
-  private record Signature(String type, String uuid, String label) {}
+  private record Signature(String type, String uuid, String label) {
+    boolean isOurs() {
+      return label.matches("ashlar-\\p{XDigit}{8}");
+    }
+  }
 
-  /**
-   * @param cluster any text that identifies the cluster
-   */
-  static String label(String cluster, String name) {
-    UUID hash = UUID.nameUUIDFromBytes((cluster + name).getBytes(StandardCharsets.UTF_8));
-    return "ashlar-" + hash.toString().substring(0, 8);
+  private static String label(String uuid) {
+    return "ashlar-" + uuid.substring(0, 8);
   }
 
   /** Plans the disks of a chunk server, and returns their directories. */
   List<DiskDir> addDisks(List<DiskDir> sources, List<DiskDir> configured) throws IOException {
     List<DiskDir> disks = new ArrayList<>();
     for (DiskDir source : sources) {
-      Path directory = add(source.path(), Host.SERVER_UNIT, configured);
+      Path directory =
+          add(
+              source.path(),
+              Host.SERVER_UNIT,
+              configured,
+              files -> earlier.checkDisk(source, files));
       requireApart(
           directory,
           Stream.concat(disks.stream(), configured.stream())
               .filter(other -> !other.path().equals(directory))
               .toList());
-      if (Files.isDirectory(directory)
-          && !DiskHome.exists(directory)
-          && BlankPath.inspect(directory) == null) {
-        throw new FailedException(
-            directory
-                + " is not empty, and is no disk of Ashlar: choose an empty directory or a blank device");
-      }
-      DiskDirectory.requireClass(directory, source.ssd());
-      if (mountPointOf(host, source.path()) != null && !host.machine.isMounted(directory)) {
-        plan.add(
-            "Check the device class of " + source.path(),
-            () -> DiskDirectory.requireClass(directory, source.ssd()));
-      }
+      DiskDirectory.requireClass(directory, source.ssd()); // of a disk that is in service
       disks.add(new DiskDir(directory, source.capacityBytes(), source.ssd()));
     }
     advice().checkClasses(Stream.concat(sources.stream(), configured.stream()).distinct().toList());
@@ -116,16 +108,38 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
   }
 
   /**
-   * Plans the directory of a new master, and returns it.
+   * Plans the directory of a master, and returns it.
    *
    * @param source null for the system's disk
+   * @param name gives the master's name, once the earlier data is known
    */
-  Path addMaster(@Nullable Path source, String name) throws IOException {
+  Path addMaster(@Nullable Path source, Supplier<String> name) throws IOException {
     if (source != null && Files.isDirectory(source)) {
-      return add(source.resolve(name), Host.MASTER_UNIT, List.of());
+      earlier.checkMasterHome(source, source);
+      return add(source.resolve(name.get()), Host.MASTER_UNIT, List.of(), _ -> {});
     }
-    return (source == null ? addSystemDisk() : add(source, Host.MASTER_UNIT, List.of()))
-        .resolve(name);
+    Path home =
+        source == null
+            ? addSystemDisk()
+            : add(
+                source,
+                Host.MASTER_UNIT,
+                List.of(),
+                files -> earlier.checkMasterHome(source, files));
+    return home.resolve(name.get());
+  }
+
+  /** Plans a directory beside that of an earlier master, and returns it. */
+  Path addMasterBeside(Path old, String name) throws IOException {
+    Path home = old.resolve("..").normalize();
+    boolean isDevice = isMountPoint(host, home.toString());
+    if (isDevice ? !host.machine.isMounted(home) : !Files.isDirectory(home)) {
+      throw new FailedException(
+          home + " is missing: mount the master's device, or name another with --master-disk");
+    }
+    return isDevice || home.equals(host.path(STATE))
+        ? home.resolve(name)
+        : addMaster(home, () -> name);
   }
 
   private Path addSystemDisk() throws IOException {
@@ -133,6 +147,9 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     Path image = host.path(MASTER_IMAGE);
     if (!encrypted || host.machine.isEncrypted(state)) {
       advice().checkFileSystem(Mount.nearestExisting(state), Host.MASTER_UNIT);
+      if (Files.isDirectory(state)) {
+        earlier.checkMasterHome(state, state);
+      }
       return state;
     }
     long bytes = Math.min(MAX_IMAGE_BYTES, host.machine.usableBytes(state) / 4) & -(1 << 20);
@@ -150,25 +167,40 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
           });
     }
     return addDevice(
-        image, exists ? signatures(host, image) : List.of(), Host.MASTER_UNIT, List.of());
+        image,
+        exists ? signatures(host, image) : List.of(),
+        Host.MASTER_UNIT,
+        List.of(),
+        files -> earlier.checkMasterHome(image, files));
   }
 
-  private Path add(Path source, String unit, List<DiskDir> configured) throws IOException {
+  /**
+   * @param check reads the files that a source has already, unless it is in service
+   */
+  private Path add(Path source, String unit, List<DiskDir> configured, DeviceProbe.Reader check)
+      throws IOException {
     if (host.machine.isBlockDevice(source)) {
       if (host.machine.medium(source) == Medium.ZONED) {
         throw new FailedException(
             source + " is a zoned drive, which cannot hold ext4: use a conventional one");
       }
       List<Signature> found = signatures(host, source);
-      if (found.stream().noneMatch(signature -> signature.label.equals(label))) {
+      if (found.isEmpty()
+          || !found.getFirst().isOurs()
+          || !isAttached(mountPoint(host, found.getFirst().uuid))) {
+        new DeviceProbe(host).release();
         host.machine.requireUnused(source, MIN_BYTES);
       }
-      return addDevice(source, found, unit, configured);
+      return addDevice(source, found, unit, configured, check);
+    }
+    // This class creates the directory of its mount points, so a disk may lie in it before that.
+    Path parent = source.resolve("..").normalize();
+    if (parent.equals(host.path(MOUNT_POINTS))) {
+      parent = Mount.nearestExisting(parent);
     }
     if (Files.exists(source)
         ? !Files.isDirectory(source)
-        : source.startsWith(host.path("/dev"))
-            || !Files.isDirectory(source.resolve("..").normalize())) {
+        : source.startsWith(host.path("/dev")) || !Files.isDirectory(parent)) {
       throw new FailedException(
           source + " is neither a block device nor a directory: check the name with 'lsblk'");
     }
@@ -179,18 +211,27 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
 
     Path real = resolve(source);
     if (Stream.of("/usr", "/boot", "/etc").map(host::path).anyMatch(real::startsWith)
-        || !host.isAllowed("-x", source.resolve("..").normalize())) {
+        || !host.isAllowed("-x", parent)) {
       throw new FailedException(
           "The service's user cannot use "
               + source
               + ": choose a directory such as /srv/ashlar/disk1");
     }
-    String type =
-        host.machine.fileSystemType(Files.exists(real) ? real : real.resolve("..").normalize());
+    String type = host.machine.fileSystemType(Mount.nearestExisting(real));
     if (!type.matches(StorageAdvice.fileSystems(unit))) {
       throw new FailedException(
           "%s is on %s, which is not supported: choose a blank device, or a directory on %s"
               .formatted(source, type, StorageAdvice.fileSystems(unit).replace("|", " or ")));
+    }
+    if (configured.stream().anyMatch(disk -> disk.path().equals(source)) && DiskHome.exists(real)) {
+      return source;
+    }
+    check.read(source);
+    if (host.machine.isMounted(real)
+        && Host.lines(host.fstab).stream().noneMatch(line -> hasField(line, 1, real.toString()))) {
+      plan.warn(
+          source + " has no line in " + host.fstab + ", so it may be missing after a reboot",
+          "Add one, or unmount it and name its device");
     }
     plan.add(
         "Give the directory " + source + " to the user " + Host.USER,
@@ -199,6 +240,14 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
           host.giveToService(real);
         });
     return source;
+  }
+
+  private boolean isAttached(Path point) throws IOException {
+    return host.machine.isMounted(point) || Files.exists(decrypted(host, point));
+  }
+
+  private static Path decrypted(Host host, Path point) {
+    return host.path("/dev/mapper/" + mapping(point));
   }
 
   /** Follows only root's links, so that no other user decides what changes its owner. */
@@ -250,7 +299,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
       return Path.of(mounted.getFirst());
     }
     List<Signature> found = signatures(host, device);
-    return found.size() == 1 && found.getFirst().label.startsWith("ashlar-")
+    return found.size() == 1 && found.getFirst().isOurs()
         ? mountPoint(host, found.getFirst().uuid)
         : null;
   }
@@ -278,14 +327,22 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
     return "systemd-cryptsetup@" + mapping(mountPoint) + ".service";
   }
 
-  private Path addDevice(Path device, List<Signature> found, String unit, List<DiskDir> configured)
+  private Path addDevice(
+      Path device,
+      List<Signature> found,
+      String unit,
+      List<DiskDir> configured,
+      DeviceProbe.Reader check)
       throws IOException {
     String type = encrypted ? LUKS : "ext4";
-    if (!found.stream().allMatch(s -> s.label.equals(label) && s.type.equals(type))) {
-      if (found.getFirst().label.startsWith("ashlar-")) {
+    if (!found.stream().allMatch(s -> s.isOurs() && s.type.equals(type))) {
+      if (found.size() == 1 && found.getFirst().isOurs()) {
         throw new FailedException(
-            "%s is a disk of Ashlar from another setup. To keep its data, mount it and name that directory. Otherwise erase it with 'wipefs --all %1$s'"
-                .formatted(device));
+            encrypted
+                ? device
+                    + " is a disk of Ashlar without encryption, which this host requires: use it in another host, or erase it with 'wipefs --all'"
+                : "%s is an encrypted disk of Ashlar: restore %s from its backup, and set this host up with --encrypt"
+                    .formatted(device, key()));
       }
       throw new FailedException(
           "%s is not blank: it holds %s. If none of its data is needed, erase it with 'wipefs --all %1$s'"
@@ -314,7 +371,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
         && !host.succeeds(
             "cryptsetup", "open", "--test-passphrase", "--key-file=" + key(), device.toString())) {
       throw new FailedException(
-          "%s does not unlock %s: restore the key from its backup, or erase the device with 'wipefs --all %2$s'"
+          "%s does not unlock %s: restore the key from its backup, or add it to the disk of another host with 'cryptsetup luksAddKey --key-file OLD-KEY %2$s %1$s'. If its data is not needed, erase it with 'wipefs --all %2$s'"
               .formatted(key(), device));
     }
     if (configured.stream().anyMatch(disk -> disk.path().equals(point))) {
@@ -324,11 +381,33 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
       plan.add(
           "Format " + device + (encrypted ? " with LUKS, whose key is " + key() : " with ext4"),
           () -> format(device, uuid));
+    } else {
+      inspect(device, point, check);
     }
     plan.add(
         "Mount " + device + " at " + point + ", now and at each boot",
         () -> mount(encrypted ? unlock(device, uuid) : "UUID=" + uuid, device, point, unit));
     return point;
+  }
+
+  private void inspect(Path device, Path point, DeviceProbe.Reader check) throws IOException {
+    DeviceProbe probe = new DeviceProbe(host);
+    probe.release();
+    if (host.machine.isMounted(point)) {
+      check.read(point);
+    } else if (!encrypted) {
+      probe.read(device, check);
+    } else if (hasFileSystem(device)) {
+      if (isAttached(point)) {
+        probe.read(decrypted(host, point), check);
+      } else {
+        probe.readEncrypted(device, key(), check);
+      }
+    }
+  }
+
+  private boolean hasFileSystem(Path luksDevice) throws IOException {
+    return !host.output("cryptsetup", "luksDump", luksDevice.toString()).contains(UNFORMATTED);
   }
 
   private Path key() {
@@ -353,7 +432,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
         "--type=luks2",
         "--pbkdf=pbkdf2",
         "--pbkdf-force-iterations=1000",
-        "--label=" + label,
+        "--label=" + label(uuid),
         "--subsystem=" + UNFORMATTED,
         "--uuid=" + uuid,
         "--key-file=" + key(),
@@ -362,7 +441,17 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
 
   private void makeFileSystem(Path device, String uuid) throws IOException {
     host.run(
-        "mkfs.ext4", "-q", "-m", "0", "-i", "262144", "-L", label, "-U", uuid, device.toString());
+        "mkfs.ext4",
+        "-q",
+        "-m",
+        "0",
+        "-i",
+        "262144",
+        "-L",
+        label(uuid),
+        "-U",
+        uuid,
+        device.toString());
   }
 
   /** Unlocks a device as the boot will, and returns the decrypted one. */
@@ -378,12 +467,12 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
         String.join(" ", mapping(point), source, key().toString(), options));
     host.run("systemctl", "daemon-reload");
     host.run("systemctl", "start", unlockUnit(point));
-    Path decrypted = host.path("/dev/mapper/" + mapping(point));
-    if (host.output("cryptsetup", "luksDump", device.toString()).contains(UNFORMATTED)) {
+    Path decrypted = decrypted(host, point);
+    if (!hasFileSystem(device)) {
       if (signatures(host, decrypted).isEmpty()) {
         makeFileSystem(decrypted, UUID.randomUUID().toString());
       }
-      host.run("cryptsetup", "config", "--label=" + label, "--subsystem=", device.toString());
+      host.run("cryptsetup", "config", "--label=" + label(uuid), "--subsystem=", device.toString());
     }
     return decrypted.toString();
   }
@@ -426,7 +515,7 @@ record Storage(Host host, Plan plan, String label, boolean encrypted) {
       stopUsing.run();
       return;
     }
-    boolean encrypted = Files.exists(host.path("/dev/mapper/" + mapping(point)));
+    boolean encrypted = Files.exists(decrypted(host, point));
     if (Files.exists(host.crypttab)) {
       host.edit(host.crypttab, line -> hasField(line, 0, mapping(point)));
     }

@@ -1,6 +1,7 @@
 package dev.ashlar.host.setup;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -15,6 +16,9 @@ import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +34,7 @@ import java.util.function.Consumer;
  * disk HOST PATH  active, draining, drained or removed
  * state PATH      of a disk that is not as its server
  * away            if a silent disk has the last copy of a chunk
- * maintenance HOST, revoked HOST, policy, backup
+ * maintenance HOST, revoked HOST, policy, backup, held
  * </pre>
  *
  * Host hN has the address 127.0.0.N, to which nothing is sent. An unsafe request fails the test.
@@ -177,7 +181,7 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   private void change(String key, String value) throws AshlarException {
-    requireLeader();
+    assertFalse(isHeld(), "the cluster is read-only");
     machine.effect(key + " = " + value);
     facts().compute(key, (_, _) -> value);
   }
@@ -195,6 +199,21 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   @Override
   public void backUp(Consumer<String> warnings) throws AshlarException {
     change("backup", "");
+  }
+
+  @Override
+  public boolean isHeld() throws AshlarException {
+    requireLeader();
+    return facts().containsKey("held");
+  }
+
+  @Override
+  public boolean recover(List<String> servers, Path directory, Consumer<String> warnings)
+      throws IOException {
+    assertTrue(machine.runs(FakeMachine.NAME, Host.SERVER_UNIT));
+    machine.effect("recover");
+    Files.createFile(Files.createDirectories(directory).resolve("restored"));
+    return true;
   }
 
   @Override

@@ -1,11 +1,14 @@
 package dev.ashlar.host.setup;
 
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.drive.Medium;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.HostDefaults;
@@ -54,6 +57,8 @@ final class FakeMachine implements Machine {
    * subsystem DEVICE   of a LUKS header
    * mount POINT        the device
    * unmounted DEVICE   the names of the files on it
+   * foreign-owner DEVICE  if its files have the uid of another installation
+   * disk-id            of every disk that is inspected
    * medium PATH, type PATH, hangs DEVICE
    * running HOST UNIT, enabled UNIT
    * </pre>
@@ -165,14 +170,24 @@ final class FakeMachine implements Machine {
       case "cryptsetup" -> {
         return cryptsetup(command);
       }
-      case "chown", "fallocate" -> effect(command.toString());
+      case "chown" -> {
+        effect(command.toString());
+        if (command.contains("-R")) {
+          facts.remove("foreign-owner " + facts.get("mount " + last));
+        }
+      }
+      case "fallocate" -> effect(command.toString());
+      case "umount" -> { // of a probe
+        LocalFiles.delete(Path.of(last));
+        facts.remove("mount " + last);
+      }
       case "mkfs.ext4" ->
           format(
               last,
               "ext4",
               command.get(command.indexOf("-U") + 1),
               command.get(command.indexOf("-L") + 1));
-      case "mount" -> mount(command.get(command.size() - 2), last);
+      case "mount" -> mount(command.get(command.size() - 2), last, command.contains("-o"));
       default -> throw new AssertionError("Not modelled: " + command);
     }
     return output("");
@@ -209,7 +224,7 @@ final class FakeMachine implements Machine {
         facts.put("signature " + device, String.join(",", type, uuid, label)), "formatted twice");
   }
 
-  private Programs.Result cryptsetup(List<String> command) {
+  private Programs.Result cryptsetup(List<String> command) throws IOException {
     String device = command.getLast();
     switch (command.get(1)) {
       case "luksFormat" -> {
@@ -223,7 +238,20 @@ final class FakeMachine implements Machine {
       case "luksDump" -> {
         return output(facts.get("subsystem " + device));
       }
+      case "close" -> {
+        Files.delete(host.path("/dev/mapper/" + device));
+        facts.remove("signature " + host.path("/dev/mapper/" + device));
+        LocalFiles.delete(contentOf(device));
+      }
       case "open" -> {
+        if (command.contains("--readonly")) {
+          String uuid = facts.get("signature " + command.get(command.size() - 2)).split(",", -1)[1];
+          facts.put("signature " + Files.createFile(host.path("/dev/mapper/" + device)), "ext4,,");
+          Path content = contentOf("ashlar_" + uuid.substring(0, 8));
+          if (Files.exists(content)) {
+            copy(content, contentOf(device));
+          }
+        }
         return verdict(Files.exists(Path.of(option(command, "key-file"))));
       }
       default -> throw new AssertionError("Not modelled: " + command);
@@ -239,23 +267,50 @@ final class FakeMachine implements Machine {
         .split("=", 2)[1];
   }
 
-  private void mount(String device, String point) throws IOException {
-    effect("mount " + point);
-    assertTrue(facts.getOrDefault("signature " + device, "").startsWith("ext4"), "no file system");
-    assertTrue(Files.readString(host.fstab).contains(point), "not in fstab");
-    assertNull(facts.put("mount " + point, device), "mounted twice");
+  /** Holds the files of a device while it is not mounted. */
+  Path contentOf(String device) {
+    return host.path("/content").resolve(Path.of(device).getFileName());
   }
 
-  private void unmount(String point) throws IOException {
+  private void mount(String device, String point, boolean readOnly) throws IOException {
+    if (!readOnly) {
+      effect("mount " + point);
+      assertTrue(Files.readString(host.fstab).contains(point), "not in fstab");
+    }
+    assertTrue(facts.getOrDefault("signature " + device, "").startsWith("ext4"), "no file system");
+    assertNull(facts.put("mount " + point, device), "mounted twice");
+    if (Files.exists(contentOf(device))) {
+      copy(contentOf(device), Path.of(point));
+      if (!readOnly) {
+        LocalFiles.delete(contentOf(device));
+      }
+    }
+  }
+
+  void unmount(String point) throws IOException {
     effect("umount " + point);
+    String device = facts.remove("mount " + point);
+    Files.createDirectories(host.path("/content"));
+    copy(Path.of(point), contentOf(device));
     try (Stream<Path> entries = Files.list(Path.of(point))) {
       List<Path> files = entries.toList();
-      facts.put(
-          "unmounted " + facts.remove("mount " + point),
-          files.stream().map(Path::getFileName).toList().toString());
+      facts.put("unmounted " + device, files.stream().map(Path::getFileName).toList().toString());
       for (Path file : files) {
         LocalFiles.delete(file);
       }
+    }
+  }
+
+  static List<Path> tree(Path top) throws IOException {
+    try (Stream<Path> files = Files.walk(top)) {
+      return files.toList();
+    }
+  }
+
+  static void copy(Path from, Path to) throws IOException {
+    LocalFiles.delete(to);
+    for (Path file : tree(from)) {
+      Files.copy(file, to.resolve(from.relativize(file)), COPY_ATTRIBUTES, NOFOLLOW_LINKS);
     }
   }
 
@@ -286,7 +341,8 @@ final class FakeMachine implements Machine {
   }
 
   private void control(String name, String verb, String unit) throws IOException {
-    boolean starts = List.of("start", "enable", "reload", "reload-or-restart").contains(verb);
+    boolean starts =
+        List.of("start", "enable", "restart", "reload", "reload-or-restart").contains(verb);
     assertTrue(starts || verb.matches("stop|disable"), verb);
     facts.compute("running " + name + " " + unit, (_, _) -> starts ? "" : null);
     if (verb.matches("enable|disable")) {
@@ -315,18 +371,27 @@ final class FakeMachine implements Machine {
   private void startServer(String unit) throws UsageException, IOException {
     if (unit.equals(Host.MASTER_UNIT)) {
       MasterConfig master = host.master(terminal);
-      Files.writeString(Files.createDirectories(master.dir()).resolve("secrets"), "");
+      boolean restored = Files.deleteIfExists(master.dir().resolve("restored"));
+      boolean founds = !master.join() && !Files.exists(master.dir().resolve("raft"));
+      Files.createDirectories(master.dir().resolve("raft"));
+      Files.writeString(master.dir().resolve("secrets"), "");
       facts.put("master " + NAME, master.name());
-      if (!master.join()) {
+      if (restored) {
+        facts.put("held", "");
+      }
+      if (founds) {
+        assertTrue(restored || all("server").isEmpty(), "founds a second cluster");
+        facts.keySet().removeIf(key -> key.startsWith("member "));
         facts.put("member " + master.name(), NAME);
         facts.putIfAbsent("policy", master.policy());
       }
     } else if (unit.equals(Host.SERVER_UNIT)) {
       facts.putIfAbsent("server " + NAME, "active");
       for (DiskDir disk : host.requireServer(terminal).disks()) {
+        assertFalse(facts.containsKey("foreign-owner " + facts.get("mount " + disk.path())));
         if (facts.putIfAbsent("disk " + NAME + " " + disk.path(), "active") == null) {
-          assertTrue(isMounted(disk.path()) || !disk.path().startsWith(host.path("/srv/ashlar")));
-          Files.writeString(disk.path().resolve("disk.identity"), "");
+          assertTrue(isMounted(disk.path()) || !Storage.isMountPoint(host, disk.path().toString()));
+          Files.writeString(disk.path().resolve("disk.identity"), "1");
         }
       }
     }
@@ -351,6 +416,20 @@ final class FakeMachine implements Machine {
   public void createCa(Path directory) throws IOException {
     Files.writeString(directory.resolve(CertificateAuthority.KEY_FILE), "key");
     Files.writeString(directory.resolve(PemFiles.CA), "CA " + ++authorities);
+  }
+
+  @Override
+  public void requireCa(Path directory) {
+    assertTrue(Files.exists(directory.resolve(CertificateAuthority.KEY_FILE)));
+  }
+
+  /** The file of a modelled disk holds only the id of its cluster. */
+  @Override
+  public DiskDirectory.Identity identityOf(Path disk) throws IOException {
+    return new DiskDirectory.Identity(
+        Long.parseLong(facts.getOrDefault("disk-id", "1"), 16),
+        Long.parseLong(Files.readString(disk.resolve("disk.identity"))),
+        false);
   }
 
   @Override
@@ -395,7 +474,9 @@ final class FakeMachine implements Machine {
 
   @Override
   public void requireFree(String address, int port) {
-    assertFalse(runs(NAME, port == Host.SERVER_PORT ? Host.SERVER_UNIT : Host.MASTER_UNIT));
+    assertFalse(
+        address.equals("127.0.0.1")
+            && runs(NAME, port == Host.SERVER_PORT ? Host.SERVER_UNIT : Host.MASTER_UNIT));
   }
 
   @Override

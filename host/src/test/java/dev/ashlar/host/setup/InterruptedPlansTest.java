@@ -1,7 +1,7 @@
 package dev.ashlar.host.setup;
 
-import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
-import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
+import static dev.ashlar.host.setup.FakeMachine.copy;
+import static dev.ashlar.host.setup.FakeMachine.tree;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -13,7 +13,8 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.command.DiskCommand;
-import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.security.PemFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -192,6 +193,8 @@ class InterruptedPlansTest {
   @ValueSource(booleans = {false, true})
   void leave(boolean encrypted) throws Exception {
     joinFourHosts(encrypted);
+    host.write(host.path("/var/lib/ashlar/notifier"), "secrets");
+    host.write(host.path("/var/lib/ashlar/masters-0123abcd"), "secrets");
     interruptEverywhere("leave");
     assertEquals(List.of("h2", "h3", "h4"), voters());
     assertEquals(Set.of("h2", "h3", "h4"), machine.all("server").keySet());
@@ -238,6 +241,170 @@ class InterruptedPlansTest {
     assertEquals(Map.of(), machine.all("maintenance"));
   }
 
+  @Test
+  void clusterStartAlsoStartsTheHostsThatAnOldNoteLacks() throws Exception {
+    joinFourHosts(false);
+    run("cluster stop");
+    host.write(host.pending.resolve("stopped-hosts"), "h1\nh2\nh3");
+    run("cluster start");
+    assertEquals(4 * 3, machine.all("running").size());
+    assertEquals(Map.of(), machine.all("maintenance"));
+  }
+
+  @Test
+  void directoryMayLieBesideMountPointsThatDoNotExistYet() throws Exception {
+    run("init --address 127.0.0.1 --disk /dev/sdb --ssd /srv/ashlar/ssd");
+    assertEquals(2, machine.all("disk h1").size());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", " --encrypt"})
+  @Tag("slow")
+  void initRecoversTheClusterOnItsDisks(String options) throws Exception {
+    String init = "init --address 127.0.0.1 --disk /dev/sdb" + options;
+    run(init);
+    backUp();
+    reinstall();
+    interruptEverywhere(init);
+    assertTrue(machine.facts.containsKey("held"));
+    assertEquals(List.of("h1"), voters());
+    assertTrue(host.master(machine.terminal).join());
+  }
+
+  @Test
+  void initPrefersTheIntactMetadataOfTheOnlyMasterToABackup() throws Exception {
+    String init = "init --address 127.0.0.1 --disk /dev/sdb --master-disk /dev/sdc";
+    run(init);
+    backUp();
+    Path directory = host.master(machine.terminal).dir();
+    new PeerFile(1, List.of()).write(directory);
+    reinstall();
+    run(init);
+    assertEquals(directory, host.master(machine.terminal).dir());
+    assertFalse(machine.facts.containsKey("held"));
+  }
+
+  @Test
+  @Tag("slow")
+  void initReplacesAMasterOnlyIfItsLogAndItsClusterAreGone() throws Exception {
+    run("init --address 127.0.0.1 --disk /dev/sdb");
+    backUp();
+    String replace = "init --master-disk /dev/sdc";
+    host.run("systemctl", "stop", Host.MASTER_UNIT);
+    assertRefused(replace);
+    machine.delete(host.master(machine.terminal).dir());
+    addHost("h2");
+    addHost("h3");
+    machine.facts.putAll(Map.of("member h2-0000", "h2", "member h3-0000", "h3"));
+    assertRefused(replace + " --servers 127.0.0.2");
+    machine.facts.keySet().removeIf(key -> key.matches("running h[23].*"));
+    interruptEverywhere(replace);
+    assertTrue(machine.facts.containsKey("held"));
+  }
+
+  @Test
+  void initRefusesDisksWithoutABackup() throws Exception {
+    run("init --address 127.0.0.1 --disk /dev/sdb");
+    reinstall();
+    assertRefused("init --address 127.0.0.1 --disk /dev/sdc --disk /dev/sdb");
+  }
+
+  @Test
+  void reinstalledHostAdoptsItsDisks() throws Exception {
+    String join = invite(false);
+    run(join);
+    reinstall();
+    interruptEverywhere(join);
+    assertEquals(Map.of(), machine.all("foreign-owner"));
+    assertEquals(1, machine.all("disk h1").size());
+    assertEquals("h1", machine.facts.get("member " + host.master(machine.terminal).name()));
+  }
+
+  @Test
+  void diskOfAnotherHostIsAdoptedUnlessItIsInUseOrOfAnotherCluster() throws Exception {
+    joinFourHosts(false);
+    String device = host.path("/dev/sdc").toString();
+    machine.facts.put("signature " + device, "ext4,0123abcd-0000,ashlar-ffffffff");
+    machine.facts.put("foreign-owner " + device, "");
+    Path identity = machine.contentOf(device).resolve("disk.identity");
+    host.write(identity, "2");
+    assertRefused("disk add /dev/sdc");
+    host.write(identity, "1");
+    machine.facts.put("disk-id", FakeCluster.diskId("h4", "/data"));
+    assertRefused("disk add /dev/sdc");
+    machine.facts.remove("disk-id");
+    run("disk add /dev/sdc");
+    assertEquals(2, machine.all("disk h1").size());
+    assertTrue(Files.readString(host.fstab).contains("UUID=0123abcd-0000"));
+  }
+
+  @Test
+  @Tag("slow")
+  void repeatedJoinReplacesAMasterThatWasRemovedOrStopped() throws Exception {
+    String join = invite(false) + " --master-disk /dev/sdd";
+    run(join);
+    Path removed = host.master(machine.terminal).dir();
+    machine.facts.remove("member " + removed.getFileName());
+    interruptEverywhere("join /invitation");
+    Path second = host.master(machine.terminal).dir();
+    assertEquals(removed.getParent(), second.getParent());
+    assertFalse(Files.exists(removed));
+    assertEquals(List.of("h1", "h2", "h3"), voters());
+
+    host.run("systemctl", "stop", Host.MASTER_UNIT);
+    run(join);
+    assertFalse(machine.facts.containsKey("member " + second.getFileName()));
+    assertEquals(List.of("h1", "h2", "h3"), voters());
+  }
+
+  @Test
+  void readdressNeedsNoLeader() throws Exception {
+    joinFourHosts(false);
+    machine.facts.keySet().removeIf(key -> key.matches("running h[234].*"));
+    interruptEverywhere("readdress 127.0.1.1 127.0.1.2 --address 127.0.1.1");
+    MasterConfig master = host.master(machine.terminal);
+    assertEquals("127.0.1.1:7420", master.clientAddress());
+    assertEquals("127.0.1.1:7425", master.raftAddress());
+    assertEquals("127.0.1.2:7420", master.peers().getLast().clientAddress());
+    List<String> masters = List.of("127.0.1.1:7420", "127.0.1.2:7420", "127.0.0.2:7420");
+    assertEquals(masters, Cluster.settings(host).masters());
+    assertEquals(masters, host.requireServer(machine.terminal).masters());
+    assertEquals("127.0.1.1", host.requireServer(machine.terminal).bind().getHostString());
+  }
+
+  private void backUp() throws Exception {
+    host.write(
+        host.requireServer(machine.terminal).disks().getFirst().path().resolve("metadata.manifest"),
+        "");
+  }
+
+  /** Loses the system's disk. The operator restores the key of the encrypted devices. */
+  private void reinstall() throws Exception {
+    for (Map.Entry<String, String> mount : machine.all("mount").entrySet()) {
+      machine.unmount(mount.getKey());
+      machine.facts.put("foreign-owner " + mount.getValue(), "");
+    }
+    String image = host.path("/var/lib/ashlar-master.luks").toString();
+    machine
+        .facts
+        .keySet()
+        .removeIf(key -> key.matches("(running h1|enabled) .*") || key.endsWith(image));
+    for (Path file : tree(root)) {
+      if (file.toString()
+              .matches(".*/(etc/ashlar|srv|var/lib/ashlar|dev/mapper)/.*|.*(crypttab|luks)")
+          && !file.endsWith("luks.key")) {
+        machine.delete(file);
+      }
+    }
+    host.write(host.fstab, "");
+  }
+
+  private void assertRefused(String command) throws Exception {
+    List<String> before = state();
+    assertThrows(FailedException.class, () -> run(command));
+    assertEquals(before, state());
+  }
+
   /** Leaves the state of a complete run. */
   private void interruptEverywhere(String command) throws Exception {
     Map<String, String> facts = Map.copyOf(machine.facts);
@@ -280,6 +447,7 @@ class InterruptedPlansTest {
           case "init" -> new InitCommand(host);
           case "join" -> new JoinCommand(host);
           case "leave" -> new LeaveCommand(host);
+          case "readdress" -> new ReaddressCommand(host, Duration.ZERO);
           case "cluster" -> new ClusterCommand(host);
           default -> new DiskCommand(new DiskActions(host, Duration.ZERO).actions());
         };
@@ -356,18 +524,5 @@ class InterruptedPlansTest {
         .lines()
         .sorted()
         .toList();
-  }
-
-  private static List<Path> tree(Path top) throws IOException {
-    try (Stream<Path> files = Files.walk(top)) {
-      return files.toList();
-    }
-  }
-
-  private static void copy(Path from, Path to) throws IOException {
-    LocalFiles.delete(to);
-    for (Path file : tree(from)) {
-      Files.copy(file, to.resolve(from.relativize(file)), COPY_ATTRIBUTES, NOFOLLOW_LINKS);
-    }
   }
 }

@@ -40,6 +40,9 @@ class InvitationTest {
         List.of(
             STORED,
             SAMPLE.encode(),
+            "Save this as ashlar-invitation-host2.txt:\n" + STORED,
+            STORED.replace("invitation-", "invitation-\n> "),
+            STORED.replace("=", "=3D").replaceAll("(.{19})", "$1=\r\n"),
             "Welcome.\n" + STORED.replaceAll("(.{60})", "$1\r\n") + "\nBye.")) {
       assertEquals(SAMPLE, read(text.getBytes(StandardCharsets.UTF_8)));
       assertEquals(SAMPLE, read(text.getBytes(StandardCharsets.UTF_16)));

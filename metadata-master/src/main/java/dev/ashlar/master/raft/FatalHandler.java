@@ -11,6 +11,11 @@ import java.time.Duration;
 public interface FatalHandler {
   void fatal(String reason, Throwable cause);
 
+  /** Raft has shut down, as it does after a removal, so this master acknowledges nothing more. */
+  default void stopped(String reason, Throwable cause) {
+    fatal(reason, cause);
+  }
+
   /**
    * Ends the process at once, without shutdown hooks, so that nothing more is applied or
    * acknowledged.

@@ -59,7 +59,8 @@ public final class DiskDirectory implements DiskHome {
   private static final String LOST_AND_FOUND = "lost+found";
 
   private static final int SECTOR_BYTES = 512;
-  static final String IDENTITY = "disk.identity";
+  public static final String MANIFEST = "metadata.manifest";
+  public static final String IDENTITY = "disk.identity";
   private static final String STAMP = "masters.stamp";
   private static final String LOCK = "lock";
   private static final String LOG = "log";
@@ -88,7 +89,10 @@ public final class DiskDirectory implements DiskHome {
     index = new IndexFiles(directory.resolve(INDEX), disk, readOnly);
   }
 
-  private record Identity(long disk, long cluster, boolean ssd) {}
+  /**
+   * @param cluster 0 until the disk is bound to one
+   */
+  public record Identity(long disk, long cluster, boolean ssd) {}
 
   /** Locks a directory and reads its identity. A missing or empty directory is formatted. */
   public static DiskDirectory open(Path directory, DiskIo.Opener source) throws IOException {
@@ -269,7 +273,8 @@ public final class DiskDirectory implements DiskHome {
     }
   }
 
-  private static Identity read(Path directory) throws IOException {
+  /** Reads the identity of a disk without locking it. */
+  public static Identity read(Path directory) throws IOException {
     String text;
     try {
       text = Files.readString(directory.resolve(IDENTITY), StandardCharsets.UTF_8);

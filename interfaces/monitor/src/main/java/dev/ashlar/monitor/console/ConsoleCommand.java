@@ -10,6 +10,8 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.monitor.cluster.MasterPoll;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -51,8 +53,10 @@ public final class ConsoleCommand extends DescribedCommand {
     try (Connection connection = Connection.open(in, TIMEOUT);
         MasterPoll poll = new MasterPoll(connection.fs().credentials())) {
       Credentials credentials = connection.fs().credentials();
-      if (credentials != null) {
-        credentials.require(IdentityRole.ADMIN);
+      if (credentials != null && credentials.identity().role() != IdentityRole.ADMIN) {
+        throw new AshlarException(
+            ErrorCode.PERMISSION,
+            "The console needs credentials with --role admin. On a server from 'ashlar init' or 'join', root has them: log in with 'ssh -L 7429:127.0.0.1:7429 root@SERVER', run 'ashlar console' there, and open its link here");
       }
       String name = in.text("master");
       String address =

@@ -437,7 +437,7 @@ public final class LogStateMachine extends BaseStateMachine {
 
   public void stoppedUnexpectedly(String description) {
     if (!stopping) {
-      fatal.fatal(
+      fatal.stopped(
           "Raft of "
               + name
               + " stopped by itself: it was removed from the cluster, or failed with an error shown in its log. In the latter case start it again",

@@ -1,0 +1,114 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.directory.BlankPath;
+import dev.ashlar.chunkserver.store.directory.DiskDirectory;
+import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.master.server.PeerFile;
+import dev.ashlar.protocol.message.Inventory;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * What earlier setups have left on the disks that a command is given. All disks must belong to one
+ * cluster: the one that the host joins, or else that of the first disk.
+ */
+final class EarlierData {
+  private final Host host;
+
+  /** The other servers that use a disk right now, by the disk's id. */
+  private final Map<Long, String> servedElsewhere = new HashMap<>();
+
+  private final List<String> soleMasters = new ArrayList<>();
+  private long cluster;
+  private boolean hasBackup;
+
+  EarlierData(Host host) {
+    this.host = host;
+  }
+
+  /** Accepts only the disks of a running cluster. */
+  void expect(Cluster running, String server) throws IOException {
+    cluster = running.status().cluster();
+    for (Inventory.Disk disk : running.masters().inventory().disks()) {
+      if (!disk.server().equals(server) && disk.state().matches("up|full")) {
+        servedElsewhere.put(Long.parseUnsignedLong(disk.id(), 16), disk.server());
+      }
+    }
+  }
+
+  /** The cluster of the disks, or 0 if none is known. */
+  long cluster() {
+    return cluster;
+  }
+
+  boolean hasBackup() {
+    return hasBackup;
+  }
+
+  /** The name of a directory that {@link #checkMasterHome} found with all of the metadata. */
+  Optional<String> soleMaster() {
+    return soleMasters.size() == 1 ? Optional.of(soleMasters.getFirst()) : Optional.empty();
+  }
+
+  /**
+   * @param directory where the files of the source can be read
+   */
+  void checkDisk(DiskDir source, Path directory) throws IOException {
+    if (!DiskHome.exists(directory)) {
+      if (Files.isDirectory(directory) && BlankPath.inspect(directory) == null) {
+        throw new FailedException(
+            source.path()
+                + " is not empty, and is no disk of Ashlar: choose an empty directory or a blank device");
+      }
+      return;
+    }
+    DiskDirectory.requireClass(directory, source.ssd());
+    DiskDirectory.Identity found = host.machine.identityOf(directory);
+    if (cluster != 0 && found.cluster() != 0 && found.cluster() != cluster) {
+      throw new FailedException(
+          "%s holds data of the cluster %x, not of %x. 'ashlar init' on a free host brings that cluster back. If its data is not needed, %s"
+              .formatted(source.path(), found.cluster(), cluster, howToErase(source.path())));
+    }
+    if (servedElsewhere.containsKey(found.disk())) {
+      throw new FailedException(
+          "%s is a disk that %s uses right now: take it out of that host first"
+              .formatted(source.path(), servedElsewhere.get(found.disk())));
+    }
+    cluster = cluster == 0 ? found.cluster() : cluster;
+    hasBackup |= Files.exists(directory.resolve(DiskDirectory.MANIFEST));
+  }
+
+  String howToErase(Path source) throws IOException {
+    return host.machine.isBlockDevice(source)
+        ? "erase it with 'wipefs --all " + source + "'"
+        : "empty that directory";
+  }
+
+  /** Checks the place in which a master's directory will be. Call it after the disks. */
+  void checkMasterHome(Path source, Path directory) throws IOException {
+    if (DiskHome.exists(directory)) {
+      throw new FailedException(source + " is a disk with data: give it as --disk or --ssd");
+    }
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory)) {
+      for (Path entry : entries) {
+        String name = String.valueOf(entry.getFileName());
+        PeerFile peers = name.matches("[\\w.-]+-\\p{XDigit}{4}") ? PeerFile.read(entry) : null;
+        if (peers != null
+            && cluster != 0
+            && peers.cluster() == cluster
+            && peers.entries().isEmpty()) {
+          soleMasters.add(name);
+        }
+      }
+    }
+  }
+}
