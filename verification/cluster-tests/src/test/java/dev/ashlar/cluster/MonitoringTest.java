@@ -204,7 +204,7 @@ class MonitoringTest {
   @Test
   void eventsAndReleasesAreShown() throws Exception {
     cluster.run("mkdir", "/rtl\u202egpj").mustSucceed();
-    cluster.run("snapshot", "create", "/rtl\u202egpj", "s").mustSucceed();
+    cluster.run("snapshot", "create", "/rtl\u202egpj@s").mustSucceed();
     cluster.run("snapshot", "rm", "/rtl\u202egpj@s").mustSucceed();
     open("events");
     browser.awaitText("tbody", "removed the snapshot s of /rtl\\u202egpj");
