@@ -91,7 +91,7 @@ public final class AlertService {
             .orElse(null);
     String host = JobRunner.printable(poll.host(), 100);
     long nowMs = metadata.world().wallMs();
-    if (poll.outageSinceMs() != 0) {
+    if (poll.outageSinceMs() != 0 && !isRecorded(poll.outageSinceMs())) {
       String message =
           host
               + " reached no leading master since "
@@ -123,6 +123,13 @@ public final class AlertService {
     return new AlertReply.Deliveries(
         deliveries,
         new AlertReply.Notifiers(metadata.topology().cluster().cluster(), all, targets));
+  }
+
+  /** A notifier repeats its report if the answer is lost. */
+  private boolean isRecorded(long outageSinceMs) {
+    return read(t -> t.events(outageSinceMs, Long.MAX_VALUE, Integer.MAX_VALUE)).stream()
+        .anyMatch(
+            event -> event.timeMs() == outageSinceMs && event.code().equals(PollDeliveries.OUTAGE));
   }
 
   private List<Notifier> notifiers() {
