@@ -29,7 +29,7 @@ public final class DuCommand extends FileCommand {
         """
         Sizes are file lengths in bytes, including holes and excluding redundancy; 'df' shows disk usage.
         A file with several hard links counts once. Each clone counts in full. With -s the masters
-            answer at once from their counters, in which such a file counts under its oldest name.
+        answer at once from their counters, in which such a file counts under the name with the most quotas.
         """,
         "ashlar du -s -h /backup");
   }

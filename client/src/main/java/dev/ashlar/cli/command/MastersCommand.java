@@ -19,8 +19,8 @@ public final class MastersCommand extends ActionCommand {
         "masters",
         "list, add, remove or replace masters, or hand over leadership",
         """
-        The snapshot is taken by the first master in --cluster that answers, whether or not it is the leader.
-        It is not a backup: use 'ashlar metadata backup' for that.
+        'init', 'join' and 'leave' manage the masters of their hosts by themselves.
+        'snapshot' runs on the first master in --cluster that answers. It is not a backup: use 'ashlar metadata backup' for that.
         """,
         "ashlar masters list",
         "ashlar masters transfer master-2",

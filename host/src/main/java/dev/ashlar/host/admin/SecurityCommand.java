@@ -35,8 +35,8 @@ public final class SecurityCommand extends CompoundCommand {
         "security",
         "manage the cluster CA and TLS credentials",
         """
-        Keep the CA private: no server needs it. A client without --uid is a trusted host that may act
-        as any user. See docs/operate/SECURITY.md.
+        Keep the CA private. Servers from 'ashlar init' and 'join' have it in /etc/ashlar/ca; others need none.
+        A client without --uid is a trusted host that may act as any user. See docs/operate/SECURITY.md.
         """,
         "ashlar security init ca",
         "ashlar security issue ca --role master --name m1 --host m1.example.com --out m1",
