@@ -28,6 +28,9 @@ final class Shell {
   /** For processes too short to repay C2, without which the vector kernels are slow. */
   static final String JVM_FLAGS = "-XX:TieredStopAtLevel=1 -Dashlar.erasure.kernel=scalar";
 
+  /** The tool remembers every answer, and the unsynced pages of all disks. */
+  private static final String TORTURE_HEAP = "-Xmx2g";
+
   /** Commands that neither start a process nor keep running, nor change the state of their JVM. */
   private static final Set<String> SHORT_LIVED =
       Set.of(
@@ -75,7 +78,7 @@ final class Shell {
     String[] flags = JVM_FLAGS.split(" ", -1);
     List<String> command =
         arguments[0].equals("torture")
-            ? JavaProcess.command("dev.ashlar.torture.Main", flags)
+            ? JavaProcess.command("dev.ashlar.torture.Main", flags[0], flags[1], TORTURE_HEAP)
             : JavaProcess.ashlar(flags);
     command.addAll(List.of(arguments));
     return command;
