@@ -430,6 +430,7 @@ final class Recovery {
     if (log.tail() == 0 && (!damage.isEmpty() || log.segments().iterator().hasNext())) {
       roll();
     }
+    log.postponeRolling(); // no rejected seal may count as synced before its cancellation
     for (Rejected r : rejected.values()) {
       if (r.before() != null) {
         index.put(appender.appendSeal(r.before()));

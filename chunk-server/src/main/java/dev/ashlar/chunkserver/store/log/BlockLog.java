@@ -55,6 +55,7 @@ public final class BlockLog {
   private long tail;
   private long synced;
   private boolean dirty;
+  private boolean rollingPostponed;
   private int lowestNext = 1;
 
   public BlockLog(DiskIo io, long disk, int segmentBytes) {
@@ -138,6 +139,14 @@ public final class BlockLog {
     dirty = true;
   }
 
+  /**
+   * Lets the active segment outgrow its size until the next sync. Rolling would sync it, and the
+   * next header would then vouch for all its records.
+   */
+  public void postponeRolling() {
+    rollingPostponed = true;
+  }
+
   /** Records recovery's finding that the log was durable up to this address. */
   public void advanceSynced(long address) {
     synced = Math.max(synced, address);
@@ -156,7 +165,8 @@ public final class BlockLog {
    */
   public long place(int bytes) throws IOException {
     long position = LogAddress.position(tail);
-    if (active == null || position > FILE_HEADER && position + bytes > segmentBytes) {
+    boolean full = position > FILE_HEADER && position + bytes > segmentBytes;
+    if (active == null || full && !rollingPostponed) {
       roll();
     }
     return tail;
@@ -197,6 +207,7 @@ public final class BlockLog {
 
   /** Makes all appended records durable. */
   public void sync() throws IOException {
+    rollingPostponed = false;
     if (dirty) {
       long start = meter.now();
       requireNonNull(active).file().sync();

@@ -24,6 +24,7 @@ class TornTailTest {
   private static final String SEGMENT = SegmentName.of(1);
 
   private final SimDisk disk = new SimDisk(new Random(1));
+  private int segmentBytes = OPTIONS.segmentBytes();
   private StoreState state;
   private StoreWriter writer;
 
@@ -43,9 +44,7 @@ class TornTailTest {
   }
 
   private void open() throws IOException {
-    state =
-        new StoreState(
-            new BlockLog(disk, 99, OPTIONS.segmentBytes()), new BlockIndex(new MemoryStore()));
+    state = new StoreState(new BlockLog(disk, 99, segmentBytes), new BlockIndex(new MemoryStore()));
     writer = StoreWriter.recover(state, disk, OPTIONS);
   }
 
@@ -93,6 +92,20 @@ class TornTailTest {
     assertEquals(
         content.length, ((SimDisk.File) disk.open(SEGMENT)).media.length, "zeros are left");
     assertTrue(state.log.segment(1).damaged());
+  }
+
+  @Test
+  void tornBlockInAFullSegmentStaysDroppedAfterASecondPowerCut() throws IOException {
+    segmentBytes = disk.content(SEGMENT).length;
+    reopenWithoutRestOfSector(second + 1_500);
+    assertEquals(List.of(1L, 3L), chunks());
+    for (String name : disk.list()) {
+      if (!name.equals(SEGMENT)) { // the cut has kept only its header
+        disk.set(name, Arrays.copyOf(disk.content(name), BlockLog.FILE_HEADER));
+      }
+    }
+    open();
+    assertEquals(List.of(1L, 3L), chunks());
   }
 
   @Test
