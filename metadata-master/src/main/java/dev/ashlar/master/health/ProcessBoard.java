@@ -66,7 +66,7 @@ public final class ProcessBoard {
             .sorted(
                 Comparator.comparing(ClientProcess::kind)
                     .thenComparing(ClientProcess::host)
-                    .thenComparing(ClientProcess::pid))
+                    .thenComparingLong(ClientProcess::pid))
             .toList());
   }
 }
