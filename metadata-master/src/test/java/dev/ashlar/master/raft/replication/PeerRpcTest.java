@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -506,7 +505,7 @@ public final class PeerRpcTest {
         RatisReplicator successor =
             others.stream().filter(Replicator::isLeader).findFirst().orElseThrow();
         assertEquals("2", new String(TestGroup.get(successor.propose("a".getBytes(UTF_8))), UTF_8));
-        assertNotNull(hanging.slowDisk());
+        TestGroup.await("the verdict on its disk", () -> hanging.slowDisk() != null);
       }
       TestGroup.await("the old one to catch up", () -> TestGroup.read(hanging, "a") == 2);
       assertEquals(List.of(), group.fatal);
