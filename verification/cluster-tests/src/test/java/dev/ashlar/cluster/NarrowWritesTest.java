@@ -106,7 +106,9 @@ class NarrowWritesTest {
       }
       InProcessCluster.await(
           "the stopped server to be reported", () -> healthCodes(fs).contains("SERVER_DOWN"));
-      assertEquals(List.of("DATA_NARROW", "SERVER_DOWN", "WRITES_NARROW"), healthCodes(fs));
+      assertEquals(
+          List.of("DATA_NARROW", "MASTERS_NOT_REDUNDANT", "SERVER_DOWN", "WRITES_NARROW"),
+          healthCodes(fs));
       assertEquals(1, fs.admin().health().tolerance().disks());
       assertTrue(fs.statfs().usableFreeBytes() > 0);
       Compactor compactor = new Compactor(fs, Duration.ZERO);
