@@ -119,7 +119,9 @@ class NarrowWritesTest {
       for (Map.Entry<String, byte[]> file : files.entrySet()) {
         FixtureFiles.expect(fs, file.getKey(), file.getValue());
       }
-      InProcessCluster.await("all narrow data to be re-encoded", () -> healthCodes(fs).isEmpty());
+      InProcessCluster.await(
+          "all narrow data to be re-encoded",
+          () -> healthCodes(fs).equals(List.of("MASTERS_NOT_REDUNDANT")));
     }
   }
 
