@@ -32,7 +32,7 @@ final class ClientSetup {
     Host.requireOurs(directory);
     if (!invitation.fits(credentials)
         || Files.exists(directory.resolve(host.serverConfig.getFileName()))) {
-      throw new FailedException("This host already belongs to a cluster: run 'ashlar leave' first");
+      throw new FailedException(ServerSetup.BELONGS_ELSEWHERE);
     }
     Plan plan = new Plan();
     plan.add(

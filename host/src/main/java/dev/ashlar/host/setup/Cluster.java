@@ -92,6 +92,10 @@ final class Cluster implements AutoCloseable {
     return masters.status();
   }
 
+  boolean hasMember(String master) throws IOException {
+    return status().masters().stream().anyMatch(member -> member.name().equals(master));
+  }
+
   List<Inventory.Server> servers() throws IOException {
     return masters.inventory().servers().stream()
         .filter(server -> !server.mode().equals("removed"))

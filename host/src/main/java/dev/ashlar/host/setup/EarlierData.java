@@ -11,11 +11,10 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * What earlier setups have left on the disks that a command is given. All disks must belong to one
@@ -27,7 +26,9 @@ final class EarlierData {
   /** The other servers that use a disk right now, by the disk's id. */
   private final Map<Long, String> servedElsewhere = new HashMap<>();
 
-  private final List<String> soleMasters = new ArrayList<>();
+  /** The directories of masters, and whether each had other members beside it. */
+  private final Map<String, Boolean> masters = new TreeMap<>();
+
   private long cluster;
   private boolean hasBackup;
 
@@ -54,9 +55,24 @@ final class EarlierData {
     return hasBackup;
   }
 
-  /** The name of a directory that {@link #checkMasterHome} found with all of the metadata. */
-  Optional<String> soleMaster() {
-    return soleMasters.size() == 1 ? Optional.of(soleMasters.getFirst()) : Optional.empty();
+  /**
+   * The name of the directory that {@link #checkMasterHome} found with metadata, which is newer
+   * than any backup.
+   *
+   * @param hasCa whether the CA is the earlier one, which the other masters demand
+   */
+  Optional<String> master(boolean hasCa) throws FailedException {
+    if (masters.size() > 1) {
+      throw new FailedException(
+          "The master's disk holds the metadata of several masters (%s): move all but the newest away"
+              .formatted(String.join(", ", masters.keySet())));
+    }
+    if (!hasCa && masters.containsValue(true)) {
+      throw new FailedException(
+          "The master's disk holds the metadata of %s, one of several masters. If the cluster still runs, join it with 'ashlar invite'. Otherwise copy %s from another host, and add --ca COPY. If the other masters are lost, move that directory away, to recover the older backup"
+              .formatted(String.join("", masters.keySet()), host.ca));
+    }
+    return masters.keySet().stream().findAny();
   }
 
   /**
@@ -101,12 +117,13 @@ final class EarlierData {
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory)) {
       for (Path entry : entries) {
         String name = String.valueOf(entry.getFileName());
-        PeerFile peers = name.matches("[\\w.-]+-\\p{XDigit}{4}") ? PeerFile.read(entry) : null;
-        if (peers != null
-            && cluster != 0
-            && peers.cluster() == cluster
-            && peers.entries().isEmpty()) {
-          soleMasters.add(name);
+        if (cluster != 0
+            && name.matches("[\\w.-]+-\\p{XDigit}{4}")
+            && Files.isDirectory(entry.resolve("raft"))) {
+          PeerFile peers = PeerFile.read(entry); // 0.5.0 wrote none
+          if (peers == null || peers.cluster() == cluster) {
+            masters.put(name, peers != null && !peers.entries().isEmpty());
+          }
         }
       }
     }

@@ -11,6 +11,7 @@ import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.host.admin.SecurityCommand;
+import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Inventory;
@@ -182,7 +183,7 @@ public final class LeaveCommand extends DescribedCommand {
             Storage.release(host, master.dir().resolve("..").normalize(), () -> {});
           }
           Files.deleteIfExists(host.knownMasters);
-          Files.deleteIfExists(host.knownMasters.resolveSibling("notifier"));
+          Files.deleteIfExists(host.knownMasters.resolveSibling(RunningNotifier.FILE));
           host.machine.delete(host.masterConfig);
         });
     forget(plan, host.etc);

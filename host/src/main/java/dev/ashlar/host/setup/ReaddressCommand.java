@@ -120,7 +120,9 @@ public final class ReaddressCommand extends DescribedCommand {
             known.stream().map(other -> other.equals(old) ? self.clientAddress() : other));
     // The master asks whoever answers at these addresses, so their names do not matter.
     Map<String, Peer> peers = new LinkedHashMap<>();
-    master.peers().forEach(peer -> peers.put(peer.name(), peer));
+    master.peers().stream()
+        .filter(peer -> moved.isEmpty() || !peer.name().equals(Quorum.hostOf(peer.clientAddress())))
+        .forEach(peer -> peers.put(peer.name(), peer));
     peers.replace(self.name(), self);
     moved.forEach(other -> peers.put(Quorum.hostOf(other), peerAt(Quorum.hostOf(other), other)));
     plan.add(

@@ -14,6 +14,7 @@ import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Inventory;
@@ -27,6 +28,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -43,6 +45,9 @@ final class ServerSetup {
   private static final Duration FIRST_CONTACT = Duration.ofSeconds(20);
 
   private static final Duration LEADER_SEARCH = Duration.ofSeconds(10);
+
+  static final String BELONGS_ELSEWHERE =
+      "This host already belongs to a cluster: run 'ashlar leave' first";
 
   static final Option SSD =
       CommandOptions.repeated(
@@ -167,6 +172,9 @@ final class ServerSetup {
     }
     MasterConfig dropped =
         master != null && (isSpare || isLost(master, masterSource)) ? master : null;
+    if (dropped != null && isSpare) {
+      requireUnused(dropped);
+    }
     if (dropped != null) {
       dropMaster(dropped.dir(), masterSource, isSpare);
     }
@@ -181,7 +189,8 @@ final class ServerSetup {
             : dropped != null && masterSource == null
                 ? storage.addMasterBeside(dropped.dir(), newName)
                 : storage.addMaster(
-                    masterSource, () -> earlier.soleMaster().filter(_ -> founder).orElse(newName));
+                    masterSource,
+                    () -> founder ? earlier.master(hasCa()).orElse(newName) : newName);
     String masterName =
         master != null ? master.name() : String.valueOf(masterDirectory.getFileName());
     Storage.requireApart(
@@ -203,6 +212,10 @@ final class ServerSetup {
     plan.execute(in);
   }
 
+  private boolean hasCa() {
+    return in.has("ca") || Files.exists(host.ca);
+  }
+
   private void checkEarlierSetup() throws UsageException, IOException {
     Host.requireOurs(host.etc);
     boolean foundedHere =
@@ -213,7 +226,7 @@ final class ServerSetup {
         !Files.exists(host.ca)
             && Files.exists(host.credentials.resolve(IdentityRole.CLIENT.label()));
     if (isClient || !invitation.fits(host.ca) || (founder && !foundedHere)) {
-      throw new FailedException("This host already belongs to a cluster: run 'ashlar leave' first");
+      throw new FailedException(BELONGS_ELSEWHERE);
     }
     if (server != null && !server.name().equals(name)) {
       throw new FailedException(
@@ -250,6 +263,22 @@ final class ServerSetup {
               .formatted(old.dir(), Host.MASTER_UNIT));
     }
     return lost;
+  }
+
+  /** A master that the inviting host does not know may still have the only current metadata. */
+  private void requireUnused(MasterConfig old) throws IOException {
+    PeerFile peers = PeerFile.read(old.dir());
+    if (peers != null && peers.cluster() != 0 && peers.cluster() != earlier.cluster()) {
+      throw new FailedException(BELONGS_ELSEWHERE);
+    }
+    if (host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)
+        && ask(
+            List.of(old.clientAddress()),
+            LEADER_SEARCH,
+            cluster -> hasLeader(cluster) && cluster.hasMember(old.name()))) {
+      throw new FailedException(
+          "The cluster still runs on this host, with other masters than those of the invitation. If the inviting host has recovered an older backup, run 'ashlar leave --force' there, and invite it from here");
+    }
   }
 
   /**
@@ -291,7 +320,7 @@ final class ServerSetup {
             "The cluster still runs, so it needs no recovery: join it with 'ashlar invite %1$s | ssh %1$s ashlar join -' and the same options"
                 .formatted(name));
       }
-      if (earlier.soleMaster().isEmpty()) {
+      if (earlier.master(hasCa()).isEmpty()) {
         recovery.addTo(plan, earlier, address + ":" + Host.SERVER_PORT, masterDirectory);
       }
     }
@@ -338,9 +367,7 @@ final class ServerSetup {
           }
           earlier.expect(cluster, name);
           MasterConfig own = master;
-          return own != null
-              && !cluster.masters().isHeld()
-              && cluster.status().masters().stream().noneMatch(m -> m.name().equals(own.name()));
+          return own != null && !cluster.masters().isHeld() && !cluster.hasMember(own.name());
         });
   }
 
@@ -461,6 +488,12 @@ final class ServerSetup {
           () -> cluster.masterAt(address + ":" + Host.MASTER_PORT).isPresent());
       // If the directory is ever lost, the master must not found a second cluster.
       host.edit(host.masterConfig, "join=true"::equals, "join=true");
+      if (founder && !hasLeader(cluster)) {
+        throw new FailedException(
+            "The master runs, but finds no majority. Start the other masters, and run 'ashlar init' again. If they are lost, run 'systemctl stop %s', move %s away, and run 'ashlar init --master-disk DISK', which recovers the last backup"
+                .formatted(
+                    Host.MASTER_UNIT, Objects.requireNonNull(host.master(in.terminal())).dir()));
+      }
       if (cluster.masters().isHeld()) {
         cluster.awaitService(
             Host.SERVER_UNIT,

@@ -10,6 +10,7 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,7 +22,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
-import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -113,10 +113,10 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
    * @param source null for the system's disk
    * @param name gives the master's name, once the earlier data is known
    */
-  Path addMaster(@Nullable Path source, Supplier<String> name) throws IOException {
+  Path addMaster(@Nullable Path source, Calls.Call<String, IOException> name) throws IOException {
     if (source != null && Files.isDirectory(source)) {
       earlier.checkMasterHome(source, source);
-      return add(source.resolve(name.get()), Host.MASTER_UNIT, List.of(), _ -> {});
+      return add(source.resolve(name.run()), Host.MASTER_UNIT, List.of(), _ -> {});
     }
     Path home =
         source == null
@@ -126,7 +126,7 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
                 Host.MASTER_UNIT,
                 List.of(),
                 files -> earlier.checkMasterHome(source, files));
-    return home.resolve(name.get());
+    return home.resolve(name.run());
   }
 
   /** Plans a directory beside that of an earlier master, and returns it. */

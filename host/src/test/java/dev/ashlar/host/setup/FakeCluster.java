@@ -30,6 +30,7 @@ import java.util.function.Consumer;
  * <pre>
  * master HOST     the name of the host's master
  * member NAME     the host of a master that votes
+ * rival NAME      the same, for masters that only this host reaches
  * server HOST     active or drained
  * disk HOST PATH  active, draining, drained or removed
  * state PATH      of a disk that is not as its server
@@ -65,14 +66,19 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
     throw new AshlarException(ErrorCode.UNAVAILABLE, "No master answers");
   }
 
+  private Map<String, String> members() {
+    boolean isLocal = addresses.equals(List.of(address(FakeMachine.NAME, Host.MASTER_PORT)));
+    return machine.all(isLocal && !machine.all("rival").isEmpty() ? "rival" : "member");
+  }
+
   private boolean runs(String member) {
-    String host = facts().get("member " + member);
+    String host = members().get(member);
     return member.equals(facts().get("master " + host)) && machine.runs(host, Host.MASTER_UNIT);
   }
 
   private void requireLeader() throws AshlarException {
     answeringMaster();
-    Map<String, String> members = machine.all("member");
+    Map<String, String> members = members();
     if (2 * members.keySet().stream().filter(this::runs).count() <= members.size()) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, "There is no leader");
     }
@@ -81,8 +87,7 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   @Override
   public ClusterStatus status() throws AshlarException {
     List<ClusterStatus.Master> masters = new ArrayList<>();
-    machine
-        .all("member")
+    members()
         .forEach((name, host) ->
             masters.add(
                 new ClusterStatus.Master(

@@ -14,6 +14,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.command.DiskCommand;
 import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.security.PemFiles;
 import java.io.IOException;
@@ -271,17 +272,55 @@ class InterruptedPlansTest {
     assertTrue(host.master(machine.terminal).join());
   }
 
-  @Test
-  void initPrefersTheIntactMetadataOfTheOnlyMasterToABackup() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true}) // 0.5.0 wrote no list of peers
+  void initPrefersTheIntactMetadataOfTheOnlyMasterToABackup(boolean listed) throws Exception {
     String init = "init --address 127.0.0.1 --disk /dev/sdb --master-disk /dev/sdc";
     run(init);
     backUp();
     Path directory = host.master(machine.terminal).dir();
-    new PeerFile(1, List.of()).write(directory);
+    if (listed) {
+      new PeerFile(1, List.of()).write(directory);
+    }
     reinstall();
     run(init);
     assertEquals(directory, host.master(machine.terminal).dir());
     assertFalse(machine.facts.containsKey("held"));
+  }
+
+  @Test
+  void initStartsOneOfSeveralMastersAgainOnlyWithTheirCa() throws Exception {
+    String init = "init --address 127.0.0.1 --disk /dev/sdb --master-disk /dev/sdc";
+    run(init);
+    backUp();
+    Path directory = host.master(machine.terminal).dir();
+    new PeerFile(1, List.of(new PeerFile.Entry(new Peer("h2-0000", "", ""), null)))
+        .write(directory);
+    addHost("h2");
+    machine.facts.put("member h2-0000", "h2");
+    copy(host.ca, host.path("/../ca"));
+    reinstall();
+    machine.delete(host.ca);
+    assertRefused(init);
+    machine.facts.remove("running h2 " + Host.MASTER_UNIT);
+    assertThrows(FailedException.class, () -> run(init + " --ca /../ca"));
+    addHost("h2");
+    run("init");
+    assertEquals(directory, host.master(machine.terminal).dir());
+    assertFalse(machine.facts.containsKey("held"));
+  }
+
+  @Test
+  void joinKeepsAMasterThatVotesInAnotherMajorityOrCluster() throws Exception {
+    String join = invite(false);
+    run(join);
+    MasterConfig master = host.master(machine.terminal);
+    machine.facts.remove("member " + master.name());
+    machine.facts.put("rival " + master.name(), "h1");
+    assertRefused(join);
+    machine.facts.remove("rival " + master.name());
+    new PeerFile(2, List.of()).write(master.dir());
+    assertRefused(join);
   }
 
   @Test
@@ -508,7 +547,9 @@ class InterruptedPlansTest {
       lines.add("%s %o".formatted(file, (int) Files.getAttribute(file, "unix:mode")));
       if (file.endsWith(PemFiles.CA)) {
         assertEquals(Host.lines(ca), Host.lines(file), "a second CA");
-      } else if (Files.isRegularFile(file) && !file.endsWith("luks.key")) {
+      } else if (Files.isRegularFile(file)
+          && !file.endsWith("luks.key")
+          && !file.endsWith("peers")) {
         Host.lines(file).forEach(line -> lines.add(file + ": " + line));
       }
     }
