@@ -15,7 +15,7 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /** RPC client that asks other masters for their identity. Calls block. Thread-safe. */
-final class MasterClient implements AutoCloseable {
+final class MasterClient implements PeerDiscovery.PeerClient, AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
   private final String name;
@@ -31,7 +31,8 @@ final class MasterClient implements AutoCloseable {
     return client;
   }
 
-  Introduced introduce(String address, long incarnation) throws AshlarException {
+  @Override
+  public Introduced introduce(String address, long incarnation) throws AshlarException {
     return ask(address, new MasterRequest.Introduce(name, incarnation));
   }
 
@@ -49,7 +50,8 @@ final class MasterClient implements AutoCloseable {
     }
   }
 
-  PeerAddresses announce(String address, AnnounceMaster self) throws AshlarException {
+  @Override
+  public PeerAddresses announce(String address, AnnounceMaster self) throws AshlarException {
     try (RpcReply reply = client.call(address, self, TIMEOUT)) {
       return (PeerAddresses) reply.message();
     }

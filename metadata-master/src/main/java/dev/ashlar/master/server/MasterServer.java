@@ -113,7 +113,8 @@ public final class MasterServer implements AutoCloseable {
       }
       MasterIdentity formed = identity.formed() ? identity : form(identity);
       identities.update(formed);
-      PeerDiscovery discovery = new PeerDiscovery(config, formed.group(), others::announce);
+      PeerDiscovery discovery =
+          new PeerDiscovery(config, formed.group(), formed.incarnation(), others);
       identities.discoverWith(discovery);
       MasterNode n =
           MasterNode.start(config, formed, discovery.raftAddresses(), others, toServers, fatal);

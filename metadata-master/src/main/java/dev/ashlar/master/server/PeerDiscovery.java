@@ -2,8 +2,9 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
 import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
 import java.io.IOException;
@@ -43,13 +44,15 @@ final class PeerDiscovery {
   private static final int MAX_CANDIDATES = 32;
   private static final Logger LOG = LoggerFactory.getLogger(PeerDiscovery.class);
 
-  @FunctionalInterface
   interface PeerClient {
+    Introduced introduce(String address, long incarnation) throws AshlarException;
+
     PeerAddresses announce(String address, AnnounceMaster self) throws AshlarException;
   }
 
   private final MasterConfig config;
   private final String group;
+  private final long incarnation;
   private final PeerClient client;
   private final Map<String, Peer> known = new ConcurrentHashMap<>();
   private final Map<String, String> raftAddresses = new ConcurrentHashMap<>();
@@ -59,9 +62,10 @@ final class PeerDiscovery {
   private List<String> missing = List.of();
   private @Nullable PeerFile stored;
 
-  PeerDiscovery(MasterConfig config, String group, PeerClient client) {
+  PeerDiscovery(MasterConfig config, String group, long incarnation, PeerClient client) {
     this.config = config;
     this.group = group;
+    this.incarnation = incarnation;
     this.client = client;
     PeerFile.othersOf(config).values().forEach(this::learn);
   }
@@ -105,7 +109,7 @@ final class PeerDiscovery {
     Set<String> tried = new HashSet<>(Set.of(config.clientAddress(), ""));
     for (Peer member : registered) {
       Peer peer = known.getOrDefault(member.name(), member);
-      PeerAddresses reply = peer.clientAddress().isEmpty() ? null : ask(peer.clientAddress(), peer);
+      PeerAddresses reply = peer.clientAddress().isEmpty() ? null : ask(peer.clientAddress());
       if (reply == null) {
         tried.add(peer.clientAddress());
       } else if (reply.name().equals(peer.name())) {
@@ -120,10 +124,10 @@ final class PeerDiscovery {
     }
     while (!silent.isEmpty() && !candidates.isEmpty() && tried.size() < MAX_CANDIDATES) {
       String address = candidates.remove();
-      PeerAddresses reply = tried.add(address) ? ask(address, null) : null;
+      PeerAddresses reply = tried.add(address) ? ask(address) : null;
       if (reply != null) {
         candidates.addAll(reply.others());
-        if (silent.remove(reply.name())) {
+        if (!reply.raftAddress().isEmpty() && silent.remove(reply.name())) {
           LOG.info("Master {} has moved to {}", reply.name(), address);
           learn(new Peer(reply.name(), reply.raftAddress(), address));
           answered.add(peerOf(reply));
@@ -134,21 +138,21 @@ final class PeerDiscovery {
     return answered;
   }
 
-  /**
-   * Returns null unless a master of this group answers.
-   *
-   * @param expected the reply for a master of 0.5.0, which cannot give one
-   */
-  private @Nullable PeerAddresses ask(String address, @Nullable Peer expected) {
+  /** Returns null unless a master of this group answers. One before 0.6.0 gives no addresses. */
+  private @Nullable PeerAddresses ask(String address) {
     try {
-      PeerAddresses reply =
-          client.announce(
-              address, new AnnounceMaster(group, config.name(), config.clientAddress(), missing));
-      return reply.group().equals(group) ? reply : null;
+      Introduced other = client.introduce(address, incarnation);
+      if (!other.raftGroup().equals(group)) {
+        return null;
+      }
+      if (other.featureLevel() < FeatureLevel.EVENTS) { // it would log each announcement
+        announced.remove(other.name());
+        return new PeerAddresses(group, other.name(), "", "", List.of());
+      }
+      return client.announce(
+          address, new AnnounceMaster(group, config.name(), config.clientAddress(), missing));
     } catch (AshlarException e) {
-      return e.code() == ErrorCode.UNSUPPORTED_VERSION && expected != null
-          ? new PeerAddresses(group, expected.name(), "", "", List.of())
-          : null;
+      return null;
     }
   }
 

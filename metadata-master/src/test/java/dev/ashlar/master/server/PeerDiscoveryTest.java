@@ -1,12 +1,16 @@
 package dev.ashlar.master.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.MasterReply.Introduced;
+import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
+import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 class PeerDiscoveryTest {
   private static final List<Peer> REGISTERED = List.of(at("a", 1), at("b", 2), at("c", 3));
 
-  private record Running(String name, PeerDiscovery discovery) {}
+  private record Running(String name, String group, PeerDiscovery discovery) {}
 
   @TempDir Path root;
   private final Map<String, Running> running = new TreeMap<>();
@@ -46,22 +50,49 @@ class PeerDiscoveryTest {
             MasterConfig.of(
                 self.name(), dir, self.clientAddress(), self.raftAddress(), List.of(configured)),
             group,
-            (address, request) -> {
-              if (oldRelease.contains(address)) {
-                throw new AshlarException(ErrorCode.UNSUPPORTED_VERSION, "unknown request");
+            1,
+            new PeerDiscovery.PeerClient() {
+              @Override
+              public Introduced introduce(String address, long incarnation) throws AshlarException {
+                Running other = running.get(address);
+                if (other == null || blocked.contains(self.name() + address)) {
+                  throw new AshlarException(ErrorCode.UNAVAILABLE, "no answer");
+                }
+                int level = oldRelease.contains(address) ? 5 : 6;
+                return new Introduced(
+                    other.name,
+                    1,
+                    true,
+                    other.group,
+                    1,
+                    List.of(),
+                    "",
+                    level,
+                    0,
+                    false,
+                    false,
+                    null,
+                    "");
               }
-              if (!running.containsKey(address) || blocked.contains(self.name() + address)) {
-                throw new AshlarException(ErrorCode.UNAVAILABLE, "no answer");
+
+              @Override
+              public PeerAddresses announce(String address, AnnounceMaster request) {
+                assertFalse(
+                    oldRelease.contains(address), "0.5.0 logs each request that it does not know");
+                return running.get(address).discovery.answer(request);
               }
-              return running.get(address).discovery.answer(request);
             });
-    running.put(self.clientAddress(), new Running(self.name(), discovery));
+    running.put(self.clientAddress(), new Running(self.name(), group, discovery));
     return discovery;
   }
 
   private void rounds(int count) {
     for (int i = 0; i < count; i++) {
-      for (Running master : running.values()) {
+      for (String address : running.keySet()) {
+        if (oldRelease.contains(address)) {
+          continue;
+        }
+        Running master = running.get(address);
         var _ =
             master.discovery.round(
                 7, REGISTERED.stream().filter(peer -> !peer.name().equals(master.name)).toList());
@@ -130,9 +161,19 @@ class PeerDiscoveryTest {
     rounds(PeerDiscovery.ROUNDS_TO_WARN);
     assertEquals(List.of("MASTER_PEER_UNKNOWN"), codes(leader));
     blocked.clear();
-    oldRelease.add("h3:7420");
     rounds(3);
     assertEquals(List.of(), codes(leader));
+  }
+
+  @Test
+  void masterOfAnOlderReleaseIsNeitherMissedNorBlamed() throws IOException {
+    PeerDiscovery leader = startAll(1, 2, 3);
+    blocked.add("ch2:7420");
+    rounds(2); // the last report of c, before its downgrade, misses b
+    oldRelease.add("h3:7420");
+    rounds(PeerDiscovery.ROUNDS_TO_WARN);
+    assertEquals(List.of(), codes(leader));
+    assertEquals(raft(at("b", 2), at("c", 3)), leader.raftAddresses());
   }
 
   @Test
