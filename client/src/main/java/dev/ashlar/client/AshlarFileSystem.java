@@ -22,6 +22,7 @@ import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.client.internal.session.HedgeBudget;
 import dev.ashlar.client.internal.session.KeepAlive;
 import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.client.internal.session.MasterFeed;
 import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -89,6 +90,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   private final SmallFileCommitter smallFiles;
   private final ClusterAdmin admin;
   private final RevocationFeed revocations;
+  private final MasterFeed masterFeed;
   private final @Nullable Credentials credentials;
 
   /** Empty if the caller owns the network. */
@@ -101,7 +103,8 @@ public final class AshlarFileSystem implements AutoCloseable {
     this.services = services;
     this.config = services.config();
     this.masters = services.masters();
-    this.admin = new ClusterAdmin(services, credentials);
+    this.masterFeed = new MasterFeed(masters);
+    this.admin = new ClusterAdmin(services, masterFeed, credentials);
     this.compatibility = new Compatibility(services);
     this.smallFiles = new SmallFileCommitter(services, compatibility::packWriter);
     this.revocations =
@@ -110,6 +113,9 @@ public final class AshlarFileSystem implements AutoCloseable {
             request -> services.masters().query(request, SecurityReply.Revocations.class),
             services.world());
     revocations.start();
+    if (!connections.isEmpty()) {
+      masterFeed.start();
+    }
   }
 
   /**
@@ -753,6 +759,7 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** Closes the session. Leases are released, and uncommitted changes are dropped. */
   @Override
   public void close() {
+    masterFeed.close();
     revocations.close();
     services.keepAlive().close();
     masters.close();

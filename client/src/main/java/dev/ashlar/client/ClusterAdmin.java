@@ -2,6 +2,8 @@ package dev.ashlar.client;
 
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.MasterClient;
+import dev.ashlar.client.internal.session.MasterFeed;
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
@@ -9,6 +11,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.ClientProcess;
+import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -31,8 +35,10 @@ import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.Credentials;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,9 +48,11 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterAdmin {
   private final ClientServices services;
   private final MasterClient masters;
+  private final MasterFeed masterFeed;
   private final @Nullable Credentials credentials;
 
-  ClusterAdmin(ClientServices services, @Nullable Credentials credentials) {
+  ClusterAdmin(ClientServices services, MasterFeed masterFeed, @Nullable Credentials credentials) {
+    this.masterFeed = masterFeed;
     this.services = services;
     this.masters = services.masters();
     this.credentials = credentials;
@@ -65,11 +73,29 @@ public final class ClusterAdmin {
   }
 
   /**
-   * Returns the addresses of the present masters, which this client also uses from now on. It waits
-   * only two seconds for a leader. Masters before 0.6.0 answer with UNSUPPORTED_VERSION.
+   * Returns the addresses of the present masters, which this client also learns by itself every few
+   * seconds. It waits only two seconds for a leader, and fails with UNSUPPORTED_VERSION if that is
+   * older than 0.6.0.
    */
   public List<String> masterAddresses() throws AshlarException {
-    return masters.refreshMasters();
+    return masterFeed.refresh();
+  }
+
+  /** Passes on each list of the masters that this client receives, on the receiving thread. */
+  public void watchMasters(Consumer<List<String>> listener) {
+    masterFeed.watch(listener);
+  }
+
+  /**
+   * Lists this process in {@code ashlar status} until the client is closed.
+   *
+   * @param kind such as mount or s3
+   * @param detail what it serves, and where
+   */
+  public void announce(String kind, String detail) {
+    String host = ProcFs.read(Path.of("/proc/sys/kernel/hostname"));
+    masterFeed.announce(
+        new ClientProcess(kind, host, ProcessHandle.current().pid(), Release.VERSION, detail));
   }
 
   /** The status as seen by whichever master answers. Only the leader knows the chunk servers. */

@@ -81,7 +81,8 @@ public final class FakeCluster implements AutoCloseable {
       request.fail(fault);
       return;
     }
-    if (message instanceof MonitorRequest.GetMasterAddresses) {
+    if (message instanceof MonitorRequest.GetMasterAddresses
+        || message instanceof MonitorRequest.ReportClient) {
       request.reply(new MonitorReply.MasterAddresses(config().masters()));
       return;
     }

@@ -84,6 +84,8 @@ final class FakeMasterState {
   private int nextServer;
   private int largestCommit;
   private boolean extents = true;
+
+  volatile int supportedLevel = FeatureLevel.LATEST;
   private IntFunction<Long> placed = index -> -1L;
   private final List<MasterRequest.ReportBad> reports = new ArrayList<>();
   private final Map<String, Integer> counts = new HashMap<>();
@@ -108,7 +110,7 @@ final class FakeMasterState {
           new MasterReply.Resolved(
               named(r.path().substring(1)).attr, Attr.ROOT, r.path().substring(1));
       case FeatureRequest.GetFeatures _ when extents ->
-          new FeatureReply.Features(FeatureLevel.LATEST, FeatureLevel.LATEST, false, 0);
+          new FeatureReply.Features(supportedLevel, supportedLevel, false, 0);
       case ExtentRequest.GetExtents g when extents -> extents(file(g.inode()));
       case ExtentRequest.OpenExtents o when extents -> extents(named(o.path().substring(1)));
       case ExtentRequest.Renew r when extents -> alive(r.epochs());

@@ -1,17 +1,22 @@
 package dev.ashlar.client;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import java.nio.channels.Channels;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.apache.commons.cli.DefaultParser;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,6 +65,33 @@ class KnownMastersTest {
       }
       configure(other.getFirst());
       assertEquals(other, Connection.config(command()).masters());
+    }
+  }
+
+  @Test
+  void libraryOutlivesTheOnlyMasterThatItWasGiven() throws Exception {
+    try (FakeCluster cluster = new FakeCluster(1, Policy.parse("mirror-1"), 3)) {
+      List<String> all = cluster.config().masters();
+      try (AshlarFileSystem fs =
+          AshlarFileSystem.connect(ClientConfig.of(all.subList(0, 1)), null)) {
+        CompletableFuture<List<String>> learned = new CompletableFuture<>();
+        fs.admin().watchMasters(learned::complete);
+        fs.admin().announce("test", "asks at once");
+        assertEquals(all, learned.get(20, TimeUnit.SECONDS));
+        cluster.masters.getFirst().close();
+        cluster.leader = 2;
+        assertEquals(all, fs.admin().masterAddresses());
+      }
+    }
+  }
+
+  @Test
+  void olderLeaderGetsNoRequestThatItWouldLog() throws Exception {
+    try (FakeCluster cluster = new FakeCluster(1, Policy.parse("mirror-1"), 1);
+        AshlarFileSystem fs = AshlarFileSystem.connect(cluster.config(), null)) {
+      cluster.state.supportedLevel = 5;
+      AshlarException refusal = assertThrows(AshlarException.class, fs.admin()::masterAddresses);
+      assertEquals(ErrorCode.UNSUPPORTED_VERSION, refusal.code());
     }
   }
 }

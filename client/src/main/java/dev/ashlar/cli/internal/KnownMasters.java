@@ -8,8 +8,6 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.AtomicFile;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -18,7 +16,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.LinkedHashSet;
@@ -31,34 +28,28 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a client's list of masters up to date while it runs. For the cluster of {@code
- * client.conf}, it also stores the list for later processes, one address to a line. The file's name
- * derives from the configured addresses, so it does not apply once those name another cluster.
+ * Stores the masters that a client of the cluster in {@code client.conf} learns, for later
+ * processes, one address to a line. The file's name derives from the configured addresses, so it
+ * does not apply once those name another cluster.
  */
-public final class KnownMasters implements AutoCloseable {
+public final class KnownMasters {
   public static final String PREFIX = "masters-";
-  private static final Duration INTERVAL = Duration.ofSeconds(10);
 
-  private final AshlarFileSystem fs;
-  private final List<Path> files;
-  private final WorkerThread worker = new WorkerThread("known-masters");
+  private KnownMasters() {}
 
-  private KnownMasters(AshlarFileSystem fs, List<Path> files) {
-    this.fs = fs;
-    this.files = files;
-    worker.every(INTERVAL, this::refresh);
-  }
-
-  /** Follows the masters of the cluster that a command has selected. */
-  public static KnownMasters follow(AshlarFileSystem fs, Invocation in) {
+  /** Stores the masters from now on. Returns false if the command has named its cluster itself. */
+  public static boolean keep(AshlarFileSystem fs, Invocation in) {
     boolean named =
         in.has(Connection.OPTION) || in.terminal().variable(Connection.VARIABLE) != null;
-    return new KnownMasters(fs, named ? List.of() : files(in.terminal()));
+    List<Path> files = named ? List.of() : files(in.terminal());
+    fs.admin().watchMasters(masters -> store(masters, files));
+    return !files.isEmpty();
   }
 
   /** The same for a process that was given the addresses by a command, perhaps long ago. */
-  public static KnownMasters follow(AshlarFileSystem fs, List<String> given, Terminal terminal) {
-    return new KnownMasters(fs, filesOf(given, terminal));
+  public static void keep(AshlarFileSystem fs, List<String> given, Terminal terminal) {
+    List<Path> files = filesOf(given, terminal);
+    fs.admin().watchMasters(masters -> store(masters, files));
   }
 
   /** Adds the stored addresses to those that a command has passed on. */
@@ -121,15 +112,7 @@ public final class KnownMasters implements AutoCloseable {
     return List.copyOf(all);
   }
 
-  private void refresh() {
-    try {
-      store(fs.admin().masterAddresses());
-    } catch (AshlarException e) {
-      // The cluster is unavailable, or of 0.5.0. The addresses stay as they are.
-    }
-  }
-
-  private void store(List<String> masters) {
+  private static void store(List<String> masters, List<Path> files) {
     for (Path file : files) {
       try {
         if (!HostDefaults.readMasters(file).equals(masters)) {
@@ -154,15 +137,6 @@ public final class KnownMasters implements AutoCloseable {
       AtomicFile.rename(fresh, file);
     } finally {
       Files.deleteIfExists(fresh);
-    }
-  }
-
-  /** Stores the list once more, which for a short command is the only time. */
-  @Override
-  public void close() {
-    worker.stop();
-    if (!files.isEmpty() && fs.outage(Duration.ZERO).isEmpty()) {
-      refresh();
     }
   }
 }

@@ -8,6 +8,7 @@ import dev.ashlar.cli.internal.process.ExitHook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.StaleReads;
+import dev.ashlar.protocol.AshlarException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,13 +27,13 @@ public final class Connection implements AutoCloseable {
   private final AshlarFileSystem fs;
   private final ExitHook stopHook;
   private final OutageNotice notice;
-  private final KnownMasters masters;
+  private final boolean keepsMasters;
   private volatile Runnable beforeStop = () -> {};
 
   private Connection(ClientConfig config, Invocation in) throws IOException {
     fs = AshlarFileSystem.connect(config, CredentialsOption.load(in));
     notice = new OutageNotice(fs, config, in.terminal().err());
-    masters = KnownMasters.follow(fs, in);
+    keepsMasters = KnownMasters.keep(fs, in);
     stopHook = ExitHook.add("close-session", this::stop);
   }
 
@@ -112,7 +113,13 @@ public final class Connection implements AutoCloseable {
   @Override
   public void close() {
     notice.close();
-    masters.close();
+    try {
+      if (keepsMasters && fs.outage(Duration.ZERO).isEmpty()) {
+        var _ = fs.admin().masterAddresses(); // a short command has not asked yet
+      }
+    } catch (AshlarException e) {
+      // The stored addresses stay as they are.
+    }
     if (stopHook.cancel()) { // otherwise the hook closes the session
       fs.close();
     }

@@ -8,11 +8,13 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
@@ -23,6 +25,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -90,17 +94,24 @@ final class CsiCommand extends DescribedCommand {
     if ((node != null || in.has("serve-mounter")) && !Libc.isRoot()) {
       throw new FailedException("Mounting volumes needs root: use sudo, or a privileged container");
     }
+    ClientConfig config = Connection.config(in);
+    String credentials = Objects.toString(CredentialsOption.directory(in), "");
+    AtomicReference<List<String>> learned = new AtomicReference<>(List.of());
     Mounter mounter =
-        in.has("mounter") ? Mounter.remote(socket(in, "mounter")) : Mounter.local(program(in));
+        in.has("mounter")
+            ? Mounter.remote(socket(in, "mounter"))
+            : Mounter.local(() ->
+                program(config.masters(), Objects.requireNonNull(learned.get()), credentials));
     Mappings mappings = new Mappings(mounter, in.duration("io-timeout", NO_LIMIT));
     if (mappings.ioTimeout().toSeconds() < 1 || mappings.ioTimeout().compareTo(NO_LIMIT) > 0) {
       throw new UsageException("--io-timeout must be from 1s to " + NO_LIMIT.toDays() + "d");
     }
     int maxVolumes = in.integer("max-volumes", DEFAULT_MAX_VOLUMES, 0, Integer.MAX_VALUE);
     Logs.toStandardError();
-    try (AshlarFileSystem fs =
-            AshlarFileSystem.connect(Connection.config(in), CredentialsOption.load(in));
+    try (AshlarFileSystem fs = AshlarFileSystem.connect(config, CredentialsOption.load(in));
         RpcServer server = new RpcServer()) {
+      KnownMasters.keep(fs, in);
+      fs.admin().watchMasters(learned::set);
       if (in.has("serve-mounter")) {
         server.add(Rpc.RUN, mounter::run);
       } else {
@@ -170,11 +181,13 @@ final class CsiCommand extends DescribedCommand {
     return path;
   }
 
-  private static List<String> program(Invocation in) throws UsageException {
+  private static List<String> program(
+      List<String> given, List<String> learned, String credentials) {
+    List<String> masters = Stream.concat(given.stream(), learned.stream()).distinct().toList();
     return List.of(
         "env",
-        Connection.VARIABLE + "=" + String.join(",", Connection.config(in).masters()),
-        Credentials.VARIABLE + "=" + Objects.toString(CredentialsOption.directory(in), ""),
+        Connection.VARIABLE + "=" + String.join(",", masters),
+        Credentials.VARIABLE + "=" + credentials,
         System.getProperty("ashlar.program", "ashlar"));
   }
 }

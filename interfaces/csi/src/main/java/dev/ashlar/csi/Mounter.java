@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
@@ -44,7 +45,7 @@ interface Mounter {
    *
    * @param program runs {@code ashlar}, with the cluster and the credentials in its environment
    */
-  static Mounter local(List<String> program) {
+  static Mounter local(Supplier<List<String>> program) {
     return request -> {
       List<String> arguments = request.getArgumentsList();
       if (arguments.isEmpty()
@@ -53,7 +54,7 @@ interface Mounter {
       }
       Programs.Result result =
           Programs.run(
-              Stream.of(List.of("setsid", "--wait"), program, arguments)
+              Stream.of(List.of("setsid", "--wait"), program.get(), arguments)
                   .flatMap(List::stream)
                   .toList());
       return RunResponse.newBuilder()

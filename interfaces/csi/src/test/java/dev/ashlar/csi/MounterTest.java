@@ -15,7 +15,7 @@ class MounterTest {
     Path socket = dir.resolve("mounter.sock");
     try (RpcServer server = new RpcServer();
         Context.CancellableContext call = Context.current().withCancellation()) {
-      server.add(Rpc.RUN, Mounter.local(List.of("echo"))::run);
+      server.add(Rpc.RUN, Mounter.local(() -> List.of("echo"))::run);
       server.start(socket);
       call.cancel(null);
       assertEquals(

@@ -320,7 +320,7 @@ class NodeTest {
     Pod pod = new Pod(a, a.create("fenced", ext4, BYTES, ""), ext4).start();
     Id id = Id.parse(pod.id).orElseThrow();
     Mounter local =
-        Mounter.local(
+        Mounter.local(() ->
             List.of(
                 "env",
                 "ASHLAR_CLUSTER=" + cluster.address(),

@@ -2,7 +2,6 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.internal.ClientProcess;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.ServerRelease;
 import java.util.Comparator;
@@ -38,11 +37,10 @@ public final class ProcessBoard {
   /**
    * @param tenant the name of limited credentials; empty for others
    */
-  public synchronized MasterReply.Done recordClient(ClientProcess process, String tenant) {
+  public synchronized void recordClient(ClientProcess process, String tenant) {
     if (clients.containsKey(process) || hasRoom(tenant)) {
       clients.put(process, new Report(tenant, nanoTime.getAsLong()));
     }
-    return new MasterReply.Done();
   }
 
   private boolean hasRoom(String tenant) {

@@ -167,7 +167,11 @@ final class MasterRequestHandler implements RpcHandler {
       case MonitorRequest.ReportClient m -> {
         PeerIdentity peer = Authorizer.restricted(r) == null ? null : r.identity();
         pooled(
-            r, () -> leader.processes().recordClient(m.process(), peer == null ? "" : peer.name()));
+            r,
+            () -> {
+              leader.processes().recordClient(m.process(), peer == null ? "" : peer.name());
+              return new MonitorReply.MasterAddresses(node.status().clientAddresses());
+            });
       }
       case MonitorRequest.GetMasterAddresses _ ->
           pooled(r, () -> new MonitorReply.MasterAddresses(node.status().clientAddresses()));

@@ -15,8 +15,7 @@ final class ProcessBoardTest {
   private final ProcessBoard board = new ProcessBoard(() -> nowNs);
 
   private void report(long pid, String tenant) {
-    var _ =
-        board.recordClient(new ClientProcess("mount", "host", pid, "0.6.0", "/ on /mnt"), tenant);
+    board.recordClient(new ClientProcess("mount", "host", pid, "0.6.0", "/ on /mnt"), tenant);
   }
 
   @Test

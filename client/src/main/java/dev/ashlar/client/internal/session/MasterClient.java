@@ -13,8 +13,6 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
-import dev.ashlar.protocol.message.MonitorReply;
-import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeReply;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.PosixRequest;
@@ -44,7 +42,7 @@ public final class MasterClient implements AutoCloseable {
   /** How long {@link #close} tries to end the session, which otherwise expires. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
-  private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration BRIEF_TIMEOUT = Duration.ofSeconds(2);
   private static final Duration PAUSE_MARGIN = Duration.ofSeconds(5);
 
   private final World world;
@@ -111,17 +109,15 @@ public final class MasterClient implements AutoCloseable {
     finder.hint("", address);
   }
 
-  /** Asks briefly for the addresses of the present masters, and uses them from now on. */
-  public List<String> refreshMasters() throws AshlarException {
-    MasterRequest request = new MonitorRequest.GetMasterAddresses();
-    List<String> present =
-        expect(
-                new Attempts(REFRESH_TIMEOUT).run(request),
-                MonitorReply.MasterAddresses.class,
-                request)
-            .addresses();
+  /** Sends a query that waits only two seconds for a leader. */
+  <T extends MasterReply> T queryBriefly(MasterRequest request, Class<T> expected)
+      throws AshlarException {
+    return expect(new Attempts(BRIEF_TIMEOUT).run(request), expected, request);
+  }
+
+  /** Replaces the learned addresses by those that the leader has listed. */
+  void useMasters(List<String> present) {
     finder.answered(present);
-    return present;
   }
 
   /** Why no master has served a request for at least this long; empty if one has. */

@@ -7,7 +7,7 @@ import java.util.concurrent.Callable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sends a client's report to the leader every few seconds, until it is closed. */
+/** Sends the status of a client's job to the leader every few seconds, until it is closed. */
 public final class JobReporter implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(JobReporter.class);
   private static final Duration PERIOD = Duration.ofSeconds(2);
@@ -18,17 +18,14 @@ public final class JobReporter implements AutoCloseable {
   private final WorkerThread worker;
 
   public JobReporter(Callable<?> send) {
-    this(send, PERIOD);
+
+    worker = new WorkerThread("job-reporter").repeat(PERIOD, () -> attempt(send));
   }
 
-  public JobReporter(Callable<?> send, Duration period) {
-    worker = new WorkerThread("job-reporter").repeat(period, () -> attempt(send, period));
-  }
-
-  private static Duration attempt(Callable<?> send, Duration period) throws InterruptedException {
+  private static Duration attempt(Callable<?> send) throws InterruptedException {
     try {
       var _ = send.call();
-      return period;
+      return PERIOD;
     } catch (InterruptedException e) {
       throw e;
     } catch (Exception e) {
@@ -37,7 +34,7 @@ public final class JobReporter implements AutoCloseable {
               && (refusal.code() == ErrorCode.PERMISSION
                   || refusal.code() == ErrorCode.UNSUPPORTED_VERSION)
           ? REFUSED_PERIOD
-          : period;
+          : PERIOD;
     }
   }
 

@@ -80,7 +80,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
 
   /**
    * Says that a gateway or a mount is running. The leader keeps that for three intervals. Answered
-   * by {@link MasterReply.Done}.
+   * by {@link MonitorReply.MasterAddresses}.
    */
   @Tag(5102)
   record ReportClient(ClientProcess process) implements MonitorRequest {}

@@ -5,7 +5,6 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.GatewayMonitor;
@@ -122,12 +121,12 @@ public final class MountCommand extends DescribedCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 config.withMasterDeadline(timeout), CredentialsOption.loadForServing(in));
-        KnownMasters _ = KnownMasters.follow(fs, in);
         GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
         AshlarMount mount =
             AshlarMount.start(
-                fs, remote, target, options, timeout, in.has("writeback"), in.has("cache-names"));
-        var _ = ClientAnnouncer.start(fs, "mount", remote + " on " + target.normalize())) {
+                fs, remote, target, options, timeout, in.has("writeback"), in.has("cache-names"))) {
+      KnownMasters.keep(fs, in);
+      fs.admin().announce("mount", remote + " on " + target.normalize());
       if (monitor != null) {
         mount.observe(monitor.mount(target.normalize().toString()));
         monitor.addGateway(fs, config.masters());

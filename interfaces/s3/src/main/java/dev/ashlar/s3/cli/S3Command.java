@@ -5,7 +5,6 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
-import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.GatewayMonitor;
@@ -117,9 +116,9 @@ public final class S3Command extends CompoundCommand {
             AshlarFileSystem.connect(
                 Connection.config(in).withMemoryBytes(BUFFER_BYTES),
                 CredentialsOption.loadForServing(in));
-        KnownMasters _ = KnownMasters.follow(fs, in);
-        GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
-        var _ = ClientAnnouncer.start(fs, "s3", settings.root() + " at " + endpoint)) {
+        GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
+      KnownMasters.keep(fs, in);
+      fs.admin().announce("s3", settings.root() + " at " + endpoint);
       S3Gateway.requireSupport(fs, settings.root());
       S3Gateway gateway;
       try {

@@ -6,7 +6,6 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.GatewayMonitor;
@@ -101,9 +100,9 @@ public final class NbdCommand extends DescribedCommand {
     try (AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 clientConfig(in, memory), CredentialsOption.loadForServing(in));
-        KnownMasters _ = KnownMasters.follow(fs, in);
-        GatewayMonitor monitor = http.open(in, fs.credentials(), 1);
-        var _ = ClientAnnouncer.start(fs, "nbd", "volumes at " + endpoint)) {
+        GatewayMonitor monitor = http.open(in, fs.credentials(), 1)) {
+      KnownMasters.keep(fs, in);
+      fs.admin().announce("nbd", "volumes at " + endpoint);
       String process = "ashlar nbd at " + endpoint + " (pid " + ProcessHandle.current().pid() + ")";
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, ioTimeout);
       volumes.requireSupport();

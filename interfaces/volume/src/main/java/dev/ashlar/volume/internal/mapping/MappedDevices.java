@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -245,9 +246,12 @@ public final class MappedDevices {
     if (matches.size() == 1) {
       return matches.getFirst();
     }
-    String cluster = String.join(",", Connection.config(call.invocation()).masters());
+    List<String> masters = Connection.config(call.invocation()).masters();
     List<Mapping> own =
-        matches.stream().filter(mapping -> mapping.cluster().equals(cluster)).toList();
+        matches.stream()
+            .filter(
+                mapping -> Stream.of(mapping.cluster().split(",", -1)).anyMatch(masters::contains))
+            .toList();
     if (own.size() == 1) {
       return own.getFirst();
     }

@@ -8,7 +8,6 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.internal.ClientAnnouncer;
 import dev.ashlar.cli.internal.KnownMasters;
 import dev.ashlar.cli.internal.process.BackgroundProcess;
 import dev.ashlar.cli.internal.process.GarbageLimit;
@@ -21,7 +20,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.JobReporter;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.Volumes;
@@ -214,13 +212,11 @@ public final class MappingProcesses {
         NbdServer.start(
             set.gatewaySocket(), new MappingExports(set, fs, host), NbdServer.STALL_TIMEOUT);
     GarbageLimit.start(GATEWAY_MEMORY_BYTES);
-    JobReporter announcer = ClientAnnouncer.start(fs, "mapping", "mapped volumes");
-    KnownMasters masters = KnownMasters.follow(fs, given, terminal);
+    KnownMasters.keep(fs, given, terminal);
+    fs.admin().announce("mapping", "mapped volumes");
     ShutdownHook.await(() -> {
-      announcer.close();
       server.close();
       host.stopBackgroundWork();
-      masters.close();
       fs.close();
     });
   }
