@@ -4,6 +4,7 @@ import dev.ashlar.host.notify.Notifier.Memory;
 import dev.ashlar.linux.ProcFs;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.ChecksummedFile;
 import dev.ashlar.protocol.internal.NotifyTarget;
@@ -11,6 +12,8 @@ import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest.PollDeliveries;
 import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.FeatureReply;
+import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -111,13 +114,14 @@ public final class RunningNotifier implements AutoCloseable {
       while (!next.isEmpty() && asked.size() <= MAX_ATTEMPTS && !thread.isStopped()) {
         String address = next.remove();
         if (asked.add(address)) {
-          try (RpcReply reply = toMasters.call(address, request, TIMEOUT)) {
+          try (RpcReply reply = call(address, request)) {
             if (reply.message() instanceof AlertReply.Deliveries deliveries) {
               leader = address;
               return deliveries;
             }
           } catch (AshlarException e) {
             if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
+              leader = "";
               throw e;
             }
             if (e.code() == ErrorCode.NOT_LEADER) {
@@ -127,6 +131,18 @@ public final class RunningNotifier implements AutoCloseable {
         }
       }
       throw new AshlarException(ErrorCode.UNAVAILABLE, "No leader answers");
+    }
+
+    /** Spares a master before 0.6.0 the request, for which it would log a warning. */
+    private RpcReply call(String address, PollDeliveries request) throws AshlarException {
+      if (!address.equals(leader)) {
+        try (RpcReply reply = toMasters.call(address, new FeatureRequest.GetFeatures(), TIMEOUT)) {
+          if (reply.message() instanceof FeatureReply.Features features) {
+            FeatureLevel.require(features.supported(), FeatureLevel.EVENTS, "A notification");
+          }
+        }
+      }
+      return toMasters.call(address, request, TIMEOUT);
     }
 
     @Override
