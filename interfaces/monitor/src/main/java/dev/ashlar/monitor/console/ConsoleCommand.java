@@ -16,10 +16,14 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.net.URI;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
@@ -59,18 +63,16 @@ public final class ConsoleCommand extends DescribedCommand {
             "The console needs credentials with --role admin. On a server from 'ashlar init' or 'join', root has them: log in with 'ssh -L 7429:127.0.0.1:7429 root@SERVER', run 'ashlar console' there, and open its link here");
       }
       String name = in.text("master");
-      String address =
-          poll
-              .consoles(addresses(connection.fs().admin().status(), name), MASTER_TIMEOUT)
-              .keySet()
-              .stream()
-              .findFirst()
-              .orElseThrow(() ->
-                  new FailedException(
-                      (name == null
-                              ? "No running master serves a console: restart one"
-                              : name + " is down or serves no console: restart it")
-                          + " with --http HOST:PORT"));
+      Map<String, String> consoles =
+          poll.consoles(addresses(connection.fs().admin().status(), name), MASTER_TIMEOUT);
+      if (consoles.isEmpty()) {
+        throw new FailedException(
+            (name == null
+                    ? "No running master serves a console: restart one"
+                    : name + " is down or serves no console: restart it")
+                + " with --http HOST:PORT");
+      }
+      String address = choose(consoles, ConsoleCommand::isThisHost);
       String link = poll.loginLink(address, MASTER_TIMEOUT);
       in.terminal()
           .out()
@@ -81,8 +83,44 @@ public final class ConsoleCommand extends DescribedCommand {
             .println(
                 "The link works once, within " + Logins.LINK_LIFETIME.toMinutes() + " minutes.");
       }
+      if (needsTunnel(address, link, ConsoleCommand::isThisHost)) {
+        in.terminal()
+            .err()
+            .println(
+                Terminal.harmless(
+                    "This console listens only on its own host. Open the link while 'ssh -N -L %1$d:127.0.0.1:%1$d %2$s' runs."
+                        .formatted(URI.create(link).getPort(), host(address))));
+      }
     }
     return ExitCode.GOOD;
+  }
+
+  /** Takes the URLs by their masters' addresses, and prefers one that opens on this host. */
+  static String choose(Map<String, String> consoles, Predicate<String> isThisHost) {
+    return consoles.entrySet().stream()
+        .min(
+            Comparator.comparing(
+                console -> needsTunnel(console.getKey(), console.getValue(), isThisHost)))
+        .orElseThrow()
+        .getKey();
+  }
+
+  private static boolean needsTunnel(String master, String url, Predicate<String> isThisHost) {
+    return url.matches("https?://(127\\.[\\d.]+|localhost|\\[[0:]+1]):.*")
+        && !isThisHost.test(host(master));
+  }
+
+  private static String host(String address) {
+    return address.substring(0, address.lastIndexOf(':'));
+  }
+
+  private static boolean isThisHost(String host) {
+    try {
+      InetAddress address = InetAddress.getByName(host);
+      return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   private static List<String> addresses(ClusterStatus status, @Nullable String name)
