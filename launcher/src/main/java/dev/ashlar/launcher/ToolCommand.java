@@ -13,12 +13,24 @@ final class ToolCommand extends DescribedCommand {
       List.of(
           new ToolCommand("simulate", "run simulated clusters with seeded faults"),
           new ToolCommand("torture", "run a real cluster under real faults and check it"),
-          new ToolCommand("bench", "run benchmarks (in a source checkout)"),
+          new ToolCommand(
+              "bench [CASE]... [OPTION]...",
+              "run benchmarks (in a source checkout)",
+              "Starts a temporary cluster and measures it. 'ashlar bench --help' lists the cases and their options.",
+              "ashlar bench put get --repeat 1"),
           new ToolCommand("csi", "run the driver for Kubernetes volumes"),
-          new ToolCommand("prepare", "record caches that make an installed package start faster"));
+          new ToolCommand(
+              "prepare",
+              "record caches that make an installed package start faster",
+              "Run it as the owner of the installation, and again after each upgrade of Ashlar or Java.",
+              "ashlar prepare"));
 
   private ToolCommand(String name, String summary) {
-    super(name + " [OPTION]...", summary, "", "ashlar " + name + " --help");
+    this(name + " [OPTION]...", summary, "", "ashlar " + name + " --help");
+  }
+
+  private ToolCommand(String usage, String summary, String details, String example) {
+    super(usage, summary, details, example);
   }
 
   @Override

@@ -1,4 +1,4 @@
-package dev.ashlar.launcher;
+package dev.ashlar.layering;
 
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Program;
@@ -6,6 +6,8 @@ import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.Description;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.simulation.SimulateCommand;
+import dev.ashlar.torture.TortureCommand;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -15,13 +17,47 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
+import org.junit.platform.commons.support.ReflectionSupport;
 
 /** Generates the command reference and the completion script from the commands' descriptions. */
 final class CommandFiles {
+  /** The options that the reference explains once, with patterns of their descriptions. */
+  private static final Map<String, String> COMMON =
+      Map.of(
+          "json", "print (a |one )?JSON( array| object)?",
+          "dry-run", "check, print the steps, and change nothing",
+          "http", "serve /metrics.*",
+          "http-names", "further host names.*");
+
   private CommandFiles() {}
 
+  /** The launcher's commands, with the real tools in place of its entries for them. */
+  private static List<Program.Section> sections() {
+    Map<String, CliCommand> tools =
+        Map.of(
+            "csi", (CliCommand) ReflectionSupport.newInstance(load("csi.CsiCommand")),
+            "simulate", new SimulateCommand(),
+            "torture", new TortureCommand(null));
+    List<?> sections =
+        (List<?>)
+            ReflectionSupport.invokeMethod(
+                ReflectionSupport.findMethod(load("launcher.Commands"), "sections").orElseThrow(),
+                null);
+    return sections.stream()
+        .map(Program.Section.class::cast)
+        .map(section ->
+            new Program.Section(
+                section.title(),
+                section.commands().stream().map(c -> tools.getOrDefault(c.name(), c)).toList()))
+        .toList();
+  }
+
+  private static Class<?> load(String name) {
+    return ReflectionSupport.tryToLoadClass("dev.ashlar." + name).toOptional().orElseThrow();
+  }
+
   static List<CliCommand> commands() {
-    return Commands.sections().stream().flatMap(section -> section.commands().stream()).toList();
+    return sections().stream().flatMap(section -> section.commands().stream()).toList();
   }
 
   /** The actions that have a name. */
@@ -50,11 +86,19 @@ final class CommandFiles {
 
             Commands that use a cluster take `--cluster HOST:PORT,...` and `--credentials DIR`; see the
             [conventions](../use/FILES.md#conventions). `list` and `ls` mean the same everywhere, as do `rm` and `remove`.
+            These options mean the same wherever a command lists them:
+
+            | Option | Meaning |
+            |---|---|
+            | `--json` | print [JSON](JSON.md) |
+            | `--dry-run` | check, print the steps, and change nothing |
+            | `--http HOST:PORT` | serve [/metrics, /healthz and /readyz](../operate/MONITORING.md), and on a master the console (default off) |
+            | `--http-names NAME,...` | further host names under which --http is reached |
 
             | Task | Commands |
             |---|---|
             """);
-    for (Program.Section section : Commands.sections()) {
+    for (Program.Section section : sections()) {
       page.append(
           section.commands().stream()
               .map(command -> "[%1$s](#%1$s)".formatted(command.name()))
@@ -85,9 +129,11 @@ final class CommandFiles {
       page.append('\n');
       details.lines().forEach(line -> page.append(escape(line.strip())).append('\n'));
     }
-    if (!ownOptions(d).isEmpty()) {
+    List<Option> common = ownOptions(d).stream().filter(CommandFiles::isCommon).toList();
+    List<Option> rows = ownOptions(d).stream().filter(option -> !isCommon(option)).toList();
+    if (!rows.isEmpty()) {
       page.append("\n| Option | Meaning |\n|---|---|\n");
-      for (Option option : ownOptions(d)) {
+      for (Option option : rows) {
         page.append(
             "| `%s%s` | %s |\n"
                 .formatted(
@@ -96,11 +142,31 @@ final class CommandFiles {
                     escape(option.getDescription()).replace("|", "\\|")));
       }
     }
-    if (examples) {
+    List<String> unnamed =
+        common.stream()
+            .map(option -> "--" + option.getLongOpt())
+            .filter(flag -> !d.usage().contains(flag + "]"))
+            .toList();
+    if (!unnamed.isEmpty()) {
+      page.append("\nAlso takes `").append(String.join("`, `", unnamed)).append("`.\n");
+    }
+    List<String> shown =
+        d.examples().stream().filter(example -> !repeatsUsage(example, d)).toList();
+    if (examples && !shown.isEmpty()) {
       page.append("\n```sh\n");
-      d.examples().forEach(example -> page.append(example).append('\n'));
+      shown.forEach(example -> page.append(example).append('\n'));
       page.append("```\n");
     }
+  }
+
+  private static boolean isCommon(Option option) {
+    String pattern = option.hasLongOpt() ? COMMON.get(option.getLongOpt()) : null;
+    return pattern != null && option.getDescription().matches(pattern);
+  }
+
+  /** Whether an example has nothing but the command's name, and perhaps --json. */
+  private static boolean repeatsUsage(String example, Description d) {
+    return ("ashlar " + d.usage() + " ").startsWith(example.replace(" --json", "") + " ");
   }
 
   private static String escape(String text) {

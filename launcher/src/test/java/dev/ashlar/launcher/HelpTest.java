@@ -1,56 +1,15 @@
 package dev.ashlar.launcher;
 
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.cli.CliCommand;
-import dev.ashlar.cli.Program;
-import dev.ashlar.cli.internal.Action;
 import dev.ashlar.testing.SourceTree;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The help pages, the aliases of actions, and the files that are generated from them. */
-class CommandsTest {
-  @Test
-  void referenceAndCompletionAreCurrent() throws IOException {
-    requireCurrent("docs/reference/COMMANDS.md", CommandFiles.reference());
-    requireCurrent("deploy/completion/ashlar", CommandFiles.completion());
-  }
-
-  private static void requireCurrent(String name, String generated) throws IOException {
-    Path file = SourceTree.ROOT.resolve(name);
-    if (Boolean.getBoolean("ashlar.regenerate")) {
-      Files.writeString(file, generated);
-    }
-    assertTrue(
-        generated.equals(Files.readString(file)),
-        name + " is outdated: run this test with -Dashlar.regenerate=true");
-  }
-
-  @Test
-  void eachActionHasAValidExample() {
-    for (CliCommand command : CommandFiles.commands()) {
-      for (Action action : CommandFiles.actions(command)) {
-        List<String> examples = CommandFiles.describe(command, action.name()).examples();
-        assertFalse(examples.isEmpty(), command.name() + " " + action.name());
-        for (String example : examples) {
-          List<String> arguments = Stream.of(example.split(" ", -1)).skip(2).toList();
-          assertDoesNotThrow(() -> Program.parse(command, arguments), example);
-        }
-      }
-    }
-  }
-
+/** The help pages, and the aliases of actions. */
+class HelpTest {
   @Test
   void versionIsAlsoACommand() {
     assertEquals(
