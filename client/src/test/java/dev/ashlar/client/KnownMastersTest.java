@@ -90,6 +90,8 @@ class KnownMastersTest {
     try (FakeCluster cluster = new FakeCluster(1, Policy.parse("mirror-1"), 1);
         AshlarFileSystem fs = AshlarFileSystem.connect(cluster.config(), null)) {
       cluster.state.supportedLevel = 5;
+      assertEquals(
+          5, fs.featureLevel()); // connects, which may take longer than the next call waits
       AshlarException refusal = assertThrows(AshlarException.class, fs.admin()::masterAddresses);
       assertEquals(ErrorCode.UNSUPPORTED_VERSION, refusal.code());
     }
