@@ -1,5 +1,6 @@
 package dev.ashlar.master.alert;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.master.state.AlertTables.TargetRow;
 import dev.ashlar.protocol.AshlarException;
@@ -11,7 +12,6 @@ import dev.ashlar.protocol.message.AlertReply.Delivery;
 import dev.ashlar.protocol.message.AlertReply.Notifier;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.AlertRequest.PollDeliveries;
-import dev.ashlar.protocol.message.HealthReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -151,16 +151,20 @@ public final class DeliveryBoard {
         List.copyOf(attempts.tests.values()));
   }
 
-  public synchronized List<HealthReason> reasons(AlertTables tables) {
+  public synchronized List<Problem> reasons(AlertTables tables) {
     return tables.targets().stream()
         .map(TargetRow::target)
         .filter(target -> of(target.id()).failures >= REPORTED_FAILURES)
         .map(target ->
-            HealthReason.warn(
-                "NOTIFY_FAILING",
-                "Notifications do not reach " + target.describe() + ": " + of(target.id()).error,
-                "Remove the cause and run 'ashlar notify test %s', or run 'ashlar notify rm %1$s'"
-                    .formatted(target.id())))
+            Problem.warn(
+                    "NOTIFY_FAILING",
+                    "Notifications do not reach "
+                        + target.describe()
+                        + ": "
+                        + of(target.id()).error,
+                    "Remove the cause and run 'ashlar notify test %s', or run 'ashlar notify rm %1$s'"
+                        .formatted(target.id()))
+                .about(target.describe()))
         .toList();
   }
 }

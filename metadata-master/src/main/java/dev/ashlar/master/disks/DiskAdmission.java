@@ -1,5 +1,6 @@
 package dev.ashlar.master.disks;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.DiskSite;
@@ -12,7 +13,6 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.FileSystemReport;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
@@ -287,10 +287,11 @@ public final class DiskAdmission {
   }
 
   /** One warning for each held path. */
-  public List<HealthReason> healthReasons(Topology topology) {
+  public List<Problem> healthReasons(Topology topology) {
     return held().stream()
         .filter(h -> topology.servers().containsKey(h.server()))
-        .map(h -> HealthReason.warn("DISK_HELD_BACK", describe(h), h.remedy()))
+        .map(h ->
+            Problem.warn("DISK_HELD_BACK", describe(h), h.remedy()).about(DiskName.id(h.disk())))
         .toList();
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.master.disks;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
@@ -12,7 +13,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Plural;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
@@ -130,8 +130,8 @@ public final class ScrubCoordinator {
   }
 
   /** Parity mismatches and overdue scrubs. */
-  public List<HealthReason> healthReasons(Topology topology) {
-    List<HealthReason> reasons = new ArrayList<>();
+  public List<Problem> healthReasons(Topology topology) {
+    List<Problem> reasons = new ArrayList<>();
     for (ScrubReply.Disk disk : status(topology).disks()) {
       ScrubReport scrub = disk.report();
       if (scrub == null) {
@@ -140,20 +140,22 @@ public final class ScrubCoordinator {
       String subject = "The scrub of disk " + DiskName.of(disk.disk(), disk.server(), disk.path());
       if (scrub.mismatchedChunks().length > 0) {
         reasons.add(
-            HealthReason.error(
-                "PARITY_MISMATCH",
-                subject
-                    + " found "
-                    + scrub.mismatchedChunks().length
-                    + " chunks whose parity does not match their data",
-                ScrubReport.MISMATCH_REMEDY));
+            Problem.error(
+                    "PARITY_MISMATCH",
+                    subject
+                        + " found "
+                        + scrub.mismatchedChunks().length
+                        + " chunks whose parity does not match their data",
+                    ScrubReport.MISMATCH_REMEDY)
+                .about(DiskName.id(disk.disk())));
       }
       if (scrub.checksums().overdue() || scrub.parity().overdue()) {
         reasons.add(
-            HealthReason.warn(
-                "SCRUB_OVERDUE",
-                subject + " is overdue",
-                "Raise --scrub-rate or --scrub-period on that server"));
+            Problem.warn(
+                    "SCRUB_OVERDUE",
+                    subject + " is overdue",
+                    "Raise --scrub-rate or --scrub-period on that server")
+                .about(DiskName.id(disk.disk())));
       }
     }
     return reasons;

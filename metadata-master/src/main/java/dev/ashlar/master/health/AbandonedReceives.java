@@ -9,7 +9,6 @@ import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -21,21 +20,23 @@ public final class AbandonedReceives {
 
   private AbandonedReceives() {}
 
-  public static List<HealthReason> reasons(Tables t) {
-    List<HealthReason> reasons = new ArrayList<>();
+  public static List<Problem> reasons(Tables t) {
+    List<Problem> reasons = new ArrayList<>();
     for (byte[] key : t.keys(Table.SNAPSHOT_NAMES.key(), MAX_SCANNED)) {
       long directory = Keys.number(key, 0);
       // A running transfer holds a range lock on its directory.
       if (reasons.size() < MAX_REPORTED
           && Keys.name(key, 1).equals(ReceiveMarker.NAME)
           && t.keys(Table.LOCKS.key(directory, 0), 1).isEmpty()) {
+        String path = Inodes.path(t, directory);
         reasons.add(
-            HealthReason.warn(
-                CODE,
-                "A transfer into "
-                    + JobRunner.printable(Inodes.path(t, directory))
-                    + " was abandoned, so the directory has a part of it and gets no snapshots",
-                "Run the receive or replicate again, or restore the newest complete snapshot; see 'ashlar snapshot list'"));
+            Problem.warn(
+                    CODE,
+                    "A transfer into "
+                        + JobRunner.printable(path)
+                        + " was abandoned, so the directory has a part of it and gets no snapshots",
+                    "Run the receive or replicate again, or restore the newest complete snapshot; see 'ashlar snapshot list'")
+                .about(path));
       }
     }
     EntryRow volumes = t.entry(Attr.ROOT, VolumeFiles.DIRECTORY.substring(1));
@@ -47,12 +48,13 @@ public final class AbandonedReceives {
       EntryRow marker = name.endsWith("@" + ReceiveMarker.NAME) ? t.get(EntryRow.class, key) : null;
       if (reasons.size() < MAX_REPORTED && marker != null && t.lease(marker.inode()) == null) {
         reasons.add(
-            HealthReason.warn(
-                CODE,
-                "A transfer into a volume was abandoned, and "
-                    + JobRunner.printable(name)
-                    + " holds its data",
-                "Run the receive or replicate again, or remove that snapshot with 'ashlar volume rm'"));
+            Problem.warn(
+                    CODE,
+                    "A transfer into a volume was abandoned, and "
+                        + JobRunner.printable(name)
+                        + " holds its data",
+                    "Run the receive or replicate again, or remove that snapshot with 'ashlar volume rm'")
+                .about(name));
       }
     }
     return reasons;

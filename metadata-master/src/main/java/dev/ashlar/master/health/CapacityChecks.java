@@ -1,6 +1,5 @@
 package dev.ashlar.master.health;
 
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport.Provisioning;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest.ReportVolumes;
@@ -15,21 +14,21 @@ public record CapacityChecks(
   private static final int NEARLY_FULL_PERCENT = 80;
   private static final int OVERCOMMITTED_PERCENT = 70;
 
-  public List<HealthReason> reasons() {
-    List<HealthReason> reasons = new ArrayList<>();
+  public List<Problem> reasons() {
+    List<Problem> reasons = new ArrayList<>();
     for (boolean ssd : List.of(false, true)) {
       long percent = usedPercent(ssd ? ssds : hardDisks);
       String fill = (ssd ? "The SSDs are " : "The cluster is ") + percent + "% full";
       if (percent >= NEARLY_FULL_PERCENT) {
         reasons.add(
             ssd
-                ? HealthReason.warn("SSDS_NEARLY_FULL", fill, StatusChecks.addCapacity(true))
-                : HealthReason.warn(
+                ? Problem.warn("SSDS_NEARLY_FULL", fill, StatusChecks.addCapacity(true))
+                : Problem.warn(
                     "CLUSTER_NEARLY_FULL", fill, "Add disks, or delete files and snapshots"));
       }
       if (percent >= OVERCOMMITTED_PERCENT && overcommittedBytes(ssd) > 0) {
         reasons.add(
-            HealthReason.warn(
+            Problem.warn(
                 "VOLUMES_OVERCOMMITTED",
                 "%s, and thin volumes can grow by %s MiB more than is free"
                     .formatted(fill, Math.ceilDiv(overcommittedBytes(ssd), 1 << 20)),
@@ -65,12 +64,14 @@ public record CapacityChecks(
   }
 
   /** Adds what uses the space to the capacity warning, as mounts and NBD report only an errno. */
-  public static void explain(List<HealthReason> reasons, Supplier<String> holders) {
+  public static void explain(List<Problem> reasons, Supplier<String> holders) {
     for (int i = 0; i < reasons.size(); i++) {
-      HealthReason r = reasons.get(i);
+      Problem r = reasons.get(i);
       if (r.code().equals("CLUSTER_FULL") || r.code().equals("CLUSTER_NEARLY_FULL")) {
         reasons.set(
-            i, new HealthReason(r.code(), r.severity(), r.message(), r.remedy() + holders.get()));
+            i,
+            new Problem(
+                r.code(), r.subject(), r.severity(), r.message(), r.remedy() + holders.get()));
         return;
       }
     }

@@ -8,7 +8,6 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle.DiskMode;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.internal.DiskCondition;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -25,14 +24,14 @@ public record DiskChecks(
     LongFunction<DiskCondition> conditions,
     LongFunction<Slowness> slowness,
     LongFunction<String> replacement) {
-  public List<HealthReason> reasons() {
+  public List<Problem> reasons() {
     return topology.disks().keySet().stream()
         .filter(disk -> view.disk(disk).ailment() != Ailment.NONE || isEvacuated(disk))
         .flatMap(disk -> reason(disk).stream())
         .toList();
   }
 
-  private Optional<HealthReason> reason(long disk) {
+  private Optional<Problem> reason(long disk) {
     DiskCondition c = conditions.apply(disk);
     String check = "Check the kernel's log on " + topology.host(disk) + ", and the cable. ";
     String replace = replacement.apply(disk);
@@ -109,8 +108,9 @@ public record DiskChecks(
     return String.format(Locale.ROOT, micros < 10_000 ? "%.1f ms" : "%.0f ms", micros / 1e3);
   }
 
-  private Optional<HealthReason> warn(String code, long disk, String problem, String remedy) {
+  private Optional<Problem> warn(String code, long disk, String problem, String remedy) {
     return Optional.of(
-        HealthReason.warn(code, "Disk " + topology.diskName(disk) + " " + problem, remedy));
+        Problem.warn(code, "Disk " + topology.diskName(disk) + " " + problem, remedy)
+            .about(DiskName.id(disk)));
   }
 }

@@ -2,7 +2,6 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -68,19 +67,21 @@ public final class DuplicateDisks {
   }
 
   /** Describes the clones on live servers. */
-  public List<HealthReason> reasons(Topology topology, Predicate<String> live) {
-    List<HealthReason> reasons = new ArrayList<>();
+  public List<Problem> reasons(Topology topology, Predicate<String> live) {
+    List<Problem> reasons = new ArrayList<>();
     claims.forEach((disk, servers) ->
         servers.forEach((server, claim) -> {
           if (claim.state == State.CLONE && live.test(server)) {
             reasons.add(
-                HealthReason.warn(
-                    "DISK_CLONED",
-                    "Disk %s is a copy of disk %s and is not used"
-                        .formatted(DiskName.of(disk, server, claim.path), topology.diskName(disk)),
-                    ("Stop %s and restart it with an empty directory in place of %s. "
-                            + "Keep the copy until 'ashlar fsck' reports no problem")
-                        .formatted(server, claim.path)));
+                Problem.warn(
+                        "DISK_CLONED",
+                        "Disk %s is a copy of disk %s and is not used"
+                            .formatted(
+                                DiskName.of(disk, server, claim.path), topology.diskName(disk)),
+                        ("Stop %s and restart it with an empty directory in place of %s. "
+                                + "Keep the copy until 'ashlar fsck' reports no problem")
+                            .formatted(server, claim.path))
+                    .about(DiskName.id(disk)));
           }
         }));
     return reasons;

@@ -10,7 +10,6 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -127,13 +126,13 @@ public final class FailureTolerance {
   }
 
   /** Names each host and domain that the data depends on, unless it is the cluster's only one. */
-  public List<HealthReason> reasons() {
-    List<HealthReason> reasons = new ArrayList<>();
+  public List<Problem> reasons() {
+    List<Problem> reasons = new ArrayList<>();
     if (!hosts.indispensable().isEmpty() && hasSeveral(topology::host)) {
       reasons.add(notSurvived("HOST_LOSS_NOT_SURVIVED", "server", hosts.indispensable()));
     } else if (severalMachines && !machines.indispensable().isEmpty()) {
       reasons.add(
-          HealthReason.warn(
+          Problem.warn(
               "HOST_LOSS_NOT_SURVIVED",
               "The loss of machine %s, which runs several servers, would make data unreadable"
                   .formatted(machines.indispensable().first()),
@@ -151,12 +150,12 @@ public final class FailureTolerance {
     return topology.disks().keySet().stream().map(unitOfDisk::apply).distinct().count() > 1;
   }
 
-  private static HealthReason notSurvived(String code, String kind, SortedSet<String> units) {
+  private static Problem notSurvived(String code, String kind, SortedSet<String> units) {
     String names = String.join(" or ", units.stream().limit(MAX_NAMED_UNITS).toList());
     if (units.size() > MAX_NAMED_UNITS) {
       names += " or one of " + (units.size() - MAX_NAMED_UNITS) + " others";
     }
-    return HealthReason.warn(
+    return Problem.warn(
         code,
         "The loss of %s %s would make data unreadable".formatted(kind, names),
         ("Let rebuilding and rebalancing finish. If this remains, add %ss or use a policy with "

@@ -3,7 +3,6 @@ package dev.ashlar.master.health;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobRunner;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
@@ -136,23 +135,29 @@ public final class JobBoard {
     return reports().map(ReportJob::status).toList();
   }
 
-  public List<HealthReason> reasons() {
-    Stream<HealthReason> failing =
+  public List<Problem> reasons() {
+    Stream<Problem> failing =
         reports()
             .flatMap(job -> job.failures().stream())
             .distinct()
             .map(message ->
-                HealthReason.warn(
-                    "JOB_FAILING",
-                    message,
-                    "Remove the cause, or the item. The job retries it, and serves the others meanwhile"));
+                Problem.warn(
+                        "JOB_FAILING",
+                        message,
+                        "Remove the cause, or the item. The job retries it, and serves the others meanwhile")
+                    .about(item(message)));
     return Stream.concat(absence().stream(), failing).toList();
   }
 
-  private synchronized List<HealthReason> absence() {
+  /** Jobs report a failure as one text, in which the job and its item precede the error. */
+  private static String item(String failure) {
+    return failure.split(": ", 2)[0];
+  }
+
+  private synchronized List<Problem> absence() {
     return expectsWorkers && world.nanoTime() - checkedInNs > MAINTENANCE_ABSENCE.toNanos()
         ? List.of(
-            HealthReason.warn(
+            Problem.warn(
                 "MAINTENANCE_DOWN",
                 "No master's maintenance process runs, so schedules, metadata backups and compaction have stopped",
                 "Look for the cause in the log of master " + leader))

@@ -3,7 +3,6 @@ package dev.ashlar.master.health;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ClusterStatus.Master;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
 import java.util.Collection;
 import java.util.Comparator;
@@ -81,7 +80,7 @@ public record MasterTolerance(ClusterStatus status, Map<String, String> machines
   /**
    * Warns if one failure stops the masters even while all run, and other masters would do better.
    */
-  public List<HealthReason> reasons() {
+  public List<Problem> reasons() {
     int masters = status.masters().size();
     boolean enoughHosts = machineCount() >= REDUNDANT_HOSTS;
     if (tolerated(_ -> true, MasterTolerance::host) > 0 || !(enoughHosts || masters == 2)) {
@@ -92,7 +91,7 @@ public record MasterTolerance(ClusterStatus status, Map<String, String> machines
             ? "Run three masters on three hosts: repeat 'ashlar invite NAME | ssh NAME ashlar join -' for each host without one, or see 'ashlar masters add --help'"
             : "Add a third host with 'ashlar invite', or a third master with 'ashlar masters add'";
     return List.of(
-        HealthReason.warn(
+        Problem.warn(
             "MASTERS_NOT_REDUNDANT",
             masters < REDUNDANT_HOSTS
                 ? "The cluster has " + Plural.of(masters, "master") + ", so it stops if one fails"

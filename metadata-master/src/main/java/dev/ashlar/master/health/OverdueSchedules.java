@@ -7,7 +7,6 @@ import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.internal.ScheduledNames;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,24 +27,22 @@ public final class OverdueSchedules {
 
   private Map<ConfigureSchedule, Long> missingSinceNs = Map.of();
 
-  public synchronized List<HealthReason> reasons(Tables t, long wallMs, long nowNs) {
+  public synchronized List<Problem> reasons(Tables t, long wallMs, long nowNs) {
     Map<ConfigureSchedule, Long> missing = new HashMap<>();
-    List<HealthReason> reasons = new ArrayList<>();
+    List<Problem> reasons = new ArrayList<>();
     for (ConfigureSchedule s : Schedules.all(t)) {
       if (!hasRecentSnapshot(t, s, wallMs)) {
         long sinceNs = missingSinceNs.getOrDefault(s, nowNs);
         missing.put(s, sinceNs);
         if (nowNs - sinceNs >= WARN_AFTER_NS) {
+          String item =
+              s.volume().isEmpty() ? Inodes.path(t, s.directory()) : "volume " + s.volume();
           reasons.add(
-              HealthReason.warn(
-                  "SCHEDULE_OVERDUE",
-                  "The scheduled snapshot of "
-                      + JobRunner.printable(
-                          s.volume().isEmpty()
-                              ? Inodes.path(t, s.directory())
-                              : "volume " + s.volume())
-                      + " is overdue",
-                  "Look for JOB_FAILING and CLOCK_SKEW, and in the log of the leading master"));
+              Problem.warn(
+                      "SCHEDULE_OVERDUE",
+                      "The scheduled snapshot of " + JobRunner.printable(item) + " is overdue",
+                      "Look for JOB_FAILING and CLOCK_SKEW, and in the log of the leading master")
+                  .about(item));
         }
       }
     }

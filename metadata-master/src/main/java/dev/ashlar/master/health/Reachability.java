@@ -1,6 +1,5 @@
 package dev.ashlar.master.health;
 
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.Probe;
 import java.util.ArrayList;
 import java.util.List;
@@ -143,8 +142,8 @@ public final class Reachability {
   }
 
   /** Describes the live servers that some or all witnesses cannot reach. */
-  public List<HealthReason> reasons() {
-    List<HealthReason> reasons = new ArrayList<>();
+  public List<Problem> reasons() {
+    List<Problem> reasons = new ArrayList<>();
     targets.forEach((server, target) -> {
       if (live.test(server)
           && (target.unreachableSinceNs.isPresent() || !target.failingWitnesses().isEmpty())) {
@@ -154,26 +153,28 @@ public final class Reachability {
     return reasons;
   }
 
-  private static HealthReason reason(String server, Target target) {
+  private static Problem reason(String server, Target target) {
     String remedy =
         "Correct --advertise or --listen of %s, or open its port to all servers and clients"
             .formatted(server);
     if (target.unreachableSinceNs.isPresent()) {
-      return HealthReason.warn(
-          "SERVER_UNREACHABLE",
-          ("Server %s sends heartbeats but cannot be reached at its advertised address %s (%s); "
-                  + "its disks do not count as redundancy")
-              .formatted(server, target.probe.address(), target.lastError),
-          remedy);
+      return Problem.warn(
+              "SERVER_UNREACHABLE",
+              ("Server %s sends heartbeats but cannot be reached at its advertised address %s (%s); "
+                      + "its disks do not count as redundancy")
+                  .formatted(server, target.probe.address(), target.lastError),
+              remedy)
+          .about(server);
     }
-    return HealthReason.warn(
-        "SERVER_PARTLY_REACHABLE",
-        "Server %s cannot be reached at %s from %s (%s)"
-            .formatted(
-                server,
-                target.probe.address(),
-                String.join(", ", target.failingWitnesses()),
-                target.lastError),
-        remedy);
+    return Problem.warn(
+            "SERVER_PARTLY_REACHABLE",
+            "Server %s cannot be reached at %s from %s (%s)"
+                .formatted(
+                    server,
+                    target.probe.address(),
+                    String.join(", ", target.failingWitnesses()),
+                    target.lastError),
+            remedy)
+        .about(server);
   }
 }

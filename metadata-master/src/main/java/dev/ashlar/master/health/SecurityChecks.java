@@ -1,7 +1,6 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -26,7 +25,7 @@ public final class SecurityChecks {
   private SecurityChecks() {}
 
   /** Covers the leader's certificate and those of the servers and clients connected to it. */
-  public static List<HealthReason> reasons(
+  public static List<Problem> reasons(
       @Nullable Credentials credentials, Supplier<ClusterStatus> cluster, Instant now) {
     if (credentials == null) {
       ClusterStatus status = cluster.get();
@@ -43,12 +42,12 @@ public final class SecurityChecks {
   }
 
   /** Does not resolve host names, because a health check must not wait. */
-  static List<HealthReason> exposed(List<String> addresses) {
+  static List<Problem> exposed(List<String> addresses) {
     return addresses.stream()
         .filter(address -> !address.isEmpty() && !LOOPBACK.matcher(address).matches())
         .limit(1)
         .map(address ->
-            HealthReason.warn(
+            Problem.warn(
                 "SECURITY_DISABLED",
                 "The cluster runs without credentials beyond loopback ("
                     + address
@@ -58,7 +57,7 @@ public final class SecurityChecks {
   }
 
   /** Only the latest certificate of an identity counts: idle connections may show older ones. */
-  static List<HealthReason> expiring(List<PeerIdentity> certificates, Instant now) {
+  static List<Problem> expiring(List<PeerIdentity> certificates, Instant now) {
     Map<String, PeerIdentity> latest = new TreeMap<>();
     certificates.stream()
         .sorted(Comparator.comparing(PeerIdentity::issued))
@@ -66,10 +65,11 @@ public final class SecurityChecks {
     return latest.values().stream()
         .filter(identity -> now.plus(warningPeriod(identity)).isAfter(identity.expires()))
         .map(identity ->
-            HealthReason.warn(
-                "CERTIFICATE_EXPIRING",
-                "The certificate of " + identity + " expires at " + identity.expires(),
-                "Renew it with 'ashlar security renew'; no restart is needed"))
+            Problem.warn(
+                    "CERTIFICATE_EXPIRING",
+                    "The certificate of " + identity + " expires at " + identity.expires(),
+                    "Renew it with 'ashlar security renew'; no restart is needed")
+                .about(identity.toString()))
         .toList();
   }
 

@@ -11,7 +11,6 @@ import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.JobRunner;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
@@ -38,7 +37,7 @@ public final class SingleCopies {
    * @param found whether any chunk with one copy does
    * @param exposed whether a file does, by its inode
    */
-  public record Verdict(List<HealthReason> reasons, boolean found, LongPredicate exposed) {}
+  public record Verdict(List<Problem> reasons, boolean found, LongPredicate exposed) {}
 
   public SingleCopies() {
     this(CHUNKS_PER_CHECK);
@@ -59,7 +58,7 @@ public final class SingleCopies {
     String example = trees.contains("/") ? null : find(t, topology, trees);
     String policy = topology.cluster().policy();
     boolean unsafeDefault = !policy.isEmpty() && Policies.of(policy).m() == 0;
-    List<HealthReason> reasons = new ArrayList<>();
+    List<Problem> reasons = new ArrayList<>();
     boolean avoidable = topology.ofClass(false).disks().size() > 1;
     if (avoidable && unsafeDefault && !trees.contains("/")) {
       reasons.add(
@@ -85,8 +84,8 @@ public final class SingleCopies {
     return new Verdict(reasons, example != null, inode -> isExposed(Inodes.path(t, inode), trees));
   }
 
-  private static HealthReason warn(String message, String remedy, String tree) {
-    return HealthReason.warn(
+  private static Problem warn(String message, String remedy, String tree) {
+    return Problem.warn(
         Acknowledgement.NO_REDUNDANCY,
         message,
         remedy

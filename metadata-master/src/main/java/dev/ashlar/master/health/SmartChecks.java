@@ -2,7 +2,6 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.state.table.DiskLedgerRow.KnownDrive;
 import dev.ashlar.protocol.internal.Drive;
-import dev.ashlar.protocol.message.HealthReason;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -21,17 +20,17 @@ public final class SmartChecks {
   /**
    * @param disk the name of the disk on this drive
    */
-  public static List<HealthReason> reasons(
+  public static List<Problem> reasons(
       String disk, KnownDrive known, Supplier<String> remedy, long nowMs) {
     Drive.Smart smart = known.drive().smart();
     if (smart == null) {
       return List.of();
     }
     String drive = "The drive " + known.drive().describe() + " of disk " + disk;
-    List<HealthReason> reasons = new ArrayList<>();
+    List<Problem> reasons = new ArrayList<>();
     if (smart.failing()) {
       reasons.add(
-          HealthReason.warn("SMART_FAILING", drive + " reports that it is failing", remedy.get()));
+          Problem.warn("SMART_FAILING", drive + " reports that it is failing", remedy.get()));
     }
     if (known.sectorsGrewMs() != 0
         && Math.abs(nowMs - known.sectorsGrewMs()) < GROWTH_WARNING.toMillis()
@@ -43,11 +42,11 @@ public final class SmartChecks {
                   smart.pendingSectors(),
                   smart.reallocatedSectors(),
                   Instant.ofEpochSecond(known.sectorsGrewMs() / 1000));
-      reasons.add(HealthReason.warn("SMART_BAD_SECTORS", message, remedy.get()));
+      reasons.add(Problem.warn("SMART_BAD_SECTORS", message, remedy.get()));
     }
     if (smart.wornPercent() >= WORN_OUT_PERCENT) {
       String message = drive + " has used " + smart.wornPercent() + "% of its rated endurance";
-      reasons.add(HealthReason.warn("SMART_WORN_OUT", message, remedy.get()));
+      reasons.add(Problem.warn("SMART_WORN_OUT", message, remedy.get()));
     }
     return reasons;
   }

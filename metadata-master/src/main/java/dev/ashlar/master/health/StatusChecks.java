@@ -15,7 +15,6 @@ import dev.ashlar.protocol.message.ClusterStatus.Disk;
 import dev.ashlar.protocol.message.ClusterStatus.Master;
 import dev.ashlar.protocol.message.ClusterStatus.Server;
 import dev.ashlar.protocol.message.DiskHold;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -36,7 +35,7 @@ public final class StatusChecks {
   private final LongFunction<String> replacement;
   private final ClusterView view;
   private final int level;
-  private final List<HealthReason> reasons = new ArrayList<>();
+  private final List<Problem> reasons = new ArrayList<>();
 
   private StatusChecks(
       ClusterStatus status,
@@ -57,7 +56,7 @@ public final class StatusChecks {
    * @param ssdPolicies the policies that have data on SSDs
    * @param replacement gives the {@link DriveRemedy} of a disk
    */
-  public static List<HealthReason> reasons(
+  public static List<Problem> reasons(
       ClusterStatus status,
       ClusterView view,
       int level,
@@ -159,6 +158,7 @@ public final class StatusChecks {
     if (data.degraded() > 0 || data.missingBlocks() > 0 && data.lost() + data.away() == 0) {
       warn(
           "DATA_DEGRADED",
+          "",
           "Redundancy is reduced: "
               + Plural.of(data.missingBlocks(), "block")
               + " missing"
@@ -204,9 +204,9 @@ public final class StatusChecks {
   }
 
   /** The warning that new data gets a narrower code. */
-  public static HealthReason writesNarrow(ClusterStatus status, ClusterView view) {
+  public static Problem writesNarrow(ClusterStatus status, ClusterView view) {
     Policy policy = Policies.of(status.policy());
-    return HealthReason.warn(
+    return Problem.warn(
         "WRITES_NARROW",
         "Policy %s needs %s, but only %s can be written. New data gets a narrower code"
             .formatted(
@@ -241,6 +241,7 @@ public final class StatusChecks {
     if (!master.reachable()) {
       warn(
           "MASTER_DOWN",
+          master.name(),
           "Master %s (%s) does not answer the leader"
               .formatted(master.name(), master.raftAddress()),
           "Start it, and check its network. If its directory is lost, stop it and run 'ashlar invite HOST | ssh HOST ashlar join - --master-disk DISK', or 'ashlar masters replace' for a host that was set up by hand");
@@ -251,6 +252,7 @@ public final class StatusChecks {
     if (server.state().equals("suspect") || server.state().equals("down")) {
       warn(
           "SERVER_DOWN",
+          server.name(),
           "Server %s (%s) has sent no heartbeat for %s s"
               .formatted(server.name(), server.address(), server.silentMs() / 1000),
           "Start it and check its network. If it is gone for good, run 'ashlar server remove %s', or for a whole host 'ashlar leave %1$s'"
@@ -258,6 +260,7 @@ public final class StatusChecks {
     } else if (server.disks() == 0) {
       warn(
           "SERVER_WITHOUT_DISKS",
+          server.name(),
           "Server %s has no disk in service".formatted(server.name()),
           "Check its log and its --disk settings");
     }
@@ -291,6 +294,7 @@ public final class StatusChecks {
     if (!replaced) {
       warn(
           "DISK_FAILED",
+          DiskName.id(disk.id()),
           name(disk) + " failed" + cause(disk),
           "%s. To do without it, run 'ashlar disk remove %s'"
               .formatted(replacement.apply(disk.id()), DiskName.id(disk.id())));
@@ -305,14 +309,20 @@ public final class StatusChecks {
     if (!view.disk(disk.id()).health().readable()) {
       warn(
           "DISK_UNAVAILABLE",
+          DiskName.id(disk.id()),
           name(disk) + " is not in service" + cause(disk),
           "Wait if it is still opening; otherwise check the log of " + disk.server());
     } else if (isFull(disk)) {
-      warn("DISK_FULL", name(disk) + " is full", addCapacity(isSsd.test(disk.id())));
+      warn(
+          "DISK_FULL",
+          DiskName.id(disk.id()),
+          name(disk) + " is full",
+          addCapacity(isSsd.test(disk.id())));
     } else if (disk.usedBytes()
         > (disk.usedBytes() + disk.freeBytes()) / 100 * NEARLY_FULL_PERCENT) {
       warn(
           "DISK_NEARLY_FULL",
+          DiskName.id(disk.id()),
           name(disk) + " is over " + NEARLY_FULL_PERCENT + "% full",
           addCapacity(isSsd.test(disk.id())));
     }
@@ -339,11 +349,11 @@ public final class StatusChecks {
     return error.isEmpty() ? "" : ": " + error;
   }
 
-  private void warn(String code, String message, String remedy) {
-    reasons.add(HealthReason.warn(code, message, remedy));
+  private void warn(String code, String subject, String message, String remedy) {
+    reasons.add(Problem.warn(code, message, remedy).about(subject));
   }
 
   private void error(String code, String message, String remedy) {
-    reasons.add(HealthReason.error(code, message, remedy));
+    reasons.add(Problem.error(code, message, remedy));
   }
 }

@@ -1,7 +1,6 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.protocol.internal.SlowDisk;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -36,10 +35,10 @@ public final class StorageChecks {
   }
 
   /** Forgets all but the present masters and chunk servers. */
-  public List<HealthReason> reasons(Collection<String> members, Collection<String> servers) {
+  public List<Problem> reasons(Collection<String> members, Collection<String> servers) {
     masters.keySet().retainAll(members);
     encryptedServers.keySet().retainAll(servers);
-    List<HealthReason> reasons = new ArrayList<>();
+    List<Problem> reasons = new ArrayList<>();
     Map<String, Boolean> encrypted = new TreeMap<>();
     encryptedServers.forEach((name, on) -> encrypted.put("Server " + name, on));
     new TreeMap<>(masters)
@@ -47,27 +46,30 @@ public final class StorageChecks {
           encrypted.put("Master " + name, master.encrypted);
           if (master.diskFull) {
             reasons.add(
-                HealthReason.warn(
-                    "MASTER_DISK_FULL",
-                    "The file system of master " + name + " is full or nearly so",
-                    "Free space there, and start the master if it has stopped"));
+                Problem.warn(
+                        "MASTER_DISK_FULL",
+                        "The file system of master " + name + " is full or nearly so",
+                        "Free space there, and start the master if it has stopped")
+                    .about(name));
           }
           if (master.slowDisk != null) {
             reasons.add(
-                HealthReason.warn(
-                    "MASTER_DISK_SLOW",
-                    "Master %s needs about %d ms for each sync of its log in %s"
-                        .formatted(name, master.slowDisk.syncMs(), master.slowDisk.directory()),
-                    "Check that disk, and replace the master if it is failing. It leads only while the others have no faster majority"));
+                Problem.warn(
+                        "MASTER_DISK_SLOW",
+                        "Master %s needs about %d ms for each sync of its log in %s"
+                            .formatted(name, master.slowDisk.syncMs(), master.slowDisk.directory()),
+                        "Check that disk, and replace the master if it is failing. It leads only while the others have no faster majority")
+                    .about(name));
           }
         });
     encrypted.forEach((who, on) -> {
       if (!on && encrypted.containsValue(true)) {
         reasons.add(
-            HealthReason.warn(
-                "ENCRYPTION_MIXED",
-                who + " does not require encryption, but others do",
-                "Move it to encrypted disks, and start it with --require-encryption"));
+            Problem.warn(
+                    "ENCRYPTION_MIXED",
+                    who + " does not require encryption, but others do",
+                    "Move it to encrypted disks, and start it with --require-encryption")
+                .about(who));
       }
     });
     return reasons;

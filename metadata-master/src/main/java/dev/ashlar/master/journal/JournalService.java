@@ -1,5 +1,6 @@
 package dev.ashlar.master.journal;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.content.GroupChooser;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
@@ -12,7 +13,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.JournalRequest;
@@ -293,13 +293,17 @@ public final class JournalService {
         .map(e -> new AshlarException(e.code(), e.getMessage() + ". " + remedy(journal.disks())));
   }
 
-  public synchronized List<HealthReason> healthReasons() {
+  public synchronized List<Problem> healthReasons() {
     return read(Journals::all).stream()
         .flatMap(journal ->
             Optional.ofNullable(progress.get(journal.id()))
                 .map(state -> state.stuck)
                 .map(e ->
-                    HealthReason.error("JOURNAL_STUCK", e.getMessage(), remedy(journal.disks())))
+                    Problem.error(
+                            "JOURNAL_STUCK",
+                            String.valueOf(e.getMessage()),
+                            remedy(journal.disks()))
+                        .about(Long.toString(journal.id())))
                 .stream())
         .limit(MAX_HEALTH_REASONS)
         .toList();

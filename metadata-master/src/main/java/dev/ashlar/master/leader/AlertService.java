@@ -1,6 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.alert.DeliveryBoard;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.AlertCommand;
@@ -145,7 +146,7 @@ public final class AlertService {
         .toList();
   }
 
-  List<HealthReason> healthReasons() {
+  List<Problem> healthReasons() {
     return read(board::reasons);
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.backup.BackupSource;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.BackupCommands;
 import dev.ashlar.master.state.BackupLogCommand;
@@ -11,7 +12,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.RecoveryReply;
@@ -190,13 +190,13 @@ public final class BackupService {
         + " no longer keeps the data that was deleted or overwritten since";
   }
 
-  List<HealthReason> healthReasons() {
-    List<HealthReason> reasons = new ArrayList<>();
+  List<Problem> healthReasons() {
+    List<Problem> reasons = new ArrayList<>();
     RecoveryReply.Protection protection = protection();
     if (releasedBackupMs != 0
         && protection.pins().stream().noneMatch(pin -> pin.createdMs() > releasedAtMs)) {
       reasons.add(
-          HealthReason.warn(
+          Problem.warn(
               "BACKUP_PIN_RELEASED",
               releaseMessage(),
               "Add disks or delete files, then run 'ashlar metadata backup'"));
@@ -207,7 +207,7 @@ public final class BackupService {
         && Math.abs(world.wallMs() - lastMs) / OLD_INTERVALS > interval.toMillis()
         && metadata.level() >= FeatureLevel.PINNED_BACKUPS) {
       reasons.add(
-          HealthReason.warn(
+          Problem.warn(
               "BACKUP_OLD",
               protection.backups().isEmpty()
                   ? "The disks have no backup of the metadata"

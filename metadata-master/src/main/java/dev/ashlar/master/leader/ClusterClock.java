@@ -1,7 +1,7 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.state.table.Changes;
-import dev.ashlar.protocol.message.HealthReason;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -105,19 +105,20 @@ public final class ClusterClock {
     return witness.originMs + monotonicMs() - wallMs.getAsLong();
   }
 
-  synchronized List<HealthReason> healthReasons(String leader) {
+  synchronized List<Problem> healthReasons(String leader) {
     return witnesses.entrySet().stream()
         .filter(each -> Math.abs(offsetMs(each.getValue())) > MAX_SKEW_MS)
         .map(each ->
-            HealthReason.warn(
-                "CLOCK_SKEW",
-                "The clock of %s shows %s, but that of the leader %s shows %s"
-                    .formatted(
-                        each.getKey(),
-                        shown(each.getValue().originMs + monotonicMs()),
-                        leader,
-                        shown(wallMs.getAsLong())),
-                "Synchronize the clocks of all hosts, for example with chrony or systemd-timesyncd"))
+            Problem.warn(
+                    "CLOCK_SKEW",
+                    "The clock of %s shows %s, but that of the leader %s shows %s"
+                        .formatted(
+                            each.getKey(),
+                            shown(each.getValue().originMs + monotonicMs()),
+                            leader,
+                            shown(wallMs.getAsLong())),
+                    "Synchronize the clocks of all hosts, for example with chrony or systemd-timesyncd")
+                .about(each.getKey()))
         .toList();
   }
 

@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.disks.DiskLedger;
 import dev.ashlar.master.health.DriveRemedy;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.SmartChecks;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -13,7 +14,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.DiskDetails;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import dev.ashlar.protocol.message.MonitorReply;
@@ -81,17 +81,17 @@ public final class DiskLedgerService {
   }
 
   /** The SMART warnings. A disk that has failed has its own reason. */
-  List<HealthReason> healthReasons(Topology topology) {
-    List<HealthReason> reasons = new ArrayList<>();
+  List<Problem> healthReasons(Topology topology) {
+    List<Problem> reasons = new ArrayList<>();
     for (long disk : topology.disks().keySet()) {
       if (liveness.disk(disk).health() != Health.LOST) {
         for (KnownDrive drive : ledger.row(disk).drives()) {
-          reasons.addAll(
-              SmartChecks.reasons(
+          SmartChecks.reasons(
                   topology.diskName(disk),
                   drive,
                   () -> metadata.read(t -> DriveRemedy.replace(t, disk)),
-                  metadata.world().wallMs()));
+                  metadata.world().wallMs())
+              .forEach(problem -> reasons.add(problem.about(DiskName.id(disk))));
         }
       }
     }

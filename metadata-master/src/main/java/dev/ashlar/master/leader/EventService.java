@@ -1,18 +1,14 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.alert.ProblemTracker;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
-import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.AlertCommand;
 import dev.ashlar.master.state.AlertTables;
-import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Event;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -36,14 +32,10 @@ public final class EventService {
   }
 
   /** Queues the changes of health. For the duty thread. */
-  void observe(List<HealthReason> reasons, Topology topology) {
-    Set<String> names = new HashSet<>(topology.servers().keySet());
-    topology.disks().keySet().forEach(disk -> names.add(DiskName.id(disk)));
-    metadata.replicator().members().forEach(master -> names.add(master.name()));
+  void observe(List<Problem> reasons) {
     List<Event> open = metadata.read(t -> new AlertTables(t).openProblems());
     World world = metadata.world();
-    for (Event event :
-        problems.observe(reasons, open, names::contains, world.nanoTime(), world.wallMs())) {
+    for (Event event : problems.observe(reasons, open, world.nanoTime(), world.wallMs())) {
       var _ = queued.offer(event); // or it comes again
     }
   }

@@ -10,6 +10,7 @@ import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.health.MasterTolerance;
 import dev.ashlar.master.health.OverdueSchedules;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.health.StatusChecks;
 import dev.ashlar.master.health.TrafficHistory;
@@ -118,12 +119,12 @@ public final class HealthMonitor {
     return metadata.read(t -> DriveRemedy.replace(t, disk));
   }
 
-  static List<HealthReason> pendingUpgrade(int level) {
+  static List<Problem> pendingUpgrade(int level) {
     if (level >= FeatureLevel.LATEST) {
       return List.of();
     }
     return List.of(
-        HealthReason.warn(
+        Problem.warn(
             "UPGRADE_PENDING",
             "The cluster runs at feature level %s of %s, so newer features are disabled"
                 .formatted(level, FeatureLevel.LATEST),
@@ -161,9 +162,9 @@ public final class HealthMonitor {
     long now = metadata.world().nanoTime();
     if (now - loggedNs >= LOG_INTERVAL_NS) {
       loggedNs = now;
-      HealthReport all = evaluate();
-      events.observeHealth(all);
-      history.observe(all.reasons(), topology);
+      List<Problem> problems = new ArrayList<>();
+      events.observeHealth(evaluate(problems));
+      history.observe(problems);
     }
     history.flush();
   }
@@ -175,7 +176,7 @@ public final class HealthMonitor {
    */
   public HealthReport report() throws AshlarException {
     requireWarm();
-    HealthReport all = evaluate();
+    HealthReport all = evaluate(new ArrayList<>());
     return new HealthReport(condense(all.reasons()), all.tolerance(), all.volumes());
   }
 
@@ -211,10 +212,12 @@ public final class HealthMonitor {
     }
   }
 
-  private HealthReport evaluate() {
+  /**
+   * @param reasons receives the problems
+   */
+  private HealthReport evaluate(List<Problem> reasons) {
     ClusterStatus current = status.get();
     ClusterView view = liveness.snapshot();
-    List<HealthReason> reasons = new ArrayList<>();
     Map<String, String> machines = liveness.machines();
     FailureTolerance tolerance =
         metadata.read(t -> {
@@ -246,7 +249,7 @@ public final class HealthMonitor {
       reasons.removeIf(reason -> known.path().isEmpty() && reason.code().equals(known.code()));
     }
     return new HealthReport(
-        reasons,
+        reasons.stream().map(Problem::reason).toList(),
         masters.limit(tolerance.figures(StatusChecks.masterMargin(current))),
         capacity.provisioning());
   }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.disks.DiskAdmission;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.blocks.HealingService;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -12,11 +13,11 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.time.Duration;
@@ -195,20 +196,21 @@ public final class LifecycleService {
         });
   }
 
-  List<HealthReason> healthReasons(Topology topology) {
-    List<HealthReason> reasons = new ArrayList<>();
+  List<Problem> healthReasons(Topology topology) {
+    List<Problem> reasons = new ArrayList<>();
     for (String server : topology.servers().keySet()) {
       long untilMs = topology.lifecycle().maintenanceUntilMs(server);
       if (untilMs != 0) {
         reasons.add(
-            HealthReason.warn(
-                "SERVER_IN_MAINTENANCE",
-                "Server "
-                    + server
-                    + " is in maintenance until "
-                    + Instant.ofEpochSecond(untilMs / 1000)
-                    + ": its blocks are not rebuilt while it is away",
-                "Run 'ashlar server resume " + server + "' when the work is done"));
+            Problem.warn(
+                    "SERVER_IN_MAINTENANCE",
+                    "Server "
+                        + server
+                        + " is in maintenance until "
+                        + Instant.ofEpochSecond(untilMs / 1000)
+                        + ": its blocks are not rebuilt while it is away",
+                    "Run 'ashlar server resume " + server + "' when the work is done")
+                .about(server));
       }
     }
     healing
@@ -216,10 +218,11 @@ public final class LifecycleService {
         .blockedDrains()
         .forEach((disk, reason) ->
             reasons.add(
-                HealthReason.warn(
-                    "DRAIN_BLOCKED",
-                    "Disk " + topology.diskName(disk) + " cannot be drained: " + reason,
-                    "Add disks, or end the drain with 'ashlar server resume' or 'ashlar disk resume'")));
+                Problem.warn(
+                        "DRAIN_BLOCKED",
+                        "Disk " + topology.diskName(disk) + " cannot be drained: " + reason,
+                        "Add disks, or end the drain with 'ashlar server resume' or 'ashlar disk resume'")
+                    .about(DiskName.id(disk))));
     return reasons;
   }
 }

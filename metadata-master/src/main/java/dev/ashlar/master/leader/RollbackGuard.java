@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.HistoryTable;
@@ -12,7 +13,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.RecordCodec;
@@ -207,13 +207,13 @@ public final class RollbackGuard {
                 + ahead.values().stream().findFirst().map(e -> ", including " + e.disk).orElse(""));
   }
 
-  List<HealthReason> healthReasons() {
+  List<Problem> healthReasons() {
     if (held()) {
-      return List.of(HealthReason.error("METADATA_BEHIND", problem(), REMEDY));
+      return List.of(Problem.error("METADATA_BEHIND", problem(), REMEDY));
     }
     return row.retaining()
         ? List.of(
-            HealthReason.warn(
+            Problem.warn(
                 "UNKNOWN_BLOCKS_RETAINED",
                 "Older metadata was accepted, and blocks that it does not know are still kept",
                 "Check the files with 'ashlar fsck', then free the space with 'ashlar metadata purge'"))

@@ -1,5 +1,6 @@
 package dev.ashlar.master.placement;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.DiskRow;
@@ -9,7 +10,6 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -132,12 +132,12 @@ public final class Narrowing {
     return placement.of(policy).isSqueezed(policy) && choose(placement, policy).isPresent();
   }
 
-  public static List<HealthReason> healthReasons(Topology topology, Tables t) {
+  public static List<Problem> healthReasons(Topology topology, Tables t) {
     long chunks = chunks(topology, t);
     return chunks == 0
         ? List.of()
         : List.of(
-            HealthReason.warn(
+            Problem.warn(
                 "DATA_NARROW",
                 "A narrower code than the policy is used for "
                     + Plural.of(chunks, "chunk")

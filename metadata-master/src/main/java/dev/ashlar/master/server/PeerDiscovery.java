@@ -1,9 +1,9 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
 import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
@@ -206,14 +206,15 @@ final class PeerDiscovery {
     roundsByProblem = rounds;
   }
 
-  List<HealthReason> healthReasons() {
+  List<Problem> healthReasons() {
     return roundsByProblem.entrySet().stream()
         .filter(problem -> problem.getValue() >= ROUNDS_TO_WARN)
         .map(problem ->
-            HealthReason.warn(
-                "MASTER_PEER_UNKNOWN",
-                problem.getKey() + ": it cannot reach it, or cannot store its address",
-                "Run 'ashlar doctor' on its host, which names closed ports and directories that cannot be written"))
+            Problem.warn(
+                    "MASTER_PEER_UNKNOWN",
+                    problem.getKey() + ": it cannot reach it, or cannot store its address",
+                    "Run 'ashlar doctor' on its host, which names closed ports and directories that cannot be written")
+                .about(problem.getKey()))
         .toList();
   }
 }

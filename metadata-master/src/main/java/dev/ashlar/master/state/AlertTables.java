@@ -24,7 +24,6 @@ public record AlertTables(Tables tables) {
   /** For each kind of event, so that a flood of one kind does not displace the others. */
   public static final int KEPT_EVENTS = 2_000;
 
-  public static final int MAX_OPEN_PROBLEMS = 200;
   static final int MAX_TARGETS = 16;
   static final int MAX_ACKNOWLEDGEMENTS = 64;
 

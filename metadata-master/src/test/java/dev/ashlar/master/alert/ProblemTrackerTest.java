@@ -1,11 +1,9 @@
 package dev.ashlar.master.alert;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.protocol.internal.Event;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -19,22 +17,18 @@ final class ProblemTrackerTest {
   private ProblemTracker tracker = new ProblemTracker(0);
   private long seconds;
 
-  private HealthReason down(String server) {
-    return HealthReason.warn(
-        "SERVER_DOWN",
-        "Server " + server + " (10.0.0.1:1) has sent no heartbeat for " + seconds + " s",
-        "");
+  private Problem down(String server) {
+    return Problem.warn(
+            "SERVER_DOWN",
+            "Server " + server + " (10.0.0.1:1) has sent no heartbeat for " + seconds + " s",
+            "")
+        .about(server);
   }
 
-  private void report(List<HealthReason> reasons) {
+  private void report(List<Problem> reasons) {
     seconds += 10;
-    for (Event event :
-        tracker.observe(
-            reasons,
-            List.copyOf(open),
-            word -> word.startsWith("host"),
-            seconds * 1_000_000_000,
-            0)) {
+    for (Event event : tracker.observe(reasons, List.copyOf(open), seconds * 1_000_000_000, 0)) {
+
       sent.add(event.kind() + " " + event.subject());
       if (!open.removeIf(problem -> problem.subject().equals(event.subject()))) {
         open.add(event);
@@ -85,24 +79,16 @@ final class ProblemTrackerTest {
   }
 
   @Test
-  void failingJobsAreToldApartByTheirItem() {
-    for (int i = 0; i < 4; i++) {
-      report(
-          List.of(
-              HealthReason.warn("JOB_FAILING", "/a: error " + i, ""),
-              HealthReason.warn("JOB_FAILING", "/b: error", "")));
-    }
-    assertEquals(List.of("PROBLEM /a", "PROBLEM /b"), sent);
-  }
-
-  @Test
-  void manyWarningsLeaveRoomForAnError() {
-    List<HealthReason> reasons = new ArrayList<>();
-    IntStream.range(0, 500).forEach(i -> reasons.add(down("host" + i)));
-    reasons.add(HealthReason.error("DATA_LOST", "Too few blocks", ""));
+  void floodOfOneCodeHidesNoOther() {
+    List<Problem> reasons = new ArrayList<>();
+    IntStream.range(0, 5_000)
+        .forEach(i -> reasons.add(Problem.warn("SCHEDULE_OVERDUE", "", "").about("/tenant/" + i)));
     report(reasons);
     report(reasons);
-    assertTrue(open.size() <= AlertTables.MAX_OPEN_PROBLEMS);
-    assertEquals("DATA_LOST", open.getLast().code());
+    reasons.add(down("host1"));
+    report(reasons);
+    report(reasons);
+    assertEquals(ProblemTracker.MAX_PER_CODE + 1, open.size());
+    assertEquals("SERVER_DOWN", open.getLast().code());
   }
 }

@@ -2,7 +2,6 @@ package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport.Provisioning;
 import dev.ashlar.protocol.message.MasterReply.Space;
 import dev.ashlar.protocol.message.MonitorRequest.ReportVolumes;
@@ -20,6 +19,6 @@ class CapacityChecksTest {
     assertEquals(new Provisioning(2, 400, 100, 35), checks.provisioning());
     assertEquals(
         List.of("The SSDs are 75% full, and thin volumes can grow by 1 MiB more than is free"),
-        checks.reasons().stream().map(HealthReason::message).toList());
+        checks.reasons().stream().map(Problem::message).toList());
   }
 }

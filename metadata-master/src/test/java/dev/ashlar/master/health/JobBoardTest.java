@@ -9,7 +9,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Job;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
@@ -42,12 +41,18 @@ class JobBoardTest {
   }
 
   private List<String> codes() {
-    return board.reasons().stream().map(HealthReason::code).toList();
+    return board.reasons().stream().map(Problem::code).toList();
   }
 
   private static ReportJob failing(String name) {
     return new ReportJob(
         new JobStatus(name, "r", false, true, 1, List.of(), 0, 1, "bad"), List.of("bad"));
+  }
+
+  @Test
+  void failuresAreToldApartByTheirItem() {
+    checkIn("m2", new ReportJob(failing("job").status(), List.of("/a: error 1", "/b: error 2")));
+    assertEquals(List.of("/a", "/b"), board.reasons().stream().map(Problem::subject).toList());
   }
 
   @Test

@@ -54,20 +54,26 @@ final class StatusChecksTest {
     return new DiskView(health, "host:1", disk.capacityBytes(), disk.freeBytes());
   }
 
-  private HealthReport report() {
+  private ClusterStatus status() {
     var masters =
         List.of(
             new ClusterStatus.Master("m1", "", "", true, true, 1),
             new ClusterStatus.Master("m2", "", "", false, true, 1),
             new ClusterStatus.Master("m3", "", "", false, followerAnswers, 1));
     var rebuild = new ClusterStatus.Rebuild(false, 0, 0, 0, 0, 0, 0, 0, 0);
-    var status =
-        new ClusterStatus(
-            1, policy, "m1", "m1", 1, masters, servers, disks, List.of(), data, rebuild, 0, 0, 0);
+    return new ClusterStatus(
+        1, policy, "m1", "m1", 1, masters, servers, disks, List.of(), data, rebuild, 0, 0, 0);
+  }
+
+  private List<Problem> problems() {
+    return StatusChecks.reasons(
+        status(), this::view, level, ssds::contains, ssdPolicies, disk -> "Swap " + disk);
+  }
+
+  private HealthReport report() {
     return new HealthReport(
-        StatusChecks.reasons(
-            status, this::view, level, ssds::contains, ssdPolicies, disk -> "Swap " + disk),
-        new Tolerance(0, 0, 0, StatusChecks.masterMargin(status)));
+        problems().stream().map(Problem::reason).toList(),
+        new Tolerance(0, 0, 0, StatusChecks.masterMargin(status())));
   }
 
   private String verdict() {
@@ -84,6 +90,15 @@ final class StatusChecksTest {
     ssds = List.of(0xa1L, 0xa2L, 0xa3L);
     assertEquals("ERROR [TOO_FEW_DISKS]", verdict());
     assertTrue(report().reasons().getFirst().remedy().contains("give them all as --disk"));
+  }
+
+  @Test
+  void problemsNameTheirServerDiskOrMaster() {
+    cluster("up", "up", "down", "down", "failed");
+    followerAnswers = false;
+    assertEquals(
+        List.of("a5", "m3", "s3", "s4"),
+        problems().stream().map(Problem::subject).sorted().toList());
   }
 
   @Test

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.internal.SlowDisk;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -13,7 +12,7 @@ class StorageChecksTest {
   private final StorageChecks checks = new StorageChecks();
 
   private List<String> codes(String... servers) {
-    return checks.reasons(List.of("m"), List.of(servers)).stream().map(HealthReason::code).toList();
+    return checks.reasons(List.of("m"), List.of(servers)).stream().map(Problem::code).toList();
   }
 
   @Test

@@ -3,7 +3,7 @@ package dev.ashlar.master.leader;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.master.health.Problem;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -57,8 +57,8 @@ class ClusterClockTest {
     clock.record("b", "b", trueMs + 2_000);
     clock.record("chunk server c", "c", DAY);
     assertEquals(trueMs, clock.trustedMs());
-    List<HealthReason> reasons = clock.healthReasons("m1");
-    assertEquals(List.of("CLOCK_SKEW"), reasons.stream().map(HealthReason::code).toList());
+    List<Problem> reasons = clock.healthReasons("m1");
+    assertEquals(List.of("CLOCK_SKEW"), reasons.stream().map(Problem::code).toList());
     assertTrue(reasons.getFirst().message().contains("chunk server c shows 1970-01-02"));
     clock.record("chunk server c", "c", trueMs);
     assertEquals(List.of(), clock.healthReasons("m1"));

@@ -4,10 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
 import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
@@ -185,7 +185,7 @@ class PeerDiscoveryTest {
   }
 
   private static List<String> codes(PeerDiscovery leader) {
-    return leader.healthReasons().stream().map(HealthReason::code).toList();
+    return leader.healthReasons().stream().map(Problem::code).toList();
   }
 
   @Test

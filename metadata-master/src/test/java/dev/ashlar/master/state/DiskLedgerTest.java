@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.disks.DiskLedger;
 import dev.ashlar.master.health.DriveRemedy;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.SmartChecks;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.DiskLedgerRow;
@@ -19,7 +20,6 @@ import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.internal.Drive.Smart;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.nio.file.Path;
@@ -93,7 +93,7 @@ final class DiskLedgerTest {
   private List<String> smart(String serial, Smart smart) {
     report(1, 100, 0, new Drive("/dev/sdb", "", serial, smart));
     return SmartChecks.reasons("64", ledger.row(100).drives().getFirst(), () -> "", nowMs).stream()
-        .map(HealthReason::code)
+        .map(Problem::code)
         .toList();
   }
 

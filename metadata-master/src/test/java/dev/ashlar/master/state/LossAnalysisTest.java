@@ -6,13 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.LossAnalysis;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.message.ChunkPlace;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RiskPage;
@@ -62,7 +62,7 @@ final class LossAnalysisTest {
   }
 
   private List<String> warnings() {
-    return tolerance(100).reasons().stream().map(HealthReason::message).toList();
+    return tolerance(100).reasons().stream().map(Problem::message).toList();
   }
 
   private LossAnalysis.Impact impact(Set<Long> disks) {

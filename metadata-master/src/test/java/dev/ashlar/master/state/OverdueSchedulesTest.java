@@ -4,9 +4,9 @@ import static dev.ashlar.master.state.StateFixture.done;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.health.OverdueSchedules;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.time.Instant;
 import java.util.List;
@@ -18,7 +18,7 @@ class OverdueSchedulesTest {
   private List<String> reasonsAt(StateFixture w, String time) {
     long ms = Instant.parse("2020-01-01T" + time + ":00Z").toEpochMilli();
     return w.tables(t -> check.reasons(t, ms, ms * 1_000_000)).stream()
-        .map(HealthReason::message)
+        .map(Problem::message)
         .toList();
   }
 

@@ -5,14 +5,18 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.FailureTolerance;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.SingleCopies;
+import dev.ashlar.master.leader.content.ReclaimPlanner;
+import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.TreeCommand;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
@@ -43,7 +47,7 @@ final class SingleCopiesTest {
   /** Returns the remedy of the warning, or an empty string. */
   private String remedy() {
     return w.tables(t -> scan.check(t, Topology.load(t)).reasons()).stream()
-        .map(HealthReason::remedy)
+        .map(Problem::remedy)
         .collect(Collectors.joining());
   }
 
@@ -96,6 +100,22 @@ final class SingleCopiesTest {
     assertTrue(remedy().contains("NO_REDUNDANCY /.snapshots/monday'"), remedy());
     acknowledge("/scratch");
     assertEquals("", remedy());
+  }
+
+  @Test
+  void chunksThatOnlyABackupKeepsAreNoFiles() {
+    done(w.apply(new BackupLogCommand.BeginPin(1, Long.MAX_VALUE)));
+    done(w.ask(new Command.Unlink(scratch, "a")));
+    ReclaimPlanner planner = new ReclaimPlanner(new ReadPins(0, () -> w.nowNs));
+    for (List<LogCommand> plan = w.tables(planner::plan);
+        !plan.isEmpty();
+        plan = w.tables(planner::plan)) {
+      plan.forEach(w::apply);
+    }
+    assertEquals(3, w.rows(Table.PINNED_CHUNKS.key()));
+    grow();
+    assertEquals("", remedy());
+    assertEquals(2, disksMayFail());
   }
 
   @Test

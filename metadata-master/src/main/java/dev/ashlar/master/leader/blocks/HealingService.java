@@ -5,6 +5,7 @@ import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.healing.Movement;
 import dev.ashlar.master.healing.Stall;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.content.TokenIssuer;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -22,7 +23,6 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
@@ -362,14 +362,16 @@ public final class HealingService {
   }
 
   /** Stalled rebuilds, and groups that cannot be spread evenly. */
-  public List<HealthReason> healthReasons() {
-    List<HealthReason> reasons = new ArrayList<>();
-    stalls.forEach(
-        s -> reasons.add(HealthReason.warn("REBUILD_STALLED", s.message(), s.reason().remedy())));
+  public List<Problem> healthReasons() {
+    List<Problem> reasons = new ArrayList<>();
+    stalls.forEach(s ->
+        reasons.add(
+            Problem.warn("REBUILD_STALLED", s.message(), s.reason().remedy())
+                .about(s.reason().name())));
     int uneven = movement.unevenWithoutSpace();
     if (uneven > 0) {
       reasons.add(
-          HealthReason.warn(
+          Problem.warn(
               "SPREAD_BLOCKED",
               uneven
                   + " placement groups cannot be spread evenly over hosts and domains for lack of free space",

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.content;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.lease.LeaseMonitor;
 import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -28,7 +29,6 @@ import dev.ashlar.protocol.message.ExtentRequest.Renew;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureRequest;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ObjectReply;
@@ -80,7 +80,7 @@ public final class ContentService {
     return compactionRequests.get();
   }
 
-  public List<HealthReason> healthReasons() {
+  public List<Problem> healthReasons() {
     return upgrade.healthReasons();
   }
 

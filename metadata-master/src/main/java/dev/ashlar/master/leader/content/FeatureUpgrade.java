@@ -1,12 +1,12 @@
 package dev.ashlar.master.leader.content;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.HealthReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -49,7 +49,7 @@ public final class FeatureUpgrade {
   }
 
   /** Names the chunk servers that were started with an older release after the upgrade. */
-  public List<HealthReason> healthReasons() {
+  public List<Problem> healthReasons() {
     int level = metadata.level();
     long now = clock.getAsLong();
     return reports.entrySet().stream()
@@ -59,13 +59,14 @@ public final class FeatureUpgrade {
         .map(Map.Entry::getKey)
         .sorted()
         .map(server ->
-            HealthReason.warn(
-                "SERVER_OUTDATED",
-                "Chunk server "
-                    + server
-                    + " runs a version that does not support feature level "
-                    + level,
-                "Update Ashlar on its host, and restart it"))
+            Problem.warn(
+                    "SERVER_OUTDATED",
+                    "Chunk server "
+                        + server
+                        + " runs a version that does not support feature level "
+                        + level,
+                    "Update Ashlar on its host, and restart it")
+                .about(server))
         .toList();
   }
 

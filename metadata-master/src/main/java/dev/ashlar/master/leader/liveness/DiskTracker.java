@@ -1,12 +1,12 @@
 package dev.ashlar.master.leader.liveness;
 
 import dev.ashlar.master.health.DuplicateDisks;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
@@ -267,7 +267,7 @@ final class DiskTracker {
   }
 
   /** Describes the cloned disks on live servers. */
-  List<HealthReason> clones(Topology topology, long now) {
+  List<Problem> clones(Topology topology, long now) {
     return duplicates.reasons(topology, server -> servers.isLive(server, now));
   }
 }

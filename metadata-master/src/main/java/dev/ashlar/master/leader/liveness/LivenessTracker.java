@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.liveness;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.Reachability;
 import dev.ashlar.master.leader.liveness.DiskTracker.Disk;
 import dev.ashlar.master.placement.Ailment;
@@ -15,7 +16,6 @@ import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.message.FileSystemReport;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
@@ -310,9 +310,9 @@ public final class LivenessTracker implements ClusterView {
   }
 
   /** Describes unreachable servers, cloned disks, and server names that are used twice. */
-  public synchronized List<HealthReason> healthReasons() {
+  public synchronized List<Problem> healthReasons() {
     long now = clock.getAsLong();
-    List<HealthReason> reasons = new ArrayList<>(reachability.reasons());
+    List<Problem> reasons = new ArrayList<>(reachability.reasons());
     reasons.addAll(disks.clones(topology, now));
     reasons.addAll(servers.nameConflicts(now));
     return reasons;

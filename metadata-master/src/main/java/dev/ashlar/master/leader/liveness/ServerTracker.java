@@ -1,9 +1,9 @@
 package dev.ashlar.master.leader.liveness;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.state.table.Rows.ServerRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -208,17 +208,18 @@ final class ServerTracker {
   }
 
   /** Describes the names that a second process has claimed recently. */
-  List<HealthReason> nameConflicts(long now) {
-    List<HealthReason> reasons = new ArrayList<>();
+  List<Problem> nameConflicts(long now) {
+    List<Problem> reasons = new ArrayList<>();
     servers.forEach((name, s) -> {
       boolean nameConflict = !s.rivalAddress.isEmpty() && !s.rivalAddress.equals(s.address);
       if (nameConflict && now - s.rivalNs < suspectNs) {
         reasons.add(
-            HealthReason.warn(
-                "SERVER_NAME_CONFLICT",
-                "The server at %s is refused: its name, %s, is in use at %s"
-                    .formatted(s.rivalAddress, name, s.address),
-                "Give it another --name, and empty disks if it is a clone"));
+            Problem.warn(
+                    "SERVER_NAME_CONFLICT",
+                    "The server at %s is refused: its name, %s, is in use at %s"
+                        .formatted(s.rivalAddress, name, s.address),
+                    "Give it another --name, and empty disks if it is a clone")
+                .about(name));
       }
     });
     return reasons;

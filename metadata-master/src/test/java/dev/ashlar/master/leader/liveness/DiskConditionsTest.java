@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.health.DiskChecks;
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
@@ -18,7 +19,6 @@ import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.DiskCondition.Medium;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.testing.Records;
 import java.util.ArrayList;
@@ -76,11 +76,11 @@ final class DiskConditionsTest {
   private void expect(FakeServer server, Ailment ailment, Health health, String... codes) {
     assertEquals(ailment, liveness.ailment(server.disk));
     assertEquals(health, liveness.disk(server.disk).health());
-    List<HealthReason> reasons =
+    List<Problem> reasons =
         new DiskChecks(
                 topology(), liveness, liveness::condition, liveness::slowness, _ -> "Replace it")
             .reasons();
-    assertEquals(List.of(codes), reasons.stream().map(HealthReason::code).toList());
+    assertEquals(List.of(codes), reasons.stream().map(Problem::code).toList());
     reasons.forEach(r -> assertTrue(r.message().contains(topology().diskName(server.disk))));
   }
 

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.server.FakeServer;
@@ -19,7 +20,6 @@ import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import dev.ashlar.protocol.message.Probe;
@@ -342,7 +342,7 @@ final class LivenessTrackerTest {
   }
 
   private List<String> codes() {
-    return liveness.healthReasons().stream().map(HealthReason::code).toList();
+    return liveness.healthReasons().stream().map(Problem::code).toList();
   }
 
   @Test
