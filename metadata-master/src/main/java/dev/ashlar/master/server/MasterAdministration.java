@@ -53,6 +53,10 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
       case "transfer" -> {
         requireArguments(a, 1);
         r.transfer(x.get(0));
+        if (!x.get(0).equals(config.name())) {
+          // Only a leader can add the action to the history.
+          throw new AshlarException(ErrorCode.NOT_LEADER, "the new leader answers the retry");
+        }
         yield "Master " + x.get(0) + " is now the leader";
       }
       case "add-master" -> {

@@ -67,6 +67,14 @@ final class MasterAdministrationTest {
     run("replace-master", "m3", "m4", "h:4", "c:4");
   }
 
+  /** Only the new leader can add the action to the history. */
+  @Test
+  void transferIsAnsweredByTheNewLeader() throws AshlarException {
+    AshlarException e = assertThrows(AshlarException.class, () -> run("transfer", "m2"));
+    assertEquals(ErrorCode.NOT_LEADER, e.code());
+    run("transfer", "m1");
+  }
+
   @Test
   void unknownMasterCannotBeRemoved() {
     AshlarException e = assertThrows(AshlarException.class, () -> run("remove-master", "m5"));

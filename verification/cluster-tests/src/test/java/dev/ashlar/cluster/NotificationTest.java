@@ -69,6 +69,10 @@ class NotificationTest {
       cluster.run("mkdir", "/projects").mustSucceed();
       cluster.run("quota", "set", "/projects", "--files", "10").mustSucceed();
 
+      assertEquals(1, cluster.run("masters", "transfer", "nobody").exit());
+      String follower = cluster.leader().equals("master-1") ? "master-2" : "master-1";
+      cluster.run("masters", "transfer", follower).mustSucceed();
+
       refusals.set(1);
       cluster.kill("server-1");
       await("problem SERVER_DOWN server-1");
@@ -87,12 +91,13 @@ class NotificationTest {
       for (String text :
           List.of(
               "set the quota of /projects",
+              "masters transfer " + follower,
               "Server server-1",
               "ERROR NO_LEADER",
               "added notifications")) {
         assertTrue(events.contains(text), events);
       }
-      assertFalse(events.contains("secret"), events);
+      assertFalse(events.contains("secret") || events.contains("nobody"), events);
       cluster.mustHaveMetNoBug();
     } finally {
       hook.stop(0);
