@@ -1,10 +1,12 @@
 package dev.ashlar.host.notify;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.internal.WorkerThread;
+import dev.ashlar.protocol.security.PemFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -17,7 +19,12 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +32,14 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLHandshakeException;
+import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509TrustManager;
+import org.slf4j.LoggerFactory;
 
 /**
  * Delivers a message, within a limited time. Thread-safe.
@@ -34,8 +49,11 @@ import java.util.function.Consumer;
  * @param sendmail the program that takes mail
  * @param mailSocket if it exists, it runs sendmail outside this service, which cannot gain the
  *     privileges that sendmail needs
+ * @param caBundles PEM files, which may be missing, with CAs that webhooks trust besides those of
+ *     Java
  */
-record Transports(Path allowed, Path sendmail, Path mailSocket, Duration timeout) {
+record Transports(
+    Path allowed, Path sendmail, Path mailSocket, List<Path> caBundles, Duration timeout) {
   private static final int MAX_OUTPUT = 4_096;
 
   static Transports of(Map<String, String> environment) {
@@ -43,6 +61,12 @@ record Transports(Path allowed, Path sendmail, Path mailSocket, Duration timeout
         Path.of(environment.getOrDefault("ASHLAR_NOTIFY_DIR", "/etc/ashlar/notify.d")),
         Path.of(environment.getOrDefault("ASHLAR_SENDMAIL", "/usr/sbin/sendmail")),
         Path.of(environment.getOrDefault("ASHLAR_MAIL_SOCKET", "/nonexistent")),
+        Stream.of(
+                environment.getOrDefault("SSL_CERT_FILE", "/nonexistent"),
+                "/etc/ssl/certs/ca-certificates.crt",
+                "/etc/pki/tls/certs/ca-bundle.crt")
+            .map(Path::of)
+            .toList(),
         Duration.ofSeconds(20));
   }
 
@@ -91,14 +115,22 @@ record Transports(Path allowed, Path sendmail, Path mailSocket, Duration timeout
   }
 
   private static String explain(Exception e) {
-    return e instanceof UnknownHostException
-        ? "the name " + e.getMessage() + " does not resolve"
-        : Objects.requireNonNullElse(e.getMessage(), e.toString());
+    return switch (e) {
+      case UnknownHostException _ -> "the name " + e.getMessage() + " does not resolve";
+      case SSLHandshakeException _ when e.getCause() instanceof CertificateException ->
+          "the webhook's certificate is not trusted: check its name and dates, and that its CA is among this host's ("
+              + e.getMessage()
+              + ")";
+      default -> Objects.requireNonNullElse(e.getMessage(), e.toString());
+    };
   }
 
   private void post(URI uri, byte[] body, Consumer<Runnable> onEnd) throws IOException {
     HttpURLConnection http = (HttpURLConnection) uri.toURL().openConnection();
     onEnd.accept(http::disconnect);
+    if (http instanceof HttpsURLConnection https) {
+      https.setSSLSocketFactory(tls());
+    }
     http.setConnectTimeout((int) timeout.toMillis());
     http.setReadTimeout((int) timeout.toMillis());
     http.setInstanceFollowRedirects(false);
@@ -118,6 +150,38 @@ record Transports(Path allowed, Path sendmail, Path mailSocket, Duration timeout
     int status = http.getResponseCode();
     if (status / 100 != 2) {
       throw new IOException("the webhook answered with HTTP status " + status);
+    }
+  }
+
+  /** Reads the CAs for each delivery, so that a new one needs no restart. */
+  private SSLSocketFactory tls() throws IOException {
+    try {
+      TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+      trust.init((KeyStore) null);
+      List<X509Certificate> authorities =
+          new ArrayList<>(
+              List.of(((X509TrustManager) trust.getTrustManagers()[0]).getAcceptedIssuers()));
+      for (Path bundle : caBundles) {
+        if (Files.isReadable(bundle)) {
+          try {
+            authorities.addAll(
+                PemFiles.certificates(Files.readString(bundle, ISO_8859_1), bundle.toString()));
+          } catch (CertificateException e) {
+            LoggerFactory.getLogger(Transports.class).warn("{}", e.getMessage());
+          }
+        }
+      }
+      KeyStore store = KeyStore.getInstance("PKCS12");
+      store.load(null, null);
+      for (X509Certificate authority : authorities) {
+        store.setCertificateEntry("ca" + store.size(), authority);
+      }
+      trust.init(store);
+      SSLContext context = SSLContext.getInstance("TLS");
+      context.init(null, trust.getTrustManagers(), null);
+      return context.getSocketFactory();
+    } catch (GeneralSecurityException e) {
+      throw new IOException("cannot set up TLS: " + e.getMessage(), e);
     }
   }
 

@@ -7,9 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.protocol.security.PemFiles;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -24,9 +28,14 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -48,7 +57,11 @@ final class TransportsTest {
 
   private CompletableFuture<String> send(NotifyTarget.Kind kind, Object address) {
     return new Transports(
-            dir.resolve("allowed"), dir.resolve("sendmail"), dir.resolve("socket"), timeout)
+            dir.resolve("allowed"),
+            dir.resolve("sendmail"),
+            dir.resolve("socket"),
+            List.of(dir.resolve("absent"), dir.resolve("bundle")),
+            timeout)
         .send(new NotifyTarget(1, kind, address.toString()), NOTICE);
   }
 
@@ -63,24 +76,36 @@ final class TransportsTest {
     return program;
   }
 
-  /** Returns the request, followed by the error of the delivery. */
   private String answerWebhook(String status) throws IOException {
-    try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+    return answer(
+        new ServerSocket(0, 1, InetAddress.getLoopbackAddress()), "http://u:p@127.0.0.1", status);
+  }
+
+  private String answerHttps(SSLContext tls, String address) throws IOException {
+    return answer(
+        tls.getServerSocketFactory().createServerSocket(0, 1, InetAddress.ofLiteral(address)),
+        "https://" + address,
+        "200 OK");
+  }
+
+  /** Returns the request, followed by the error of the delivery. */
+  private String answer(ServerSocket server, String site, String status) throws IOException {
+    try (server) {
       CompletableFuture<String> error =
-          send(
-              NotifyTarget.Kind.WEBHOOK,
-              "http://u:p@127.0.0.1:" + server.getLocalPort() + "/secret");
+          send(NotifyTarget.Kind.WEBHOOK, site + ":" + server.getLocalPort() + "/secret");
       try (Socket socket = server.accept()) {
         BufferedReader in =
             new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
         StringBuilder request = new StringBuilder();
-        while (request.indexOf("{") < 0) {
-          request.append(in.readLine()).append('\n');
+        for (String line; request.indexOf("{") < 0 && (line = in.readLine()) != null; ) {
+          request.append(line).append('\n');
         }
         socket
             .getOutputStream()
             .write(("HTTP/1.1 " + status + "\r\nContent-Length: 0\r\n\r\n").getBytes(UTF_8));
         return request + error.join();
+      } catch (IOException e) {
+        return error.join(); // the sender has refused the handshake
       }
     }
   }
@@ -97,6 +122,36 @@ final class TransportsTest {
     assertTrue(request.endsWith("}\n"), request);
     assertTrue(answerWebhook("302 Found\r\nLocation: /other").endsWith("302"));
     assertTrue(answerWebhook("500 Error").endsWith("500"));
+    assertTrue(answerWebhook("401 No\r\nWWW-Authenticate: Basic realm=\"a\"").endsWith("401"));
+  }
+
+  @Test
+  @Tag("extended")
+  void httpsTrustsTheHostsCas() throws Exception {
+    CertificateAuthority.create(dir.resolve("ca"))
+        .issue(PeerIdentity.of("hook", IdentityRole.CLIENT), dir.resolve("hook"));
+    X509Certificate leaf =
+        PemFiles.certificates(PemFiles.read(dir.resolve("hook"), PemFiles.CERTIFICATE), "")
+            .getFirst();
+    KeyStore store = KeyStore.getInstance("JKS");
+    store.load(null, null);
+    store.setKeyEntry(
+        "hook",
+        PemFiles.key(PemFiles.read(dir.resolve("hook"), PemFiles.KEY), "", leaf),
+        new char[0],
+        new X509Certificate[] {leaf});
+    KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
+    keys.init(store, new char[0]);
+    SSLContext tls = SSLContext.getInstance("TLS");
+    tls.init(keys.getKeyManagers(), null, null);
+
+    Files.writeString(dir.resolve("bundle"), "damaged");
+    assertTrue(answerHttps(tls, "127.0.0.1").contains("not trusted"));
+    Files.writeString(
+        dir.resolve("bundle"), "# Internal CA\n" + PemFiles.read(dir.resolve("ca"), PemFiles.CA));
+    assertTrue(answerHttps(tls, "127.0.0.1").endsWith("}\n"));
+    assertFalse(
+        answerHttps(tls, "127.0.0.2").contains("POST"), "the certificate lacks this address");
   }
 
   @Test
