@@ -83,19 +83,28 @@ public record MasterTolerance(ClusterStatus status, Map<String, String> machines
   public List<Problem> reasons() {
     int masters = status.masters().size();
     boolean enoughHosts = machineCount() >= REDUNDANT_HOSTS;
-    if (tolerated(_ -> true, MasterTolerance::host) > 0 || !(enoughHosts || masters == 2)) {
-      return List.of();
+    if (tolerated(_ -> true, MasterTolerance::host) == 0 && (enoughHosts || masters == 2)) {
+      return warn(
+          masters < REDUNDANT_HOSTS
+              ? "The cluster has " + Plural.of(masters, "master") + ", so it stops if one fails"
+              : "Too many masters share a host, so the cluster stops if that host fails",
+          enoughHosts
+              ? "Run three masters on three hosts: repeat 'ashlar invite NAME | ssh NAME ashlar join -' for each host without one, or see 'ashlar masters add --help'"
+              : "Add a third host with 'ashlar invite', or a third master with 'ashlar masters add'");
     }
-    String remedy =
-        enoughHosts
-            ? "Run three masters on three hosts: repeat 'ashlar invite NAME | ssh NAME ashlar join -' for each host without one, or see 'ashlar masters add --help'"
-            : "Add a third host with 'ashlar invite', or a third master with 'ashlar masters add'";
+    long domains = status.servers().stream().map(ClusterStatus.Server::domain).distinct().count();
+    return enoughHosts && domains >= REDUNDANT_HOSTS && tolerated(_ -> true, this::domain) == 0
+        ? warn(
+            "Too many masters share a domain, so the cluster stops if that domain fails",
+            "Run the masters in three domains: see 'ashlar masters replace --help'")
+        : List.of();
+  }
+
+  private static List<Problem> warn(String message, String remedy) {
     return List.of(
         Problem.warn(
             "MASTERS_NOT_REDUNDANT",
-            masters < REDUNDANT_HOSTS
-                ? "The cluster has " + Plural.of(masters, "master") + ", so it stops if one fails"
-                : "Too many masters share a host, so the cluster stops if that host fails",
+            message,
             remedy + ". To accept the risk, run 'ashlar acknowledge MASTERS_NOT_REDUNDANT'"));
   }
 }

@@ -13,7 +13,10 @@ import org.junit.jupiter.api.Test;
 final class MasterToleranceTest {
   private static final Tolerance DATA = new Tolerance(2, 1, 1, 0);
 
-  private static MasterTolerance cluster(int hosts, String network, int... masters) {
+  /** One letter for each host. */
+  private String domains = "abcd";
+
+  private MasterTolerance cluster(int hosts, String network, int... masters) {
     List<ClusterStatus.Master> members =
         IntStream.range(0, masters.length)
             .mapToObj(i ->
@@ -27,8 +30,9 @@ final class MasterToleranceTest {
             .toList();
     List<ClusterStatus.Server> servers =
         IntStream.rangeClosed(1, hosts)
-            .mapToObj(
-                i -> new ClusterStatus.Server("s" + i, network + i + ":9", "s" + i, "up", 0, 1))
+            .mapToObj(i ->
+                new ClusterStatus.Server(
+                    "s" + i, network + i + ":9", domains.substring(i - 1, i), "up", 0, 1))
             .toList();
     return new MasterTolerance(
         new ClusterStatus(
@@ -62,6 +66,14 @@ final class MasterToleranceTest {
   void fewHostsAllowNoMoreButTwoMastersAreWorseThanOne() {
     assertVerdict(0, false, cluster(2, "10.0.0.", 1));
     assertVerdict(0, true, cluster(2, "10.0.0.", 1, 2));
+  }
+
+  @Test
+  void threeDomainsNeedThreeMastersApart() {
+    domains = "aabc";
+    assertEquals(1, cluster(4, "10.0.0.", 1, 2, 3).reasons().size());
+    assertVerdict(1, false, cluster(4, "10.0.0.", 1, 3, 4));
+    assertEquals(List.of(), cluster(3, "10.0.0.", 1, 2, 3).reasons(), "two domains allow no more");
   }
 
   @Test
