@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.SnapshotIds;
@@ -55,7 +56,7 @@ public final class SingleCopies {
                 .map(Acknowledgement::path)
                 .filter(path -> !path.isEmpty())
                 .toList();
-    String example = trees.contains("/") ? null : find(t, topology, trees);
+    Long file = trees.contains("/") ? null : find(t, topology, trees);
     String policy = topology.cluster().policy();
     boolean unsafeDefault = !policy.isEmpty() && Policies.of(policy).m() == 0;
     List<Problem> reasons = new ArrayList<>();
@@ -66,22 +67,37 @@ public final class SingleCopies {
               "The default policy, " + policy + ", keeps one copy of new files",
               "Run 'ashlar policy default mirror-2'",
               "/"));
-    } else if (avoidable && example != null) {
-      String top = example.replaceFirst("(?s)^((/\\.[^/]+)?/[^/]+).*", "$1"); // or one volume
-      String message =
-          "One failed disk would destroy data that has one copy, such as "
-              + JobRunner.printable(example);
-      Matcher snapshot = SNAPSHOT.matcher(example);
-      reasons.add(
-          snapshot.find()
-              ? warn(
-                  message,
-                  "A snapshot cannot be re-encoded: remove it once you have a newer one",
-                  example.substring(0, snapshot.end()))
-              : warn(
-                  message, "Run 'ashlar policy set -r " + quoted(top) + " " + policy + "'", top));
+    } else if (avoidable && file != null) {
+      reasons.add(describe(t, file, policy));
     }
-    return new Verdict(reasons, example != null, inode -> isExposed(Inodes.path(t, inode), trees));
+    return new Verdict(reasons, file != null, inode -> isExposed(Inodes.path(t, inode), trees));
+  }
+
+  private static Problem describe(Tables t, long file, String defaultPolicy) {
+    String path = Inodes.path(t, file);
+    String message =
+        "One failed disk would destroy data that has one copy, such as "
+            + JobRunner.printable(path);
+    Matcher snapshot = SNAPSHOT.matcher(path);
+    if (snapshot.find()) {
+      return warn(
+          message,
+          "A snapshot cannot be re-encoded: remove it once you have a newer one",
+          path.substring(0, snapshot.end()));
+    }
+    String tree = path.replaceFirst("(?s)^((/\\.[^/]+)?/[^/]+).*", "$1"); // or one volume
+    String policy = defaultPolicy;
+    // The remedy stays within the nearest directory that has a policy of its own.
+    InodeRow row = t.inode(file);
+    while (row != null && (!row.attr().isDirectory() || row.attr().policy().isEmpty())) {
+      row = row.parent() == 0 ? null : t.inode(row.parent());
+    }
+    if (row != null) {
+      String directory = Inodes.path(t, row.attr().inode());
+      tree = directory.length() > tree.length() ? directory : tree;
+      policy = Policies.of(row.attr().policy()).m() > 0 ? row.attr().policy() : policy;
+    }
+    return warn(message, "Run 'ashlar policy set -r " + quoted(tree) + " " + policy + "'", tree);
   }
 
   private static Problem warn(String message, String remedy, String tree) {
@@ -100,7 +116,7 @@ public final class SingleCopies {
   }
 
   /** Stays at the file that it finds, so that a warning lasts until its cause is gone. */
-  private @Nullable String find(Tables t, Topology topology, List<String> trees) {
+  private @Nullable Long find(Tables t, Topology topology, List<String> trees) {
     Retention retention = new Retention(t);
     int left = budget;
     for (int pass = group == 0 ? 1 : 0; pass < 2; pass++) {
@@ -117,9 +133,8 @@ public final class SingleCopies {
           left--;
           for (long inode : retention.users(group, chunk, Integer.MAX_VALUE)) {
             left--;
-            String path = Inodes.path(t, inode);
-            if (isExposed(path, trees)) {
-              return path;
+            if (isExposed(Inodes.path(t, inode), trees)) {
+              return inode;
             }
           }
         }

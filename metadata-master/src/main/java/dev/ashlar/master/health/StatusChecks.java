@@ -146,7 +146,10 @@ public final class StatusChecks {
               + Plural.of(data.lost(), "chunk")
               + (examples.isEmpty() ? "" : ", for example in " + examples),
           "Reattach failed or missing disks if possible. Otherwise restore or delete the files "
-              + "that 'ashlar fsck' lists");
+              + "that 'ashlar fsck' lists"
+              + (examples.isEmpty()
+                  ? ". If it lists none, only older backups need these chunks: run 'ashlar metadata backup' twice"
+                  : ""));
     }
     if (data.away() > 0) {
       error(

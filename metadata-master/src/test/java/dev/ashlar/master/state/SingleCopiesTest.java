@@ -1,6 +1,7 @@
 package dev.ashlar.master.state;
 
 import static dev.ashlar.master.state.StateFixture.done;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -90,6 +91,26 @@ final class SingleCopiesTest {
     done(w.ask(new Command.Unlink(other, "b")));
     assertEquals("", remedy());
     assertEquals(2, disksMayFail());
+  }
+
+  @Test
+  void remedyLeavesTheOtherDirectoriesOfATreeAlone() {
+    done(w.ask(new Command.Unlink(scratch, "a")));
+    long own = w.mkdir(scratch, "own");
+    w.file(w.mkdir(own, "deep"), "b", 1, group);
+    setPolicy(own, "mirror-1");
+    grow();
+    assertTrue(remedy().contains("policy set -r /scratch/own mirror-3"), remedy());
+    assertTrue(remedy().contains("NO_REDUNDANCY /scratch/own'"), remedy());
+    setPolicy(own, "mirror-2");
+    assertTrue(remedy().contains("policy set -r /scratch/own mirror-2"), remedy());
+  }
+
+  private void setPolicy(long directory, String policy) {
+    done(
+        w.ask(
+            new Command.SetXattr(
+                directory, "ashlar.policy", policy.getBytes(UTF_8), false, false)));
   }
 
   @Test
