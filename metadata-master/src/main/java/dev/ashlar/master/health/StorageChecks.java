@@ -10,18 +10,32 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers what the servers have last said about their storage, and reports a master whose disk is
- * full or slow, and a cluster that is only partly encrypted. Thread-safe.
+ * Remembers what the servers have last said about their storage, and reports a master whose store
+ * or disk is full, or whose disk is slow, and a cluster that is only partly encrypted. Thread-safe.
  */
 public final class StorageChecks {
-  private record Master(boolean encrypted, boolean diskFull, @Nullable SlowDisk slowDisk) {}
+  private record Master(
+      boolean encrypted, boolean diskFull, @Nullable SlowDisk slowDisk, String storeFull) {}
+
+  private final String leader;
 
   private final Map<String, Master> masters = new ConcurrentHashMap<>();
   private final Map<String, Boolean> encryptedServers = new ConcurrentHashMap<>();
 
+  public StorageChecks(String leader) {
+    this.leader = leader;
+  }
+
+  /**
+   * @param storeFull why its metadata store must not grow; empty if it may
+   */
   public void recordMaster(
-      String name, boolean encrypted, boolean diskFull, @Nullable SlowDisk slowDisk) {
-    masters.put(name, new Master(encrypted, diskFull, slowDisk));
+      String name,
+      boolean encrypted,
+      boolean diskFull,
+      @Nullable SlowDisk slowDisk,
+      String storeFull) {
+    masters.put(name, new Master(encrypted, diskFull, slowDisk, storeFull));
   }
 
   public void recordServer(String name, boolean encrypted) {
@@ -50,6 +64,20 @@ public final class StorageChecks {
                         "MASTER_DISK_FULL",
                         "The file system of master " + name + " is full or nearly so",
                         "Free space there, and start the master if it has stopped")
+                    .about(name));
+          }
+          if (!master.storeFull.isEmpty() && name.equals(leader)) {
+            reasons.add(
+                Problem.error(
+                    "METADATA_FULL",
+                    "Writes fail: the metadata store of the leader " + name + " is full",
+                    master.storeFull));
+          } else if (!master.storeFull.isEmpty() && !master.diskFull) {
+            reasons.add(
+                Problem.warn(
+                        "METADATA_NEARLY_FULL",
+                        "Master " + name + " stops once its metadata store is full",
+                        master.storeFull)
                     .about(name));
           }
           if (master.slowDisk != null) {

@@ -63,7 +63,7 @@ public final class Leader {
   private final ClusterClock clusterClock;
   private final LivenessTracker liveness;
   private final HealthMonitor health;
-  private final StorageChecks storage = new StorageChecks();
+  private final StorageChecks storage;
   private final EventService events;
   private final AlertService alerts;
   private final ProcessBoard processes;
@@ -120,6 +120,7 @@ public final class Leader {
     alerts = new AlertService(metadata);
     processes = new ProcessBoard(clock);
     processes.recordServer(true, config.name(), Release.VERSION);
+    storage = new StorageChecks(config.name());
     MasterProbes masterProbes =
         new MasterProbes(
             toMasters,
@@ -128,7 +129,11 @@ public final class Leader {
               processes.recordServer(
                   true, master.name(), Release.of(master.release(), master.featureLevel()));
               storage.recordMaster(
-                  master.name(), master.encrypted(), master.diskFull(), master.slowDisk());
+                  master.name(),
+                  master.encrypted(),
+                  master.diskFull(),
+                  master.slowDisk(),
+                  master.storeFull());
             },
             clock);
     Consumer<List<String>> askClocks =
@@ -161,13 +166,14 @@ public final class Leader {
     jobs = new JobBoard(config.name(), world);
     health.register(_ -> jobs.reasons());
     health.register(_ -> alerts.healthReasons());
-    storage.recordMaster(config.name(), config.requireEncryption(), false, null);
+    storage.recordMaster(config.name(), config.requireEncryption(), false, null, "");
     health.register(topology -> {
       storage.recordMaster(
           config.name(),
           config.requireEncryption(),
           config.isDiskFull(),
-          metadata.replicator().slowDisk());
+          metadata.replicator().slowDisk(),
+          metadata.storeFull());
       return storage.reasons(
           metadata.replicator().members().stream().map(Replicator.Member::name).toList(),
           topology.servers().keySet());

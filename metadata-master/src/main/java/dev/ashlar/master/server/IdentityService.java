@@ -73,6 +73,7 @@ final class IdentityService {
         encrypted,
         diskFull.getAsBoolean(),
         node == null ? null : node.metadata().replicator().slowDisk(),
-        Release.VERSION);
+        Release.VERSION,
+        node == null ? "" : node.metadata().storeFull());
   }
 }

@@ -9,15 +9,17 @@ import org.junit.jupiter.api.Test;
 
 /** Health reasons from what the servers have said about their storage. */
 class StorageChecksTest {
-  private final StorageChecks checks = new StorageChecks();
+  private final StorageChecks checks = new StorageChecks("leader");
 
   private List<String> codes(String... servers) {
-    return checks.reasons(List.of("m"), List.of(servers)).stream().map(Problem::code).toList();
+    return checks.reasons(List.of("m", "leader"), List.of(servers)).stream()
+        .map(Problem::code)
+        .toList();
   }
 
   @Test
   void clusterIsMixedUntilItsUnencryptedServerIsRemoved() {
-    checks.recordMaster("m", true, false, null);
+    checks.recordMaster("m", true, false, null, "");
     checks.recordServer("a", true);
     checks.recordServer("b", false);
     assertEquals(List.of("ENCRYPTION_MIXED"), codes("a", "b"));
@@ -26,18 +28,27 @@ class StorageChecksTest {
 
   @Test
   void fullDiskIsRememberedUntilTheMasterAnswersAgain() {
-    checks.recordMaster("m", false, true, null);
+    checks.recordMaster("m", false, true, null, "");
     assertEquals(List.of("MASTER_DISK_FULL"), codes());
-    checks.recordMaster("m", false, false, null);
+    checks.recordMaster("m", false, false, null, "");
     assertEquals(List.of(), codes());
   }
 
   @Test
+  void fullStoreWarnsOnAFollowerAndIsAnErrorOnTheLeader() {
+    checks.recordMaster("m", false, false, null, "near the limit");
+    assertEquals(List.of("METADATA_NEARLY_FULL"), codes());
+    checks.recordMaster("m", false, true, null, "no space");
+    checks.recordMaster("leader", false, false, null, "near the limit");
+    assertEquals(List.of("METADATA_FULL", "MASTER_DISK_FULL"), codes());
+  }
+
+  @Test
   void slowDiskIsNamedUntilItHasRecovered() {
-    checks.recordMaster("m", false, false, new SlowDisk("/srv/m", 3_000));
+    checks.recordMaster("m", false, false, new SlowDisk("/srv/m", 3_000), "");
     assertEquals(List.of("MASTER_DISK_SLOW"), codes());
     assertTrue(checks.reasons(List.of("m"), List.of()).getFirst().message().contains("/srv/m"));
-    checks.recordMaster("m", false, false, null);
+    checks.recordMaster("m", false, false, null, "");
     assertEquals(List.of(), codes());
   }
 }

@@ -72,6 +72,7 @@ class PeerDiscoveryTest {
                     false,
                     false,
                     null,
+                    "",
                     "");
               }
 

@@ -156,6 +156,7 @@ public sealed interface MasterReply extends Message {
    * @param diskFull whether its file system is nearly full
    * @param slowDisk null unless the disk of its log is slow
    * @param release empty before 0.6.0
+   * @param storeFull why its metadata store must not grow; empty if it may
    */
   @Tag(315)
   record Introduced(
@@ -171,7 +172,8 @@ public sealed interface MasterReply extends Message {
       boolean encrypted,
       boolean diskFull,
       @Nullable SlowDisk slowDisk,
-      String release)
+      String release,
+      String storeFull)
       implements MasterReply {
     public Introduced(
         String name,
@@ -198,6 +200,7 @@ public sealed interface MasterReply extends Message {
           encrypted,
           diskFull,
           null,
+          "",
           "");
     }
 

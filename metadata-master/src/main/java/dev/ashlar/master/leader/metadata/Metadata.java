@@ -109,6 +109,11 @@ public final class Metadata {
     }
   }
 
+  /** Returns why the local store must not grow, or else "". */
+  public String storeFull() {
+    return store.full();
+  }
+
   /** Returns why a command that adds metadata must be rejected as the store is full, or else "". */
   public String noSpace(Command command) {
     String full = store.full();
