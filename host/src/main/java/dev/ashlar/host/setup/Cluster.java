@@ -92,6 +92,18 @@ final class Cluster implements AutoCloseable {
     return masters.status();
   }
 
+  boolean hasLeader() throws IOException {
+    try {
+      var _ = status();
+      return true;
+    } catch (AshlarException e) {
+      if (!Retry.isTemporary(e)) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
   boolean hasMember(String master) throws IOException {
     return status().masters().stream().anyMatch(member -> member.name().equals(master));
   }

@@ -79,6 +79,10 @@ public final class LeaveCommand extends DescribedCommand {
       // directory is gone. Without that file, a repeated run has nothing to ask the cluster.
       try (Cluster cluster =
           in.has("force") || (local && server == null) ? null : Cluster.open(host, in.terminal())) {
+        if (cluster != null && local && !cluster.hasLeader()) {
+          throw new FailedException(
+              "The cluster does not answer: start a majority of its masters. To leave without telling it, add --force");
+        }
         if (cluster != null) {
           retire(
               plan, cluster, local && server != null ? server.name() : operands.getFirst(), local);

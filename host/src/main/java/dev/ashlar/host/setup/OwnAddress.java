@@ -73,6 +73,9 @@ final class OwnAddress {
               + address.getAddress().getHostAddress()
               + ": give --address the address of a network interface");
     }
+    if (NetworkInterface.getByInetAddress(address.getAddress()) == null) {
+      throw new UsageException(host + " is no address of this host: see 'ip address'");
+    }
     try (ServerSocket socket = new ServerSocket()) {
       socket.bind(address);
     } catch (BindException e) {

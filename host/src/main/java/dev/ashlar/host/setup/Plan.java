@@ -56,7 +56,12 @@ final class Plan {
         // The leader's advice is for 'ashlar server' and 'disk', where --force means something
         // else.
         throw new FailedException(
-            Program.explain(e).replace(", or use --force", "").replaceFirst("\\.?\\z", ". ")
+            Program.explain(e)
+                    .replace(", or use --force", "")
+                    .replace(
+                        "No space left on device",
+                        "No space left on device (see 'df /etc /var/lib')")
+                    .replaceFirst("\\.?\\z", ". ")
                 + "The command can be repeated",
             e);
       }

@@ -15,8 +15,6 @@ import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -203,7 +201,12 @@ final class ServerSetup {
     }
     plan.add(
         "Enable and start their services",
-        () -> host.run("systemctl", "enable", "--now", Host.MASTER_UNIT, Host.SERVER_UNIT));
+        () -> {
+          if (server != null && host.succeeds("systemctl", "is-active", Host.SERVER_UNIT)) {
+            host.run("systemctl", "reload", Host.SERVER_UNIT); // it may have got further disks
+          }
+          host.run("systemctl", "enable", "--now", Host.MASTER_UNIT, Host.SERVER_UNIT);
+        });
     plan.add(
         founder
             ? "Wait for the cluster to form"
@@ -275,7 +278,7 @@ final class ServerSetup {
         && ask(
             List.of(old.clientAddress()),
             LEADER_SEARCH,
-            cluster -> hasLeader(cluster) && cluster.hasMember(old.name()))) {
+            cluster -> cluster.hasLeader() && cluster.hasMember(old.name()))) {
       throw new FailedException(
           "The cluster still runs on this host, with other masters than those of the invitation. If the inviting host has recovered an older backup, run 'ashlar leave --force' there, and invite it from here");
     }
@@ -315,7 +318,7 @@ final class ServerSetup {
       recovery
           .otherServers()
           .forEach(other -> masters.add(Quorum.hostOf(other) + ":" + Host.MASTER_PORT));
-      if (!masters.isEmpty() && ask(masters, LEADER_SEARCH, ServerSetup::hasLeader)) {
+      if (!masters.isEmpty() && ask(masters, LEADER_SEARCH, Cluster::hasLeader)) {
         throw new FailedException(
             "The cluster still runs, so it needs no recovery: join it with 'ashlar invite %1$s | ssh %1$s ashlar join -' and the same options"
                 .formatted(name));
@@ -326,18 +329,6 @@ final class ServerSetup {
     }
     if (!host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)) {
       plan.add("Use the metadata in " + masterDirectory, () -> host.giveToService(masterDirectory));
-    }
-  }
-
-  private static boolean hasLeader(Cluster cluster) throws IOException {
-    try {
-      var _ = cluster.status();
-      return true;
-    } catch (AshlarException e) {
-      if (!Retry.isTemporary(e)) {
-        throw e;
-      }
-      return false;
     }
   }
 
@@ -488,7 +479,7 @@ final class ServerSetup {
           () -> cluster.masterAt(address + ":" + Host.MASTER_PORT).isPresent());
       // If the directory is ever lost, the master must not found a second cluster.
       host.edit(host.masterConfig, "join=true"::equals, "join=true");
-      if (founder && !hasLeader(cluster)) {
+      if (founder && !cluster.hasLeader()) {
         throw new FailedException(
             "The master runs, but finds no majority. Start the other masters, and run 'ashlar init' again. If they are lost, run 'systemctl stop %s', move %s away, and run 'ashlar init --master-disk DISK', which recovers the last backup"
                 .formatted(

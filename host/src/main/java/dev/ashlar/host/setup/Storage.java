@@ -200,9 +200,12 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
     }
     if (Files.exists(source)
         ? !Files.isDirectory(source)
-        : source.startsWith(host.path("/dev")) || !Files.isDirectory(parent)) {
+        : source.startsWith(host.path("/dev"))
+            || !Files.isDirectory(parent)
+            || host.machine.isBlockDevice(host.path("/dev/" + source.getFileName()))) {
       throw new FailedException(
-          source + " is neither a block device nor a directory: check the name with 'lsblk'");
+          source
+              + " is neither a block device nor a directory: name a device as in /dev/sdb, and see 'lsblk'");
     }
     if (encrypted && !host.machine.isEncrypted(source)) {
       throw new FailedException(

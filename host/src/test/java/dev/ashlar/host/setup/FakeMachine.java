@@ -344,6 +344,7 @@ final class FakeMachine implements Machine {
     boolean starts =
         List.of("start", "enable", "restart", "reload", "reload-or-restart").contains(verb);
     assertTrue(starts || verb.matches("stop|disable"), verb);
+    boolean rereads = !runs(name, unit) || !verb.matches("start|enable");
     facts.compute("running " + name + " " + unit, (_, _) -> starts ? "" : null);
     if (verb.matches("enable|disable")) {
       facts.compute("enabled " + unit, (_, _) -> starts ? "" : null);
@@ -359,7 +360,7 @@ final class FakeMachine implements Machine {
         assertFalse(all("mount").containsValue(decrypted.toString()), "still mounted");
         Files.delete(decrypted);
       }
-    } else if (starts && name.equals(NAME)) {
+    } else if (starts && rereads && name.equals(NAME)) {
       try {
         startServer(unit);
       } catch (UsageException e) {

@@ -65,6 +65,14 @@ class InterruptedPlansTest {
   }
 
   @Test
+  void repeatedInitTakesAFurtherDisk() throws Exception {
+    run("init --address 127.0.0.1 --disk /dev/sdb");
+    assertRefused("init --disk /srv/sdc");
+    interruptEverywhere("init --disk /dev/sdc");
+    assertEquals(2, machine.all("disk h1").size());
+  }
+
+  @Test
   void initWithEncryption() throws Exception {
     interruptEverywhere("init --address 127.0.0.1 --disk /dev/sdb --encrypt");
     assertTrue(host.requiresEncryption(machine.terminal));
