@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 
@@ -38,6 +39,8 @@ public final class FailureTolerance {
   private final FailureMargin domains;
   private final FailureMargin machines;
   private final boolean severalMachines;
+  private final SortedSet<String> absentServers = new TreeSet<>();
+  private boolean degraded;
 
   /**
    * @param machineOfServer the machine that each server reported, if it did
@@ -63,6 +66,14 @@ public final class FailureTolerance {
             .filter(group -> topology.countsOf(group).chunks() > 0)
             .filter(group -> singleCopies.found() || Policies.of(group.policy()).m() > 0)
             .toList();
+    for (GroupRow group : stored.isEmpty() ? topology.groups().values() : stored) {
+      for (long disk : group.members()) {
+        degraded |= !readable.test(disk);
+        if (view.disk(disk).health().isAbsent()) {
+          absentServers.add(topology.host(disk));
+        }
+      }
+    }
     if (stored.isEmpty()) {
       addFutureData();
     } else {
@@ -93,6 +104,7 @@ public final class FailureTolerance {
       GroupCounts counts = topology.countsOf(group);
       Policy policy = Policies.of(group.policy());
       boolean chunksDiffer = Arrays.stream(counts.missing()).anyMatch(n -> n > 0);
+      degraded |= chunksDiffer && policy.m() > 0;
       if (chunksDiffer && counts.chunks() <= budget) {
         budget -= counts.chunks();
         Set<BlockCopies> distinct = new HashSet<>();
@@ -132,7 +144,7 @@ public final class FailureTolerance {
       reasons.add(notSurvived("HOST_LOSS_NOT_SURVIVED", "server", hosts.indispensable()));
     } else if (severalMachines && !machines.indispensable().isEmpty()) {
       reasons.add(
-          Problem.warn(
+          warn(
               "HOST_LOSS_NOT_SURVIVED",
               "The loss of machine %s, which runs several servers, would make data unreadable"
                   .formatted(machines.indispensable().first()),
@@ -150,16 +162,33 @@ public final class FailureTolerance {
     return topology.disks().keySet().stream().map(unitOfDisk::apply).distinct().count() > 1;
   }
 
-  private static Problem notSurvived(String code, String kind, SortedSet<String> units) {
+  private Problem notSurvived(String code, String kind, SortedSet<String> units) {
     String names = String.join(" or ", units.stream().limit(MAX_NAMED_UNITS).toList());
     if (units.size() > MAX_NAMED_UNITS) {
       names += " or one of " + (units.size() - MAX_NAMED_UNITS) + " others";
     }
-    return Problem.warn(
+    return warn(
         code,
         "The loss of %s %s would make data unreadable".formatted(kind, names),
         ("Let rebuilding and rebalancing finish. If this remains, add %ss or use a policy with "
                 + "more parity. 'ashlar risk --lose %s=%s' lists the files, and 'ashlar acknowledge %s' accepts the risk")
             .formatted(kind, kind, units.first(), code));
+  }
+
+  /** The remedy for a lasting risk applies only while all blocks are present. */
+  private Problem warn(String code, String message, String lastingRemedy) {
+    if (absentServers.isEmpty()) {
+      return Problem.warn(
+          code,
+          message,
+          degraded
+              ? "Wait for the rebuild of the missing blocks; 'ashlar status' shows its progress"
+              : lastingRemedy);
+    }
+    String names = String.join(", ", absentServers.stream().limit(MAX_NAMED_UNITS).toList());
+    return Problem.warn(
+        code,
+        message + ", because disks of " + names + " do not answer",
+        "Bring back " + names + " with all disks, and stop no other server until then");
   }
 }

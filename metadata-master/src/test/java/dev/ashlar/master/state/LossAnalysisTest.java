@@ -87,6 +87,7 @@ final class LossAnalysisTest {
     world.file(1, "uneven", 2, uneven);
     assertEquals(new Tolerance(3, 0, 0, 0), tolerance(100).figures(0));
     assertEquals(List.of("The loss of server s0 or s1 would make data unreadable"), warnings());
+    assertTrue(tolerance(100).reasons().getFirst().remedy().contains("acknowledge"));
     assertEquals("2 chunks would become unreadable, in /uneven", impact(FIRST_HOST).describe());
   }
 
@@ -101,6 +102,21 @@ final class LossAnalysisTest {
     machines = Map.of("s0", "a", "s1", "b", "s2", "b");
     assertEquals(0, tolerance(100).figures(0).hosts());
     assertTrue(warnings().getFirst().contains("machine b"));
+  }
+
+  @Test
+  void onlyALastingRiskIsOfferedForAcknowledgement() {
+    long even = world.group(EVEN);
+    world.file(1, "f", 1, even);
+    for (Health health : List.of(Health.SUSPECT, Health.DOWN, Health.LOST)) {
+      view.set(health, 108, 109, 110);
+      Problem warning = tolerance(100).reasons().getFirst();
+      assertEquals(health != Health.LOST, warning.remedy().contains("s2"), warning::remedy);
+      assertFalse(warning.remedy().contains("acknowledge"), warning::remedy);
+    }
+    view.set(Health.UP, 108, 109, 110);
+    put("written meanwhile", even, 1 << 20, 0b11 << 6);
+    assertFalse(tolerance(100).reasons().getFirst().remedy().contains("acknowledge"));
   }
 
   @Test
