@@ -33,7 +33,7 @@ final class NotifyCommand extends CompoundCommand {
         "notify",
         "send each change of health to a webhook, a mail address or a program",
         """
-        A problem is sent once with its remedy, and again when it is resolved. Failed deliveries are retried.
+        A problem is sent with its remedy, and again when it gets much worse or is resolved. Failed deliveries are retried.
         Any server may send, so each host needs a route to the webhook, a working sendmail, or the program.
         """,
         "ashlar notify add --mail ops@example.org",
@@ -140,13 +140,18 @@ final class NotifyCommand extends CompoundCommand {
               List.of(
                   "" + row.id,
                   row.kind,
-                  Terminal.harmless(row.address),
+                  Terminal.harmless(withoutSecrets(row.address)),
                   Objects.requireNonNullElse(row.lastDelivery, "-"),
                   "" + row.waiting,
                   row.failures == 0
                       ? "ok"
                       : Plural.of(row.failures, "failure") + "; " + Terminal.harmless(row.error)));
     }
+  }
+
+  /** The table is pasted into tickets, and the password, path and query of a URL are secrets. */
+  static String withoutSecrets(String address) {
+    return address.replaceFirst("^(\\w+://)(?:[^/?#]*@)?([^/?#]*).*", "$1$2/...");
   }
 
   private static long id(Invocation in) throws UsageException {

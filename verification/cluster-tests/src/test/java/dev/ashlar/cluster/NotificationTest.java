@@ -63,6 +63,7 @@ class NotificationTest {
               "--webhook",
               "http://127.0.0.1:" + hook.getAddress().getPort() + "/secret")
           .mustSucceed();
+      assertFalse(cluster.run("notify", "list").mustSucceed().out().contains("secret"));
       cluster.run("notify", "test").mustSucceed();
       refusals.set(1);
       assertEquals(1, cluster.run("notify", "test", "1").exit());
