@@ -3,9 +3,13 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -73,8 +77,42 @@ record Actions(Metadata metadata) {
           (m.enabled() ? "enabled" : "suspended") + " the versioning of " + path(m.bucket());
       case ObjectCommand.SetBucketLock m -> "configured the object lock of " + path(m.bucket());
       case ObjectCommand.SetLifecycle m -> "changed the lifecycle rules of " + path(m.bucket());
+      case Command.Unlink m -> volume("removed", m.parent(), m.name());
+      case Command.Rename m -> renameOfVolume(m);
+      case CommitFiles m when !m.isPack() -> {
+        CommitFiles.Name name = m.files().getFirst().name();
+        yield name == null ? null : volume("created", name.parent(), name.name());
+      }
       default -> null;
     };
+  }
+
+  /** A volume is a file, which has a temporary name before it appears and while it is removed. */
+  private @Nullable String renameOfVolume(Command.Rename m) {
+    if (m.name().startsWith(VolumeFiles.TEMPORARY_PREFIX)) {
+      return volume(
+          m.noReplace() ? "created" : "rolled back or replaced", m.newParent(), m.newName());
+    }
+    if (m.newName().startsWith(VolumeFiles.TEMPORARY_PREFIX)) {
+      return volume("removed", m.parent(), m.name());
+    }
+    String text = volume("renamed", m.parent(), m.name());
+    return text == null
+        ? null
+        : text
+            + " to "
+            + (m.newParent() == m.parent() ? "" : path(m.newParent()) + "/")
+            + m.newName();
+  }
+
+  /** Returns null for other files. */
+  private @Nullable String volume(String verb, long directory, String name) {
+    EntryRow volumes = metadata.read(t -> t.entry(Attr.ROOT, VolumeFiles.DIRECTORY.substring(1)));
+    return volumes == null
+            || volumes.inode() != directory
+            || name.startsWith(VolumeFiles.TEMPORARY_PREFIX)
+        ? null
+        : verb + (name.contains("@") ? " the snapshot " : " the volume ") + name;
   }
 
   private static String commandLine(MasterRequest.Administer request) {
