@@ -21,14 +21,21 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends the messages that the leader assigns to this server. It remembers the targets, also across
- * restarts, so that it can report by itself that there is no leader. Only the first of the
- * notifiers that still runs does that. Not thread-safe.
+ * restarts, so that it can report by itself that there is no leader. The first of the notifiers
+ * that still runs does that at once, and the others in turn, in case it cannot send. Not
+ * thread-safe.
  */
 final class Notifier {
   private static final Logger LOG = LoggerFactory.getLogger(Notifier.class);
 
   /** Much longer than an election. */
   private static final Duration OUTAGE = Duration.ofSeconds(30);
+
+  /** A notifier waits this much longer for each one before it that runs. */
+  private static final Duration TURN = Duration.ofMinutes(5);
+
+  /** A server is often started because an outage has been reported. */
+  private static final Duration START_DELAY = Duration.ofMinutes(2);
 
   private static final Duration UNUSED_INTERVAL = Duration.ofSeconds(30);
   private static final Duration OUTAGE_RETRY = Duration.ofSeconds(30);
@@ -65,6 +72,10 @@ final class Notifier {
   private Memory memory;
   private List<AlertRequest.Result> results = List.of();
   private long heardNs;
+  private boolean heard;
+
+  /** How long the present outage must last before the next attempt to report it. */
+  private @Nullable Duration due;
 
   Notifier(
       boolean master,
@@ -102,11 +113,31 @@ final class Notifier {
       if (e.code() == ErrorCode.UNSUPPORTED_VERSION && roster == null) {
         return UNUSED_INTERVAL;
       }
-      long silentNs = world.nanoTime() - heardNs;
-      return roster != null && silentNs >= OUTAGE.toNanos()
-          ? reportOutage(roster, silentNs)
-          : PollDeliveries.INTERVAL;
+      if (roster != null && silence().compareTo(OUTAGE) >= 0) {
+        due = due != null ? due : firstAttempt(roster);
+        if (silence().compareTo(due) >= 0) {
+          reportOutage(roster);
+          due = silence().plus(OUTAGE_RETRY);
+        }
+      }
+      return PollDeliveries.INTERVAL;
     }
+  }
+
+  private Duration silence() {
+    return Duration.ofNanos(world.nanoTime() - heardNs);
+  }
+
+  private Duration firstAttempt(AlertReply.Notifiers roster) {
+    if (memory.outageSinceMs != 0) {
+      return OUTAGE;
+    }
+    long before =
+        roster.all().stream()
+            .takeWhile(other -> other.master() != master || !other.name().equals(name))
+            .filter(peers::isRunning)
+            .count();
+    return OUTAGE.plus(TURN.multipliedBy(before)).plus(heard ? Duration.ZERO : START_DELAY);
   }
 
   private Duration deliver(AlertReply.Deliveries orders) {
@@ -122,24 +153,21 @@ final class Notifier {
             .toList();
     results = sent.stream().map(CompletableFuture::join).toList();
     heardNs = world.nanoTime();
+    heard = true;
+    due = null;
     return !results.isEmpty()
         ? Duration.ZERO
         : roster == null ? UNUSED_INTERVAL : PollDeliveries.INTERVAL;
   }
 
-  private Duration reportOutage(AlertReply.Notifiers roster, long silentNs) {
+  private void reportOutage(AlertReply.Notifiers roster) {
     if (memory.outageSinceMs == 0) {
-      if (roster.all().stream()
-          .takeWhile(other -> other.master() != master || !other.name().equals(name))
-          .anyMatch(peers::isRunning)) {
-        return PollDeliveries.INTERVAL;
-      }
-      remember(new Memory(roster, world.wallMs() - silentNs / 1_000_000, List.of()));
+      remember(new Memory(roster, world.wallMs() - silence().toMillis(), List.of()));
     }
     List<NotifyTarget> targets =
         roster.targets().stream().filter(target -> !memory.told.contains(target)).toList();
     if (targets.isEmpty()) {
-      return PollDeliveries.INTERVAL;
+      return;
     }
     Notice notice =
         new Notice(
@@ -155,7 +183,6 @@ final class Notifier {
       }
     }
     remember(new Memory(roster, memory.outageSinceMs, told));
-    return told.size() < roster.targets().size() ? OUTAGE_RETRY : PollDeliveries.INTERVAL;
   }
 
   private HealthReason outage(AlertReply.Notifiers roster) {

@@ -102,7 +102,6 @@ final class NotifierTest {
     run(1);
     leader = false;
     failing = Set.of(COMMAND);
-    notifier = start();
     run(120);
     assertEquals(List.of("1 [NO_LEADER]"), sent);
     failing = Set.of();
@@ -116,14 +115,38 @@ final class NotifierTest {
   }
 
   @Test
-  void onlyTheFirstRunningNotifierSendsAnOutage() {
+  void laterNotifierSendsAnOutageOnlyAsAReminder() {
     run(1);
     leader = false;
     running = Set.of("a", "b");
     run(120);
-    assertEquals(List.of(), sent);
     running = Set.of("b");
-    run(5);
+    run(120);
+    assertEquals(List.of(), sent, "a has probably sent it");
+    running = Set.of("a", "b");
+    run(120);
+    assertEquals(2, sent.size(), "a may be unable to send");
+  }
+
+  @Test
+  void serverThatStartsDuringAnOutageWaitsForTheOthers() {
+    run(1);
+    leader = false;
+    notifier = start();
+    run(120);
+    assertEquals(List.of(), sent);
+    run(60);
     assertEquals(2, sent.size());
+  }
+
+  @Test
+  void failingTargetDoesNotDelayTheRecovery() {
+    run(1);
+    leader = false;
+    failing = Set.of(COMMAND);
+    while (sent.isEmpty()) {
+      assertEquals(PollDeliveries.INTERVAL, notifier.round());
+      nowMs += 1_000;
+    }
   }
 }

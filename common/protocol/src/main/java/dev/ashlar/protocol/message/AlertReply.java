@@ -54,7 +54,7 @@ public sealed interface AlertReply extends MonitorReply.Alert {
   /**
    * What a notifier needs while there is no leader.
    *
-   * @param all the first that runs reports an outage
+   * @param all in the order in which they report an outage
    */
   record Notifiers(long cluster, List<Notifier> all, List<NotifyTarget> targets) {}
 
