@@ -1,7 +1,7 @@
 package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.Topology;
-import dev.ashlar.master.state.AlertTables;
+import dev.ashlar.master.state.AcknowledgedTrees;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -9,14 +9,12 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
-import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.JobRunner;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
 import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,17 +23,24 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SingleCopies {
   private static final int CHUNKS_PER_CHECK = 5_000;
-  private static final Pattern SNAPSHOT =
-      Pattern.compile("/" + Pattern.quote(SnapshotIds.DIRECTORY) + "/[^/]+");
 
   private final int budget;
   private long group;
   private long chunk;
+  private List<String> knownTrees = List.of();
+
+  /** Whether the present pass has found nothing since it began at the first chunk. */
+  private boolean cleanPass;
+
+  /** Whether a whole pass has found nothing, since the last finding or withdrawn tree. */
+  private boolean verified;
+
+  private volatile boolean searching = true;
 
   /**
    * What counts for the failure tolerance.
    *
-   * @param found whether any chunk with one copy does
+   * @param found whether any chunk with one copy does, or may do
    * @param exposed whether a file does, by its inode
    */
   public record Verdict(List<Problem> reasons, boolean found, LongPredicate exposed) {}
@@ -50,13 +55,15 @@ public final class SingleCopies {
 
   /** The verdict is valid during the transaction. */
   public synchronized Verdict check(Tables t, Topology topology) {
-    List<String> trees =
-        new AlertTables(t)
-            .acknowledgements().stream()
-                .map(Acknowledgement::path)
-                .filter(path -> !path.isEmpty())
-                .toList();
-    Long file = trees.contains("/") ? null : find(t, topology, trees);
+    AcknowledgedTrees acknowledged = AcknowledgedTrees.of(t);
+    List<String> trees = acknowledged.paths();
+    if (!trees.containsAll(knownTrees)) {
+      cleanPass = verified = false;
+    }
+    knownTrees = trees;
+    verified |= trees.contains("/");
+    Long file = trees.contains("/") ? null : find(t, topology, acknowledged);
+    searching = file == null && !verified;
     String policy = topology.cluster().policy();
     boolean unsafeDefault = !policy.isEmpty() && Policies.of(policy).m() == 0;
     List<Problem> reasons = new ArrayList<>();
@@ -68,17 +75,21 @@ public final class SingleCopies {
               "Run 'ashlar policy default mirror-2'",
               "/"));
     } else if (avoidable && file != null) {
-      reasons.add(describe(t, file, policy));
+      reasons.add(describe(t, file, acknowledged.exposedPath(file).orElseThrow(), policy));
     }
-    return new Verdict(reasons, file != null, inode -> isExposed(Inodes.path(t, inode), trees));
+    return new Verdict(reasons, !verified, inode -> acknowledged.exposedPath(inode).isPresent());
   }
 
-  private static Problem describe(Tables t, long file, String defaultPolicy) {
-    String path = Inodes.path(t, file);
+  /** Whether the last check has left the answer open, so that the next should follow soon. */
+  public boolean isSearching() {
+    return searching;
+  }
+
+  private static Problem describe(Tables t, long file, String path, String defaultPolicy) {
     String message =
         "One failed disk would destroy data that has one copy, such as "
             + JobRunner.printable(path);
-    Matcher snapshot = SNAPSHOT.matcher(path);
+    Matcher snapshot = AcknowledgedTrees.SNAPSHOT.matcher(path);
     if (snapshot.find()) {
       return warn(
           message,
@@ -94,7 +105,8 @@ public final class SingleCopies {
     }
     if (row != null) {
       String directory = Inodes.path(t, row.attr().inode());
-      tree = directory.length() > tree.length() ? directory : tree;
+      tree =
+          directory.length() > tree.length() && path.startsWith(directory + "/") ? directory : tree;
       policy = Policies.of(row.attr().policy()).m() > 0 ? row.attr().policy() : policy;
     }
     return warn(message, "Run 'ashlar policy set -r " + quoted(tree) + " " + policy + "'", tree);
@@ -102,12 +114,13 @@ public final class SingleCopies {
 
   private static Problem warn(String message, String remedy, String tree) {
     return Problem.warn(
-        Acknowledgement.NO_REDUNDANCY,
-        message,
-        remedy
-            + ". If one copy is enough, run 'ashlar acknowledge NO_REDUNDANCY "
-            + quoted(tree)
-            + "'");
+            Acknowledgement.NO_REDUNDANCY,
+            message,
+            remedy
+                + ". If one copy is enough, run 'ashlar acknowledge NO_REDUNDANCY "
+                + quoted(tree)
+                + "'")
+        .about(tree);
   }
 
   /** A name that a shell would interpret is left for the operator to type. */
@@ -116,10 +129,11 @@ public final class SingleCopies {
   }
 
   /** Stays at the file that it finds, so that a warning lasts until its cause is gone. */
-  private @Nullable Long find(Tables t, Topology topology, List<String> trees) {
+  private @Nullable Long find(Tables t, Topology topology, AcknowledgedTrees trees) {
     Retention retention = new Retention(t);
     int left = budget;
     for (int pass = group == 0 ? 1 : 0; pass < 2; pass++) {
+      cleanPass |= group == 0;
       for (GroupRow row : topology.groups().tailMap(group).values()) {
         if (Policies.of(row.policy()).m() > 0) {
           continue;
@@ -133,25 +147,17 @@ public final class SingleCopies {
           left--;
           for (long inode : retention.users(group, chunk, Integer.MAX_VALUE)) {
             left--;
-            if (isExposed(Inodes.path(t, inode), trees)) {
+            if (trees.exposedPath(inode).isPresent()) {
+              cleanPass = verified = false;
               return inode;
             }
           }
         }
       }
+      verified |= cleanPass;
       group = 0;
       chunk = 0;
     }
     return null;
-  }
-
-  /** A file without a path is being written or deleted. A tree includes its states in snapshots. */
-  private static boolean isExposed(String path, List<String> trees) {
-    String live = SNAPSHOT.matcher(path).replaceFirst("");
-    return (path.startsWith("/") || path.startsWith("..."))
-        && trees.stream()
-            .map(tree -> tree.equals("/") ? "" : tree + "/")
-            .noneMatch(
-                prefix -> (path + "/").startsWith(prefix) || (live + "/").startsWith(prefix));
   }
 }

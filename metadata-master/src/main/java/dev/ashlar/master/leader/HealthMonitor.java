@@ -165,6 +165,8 @@ public final class HealthMonitor {
       List<Problem> problems = new ArrayList<>();
       events.observeHealth(evaluate(problems));
       history.observe(problems);
+    } else if (singleCopies.isSearching()) {
+      var _ = metadata.read(t -> singleCopies.check(t, topology));
     }
     history.flush();
   }

@@ -106,6 +106,32 @@ final class SingleCopiesTest {
     assertTrue(remedy().contains("policy set -r /scratch/own mirror-2"), remedy());
   }
 
+  @Test
+  void hardLinkTakesAFileOutOfItsTree() {
+    setPolicy(scratch, "mirror-1");
+    long file = w.file(scratch, "b", 1, group);
+    grow();
+    acknowledge("/scratch");
+    w.ask(new Command.HardLink(file, scratch, "inside"));
+    assertEquals("", remedy());
+    w.ask(new Command.HardLink(file, w.mkdir(Attr.ROOT, "imp"), "outside"));
+    assertTrue(remedy().contains("policy set -r /imp mirror-3"), remedy());
+    assertEquals(0, disksMayFail());
+  }
+
+  @Test
+  void figureCountsSingleCopiesUntilAllAreKnownToBeAcknowledged() {
+    w.file(w.mkdir(Attr.ROOT, "last"), "b", 1, group);
+    grow();
+    acknowledge("/scratch");
+    acknowledge("/last");
+    scan = new SingleCopies(4);
+    assertEquals(List.of(0, 2), List.of(disksMayFail(), disksMayFail()));
+    done(
+        w.apply(new AlertCommand.Acknowledge(new Acknowledgement("NO_REDUNDANCY", "/last"), true)));
+    assertEquals(List.of(0, 0, 0), List.of(disksMayFail(), disksMayFail(), disksMayFail()));
+  }
+
   private void setPolicy(long directory, String policy) {
     done(
         w.ask(
