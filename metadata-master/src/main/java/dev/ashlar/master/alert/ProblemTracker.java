@@ -15,7 +15,8 @@ import java.util.Set;
 /**
  * Turns a series of health reports into problems and recoveries. A problem begins when two reports
  * have it, and ends once it has been absent for a hold time. That time grows whenever the problem
- * returns, which damps flapping. Not thread-safe.
+ * returns, which damps flapping. An open problem is repeated when it gets clearly worse. Not
+ * thread-safe.
  */
 public final class ProblemTracker {
   private static final long FIRST_HOLD_NS = Duration.ofSeconds(25).toNanos();
@@ -57,11 +58,16 @@ public final class ProblemTracker {
     open.forEach(problem -> counts.merge(problem.code(), 1, Integer::sum));
     Set<Key> present = new HashSet<>();
     for (Problem reason : reasons) {
-      Event problem = Event.problem(nowMs, reason.reason(), reason.subject());
+      Event problem =
+          Event.problem(nowMs, reason.reason(), reason.subject()).withCount(reason.count());
       Key key = new Key(problem.code(), problem.subject());
-      if (absent.remove(key) != null) {
+      Event known = absent.remove(key);
+      if (known != null) {
         present.add(key);
         var _ = see(key, nowNs);
+        if (problem.isWorseThan(known)) {
+          events.add(problem);
+        }
       } else if (present.add(key)
           && counts.merge(key.code, 1, Integer::sum) <= MAX_PER_CODE
           && see(key, nowNs)) {

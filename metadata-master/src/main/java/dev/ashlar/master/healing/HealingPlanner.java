@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
@@ -113,7 +114,8 @@ public final class HealingPlanner {
       long pendingBlocks,
       long pendingBytes,
       List<Long> lostInodes,
-      long away) {}
+      long away,
+      List<UnreadableData> unreadable) {}
 
   /**
    * The result of one planning round.
@@ -389,7 +391,20 @@ public final class HealingPlanner {
             .distinct()
             .limit(ScanTotals.MAX_LOST_INODES)
             .toList(),
-        sum(y -> y.away));
+        sum(y -> y.away),
+        unreadable());
+  }
+
+  /** Lost data comes first, and acknowledged data last. */
+  private List<UnreadableData> unreadable() {
+    Map<UnreadableData.Kind, UnreadableData> all =
+        new TreeMap<>(
+            Comparator.comparing(UnreadableData.Kind::acknowledged)
+                .thenComparing(kind -> !kind.lost()));
+    for (GroupScan scan : scans.values()) {
+      scan.tally().unreadable.forEach((kind, data) -> all.merge(kind, data, UnreadableData::plus));
+    }
+    return List.copyOf(all.values());
   }
 
   private Movement movement() {

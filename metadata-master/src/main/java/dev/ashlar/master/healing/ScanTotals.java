@@ -1,10 +1,12 @@
 package dev.ashlar.master.healing;
 
+import dev.ashlar.master.state.AcknowledgedTrees;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.BlockLayout;
 import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +42,7 @@ final class ScanTotals {
   final Map<Integer, Long> withoutTarget = new TreeMap<>();
 
   final Set<Long> lostInodes = new LinkedHashSet<>();
+  final Map<UnreadableData.Kind, UnreadableData> unreadable = new LinkedHashMap<>();
   private final Map<Purpose, Long> blocks = new EnumMap<>(Purpose.class);
   private final Map<Purpose, Long> bytes = new EnumMap<>(Purpose.class);
 
@@ -54,6 +57,9 @@ final class ScanTotals {
         addPending(chunk, group, i, chunk.purpose(i, purposes.get(i)));
       }
     }
+    if (!chunk.decodable(group)) {
+      addUnreadable(tables, chunk, group);
+    }
     if (chunk.lost(group)) {
       lost++;
       if (lostInodes.size() < MAX_LOST_INODES) {
@@ -66,6 +72,23 @@ final class ScanTotals {
       degraded++;
       critical += chunk.critical(group) ? 1 : 0;
     }
+  }
+
+  /** Judges a chunk that many files share by the first few. */
+  private void addUnreadable(Tables tables, ChunkHealth chunk, GroupHealth group) {
+    UnreadableData known = unreadable.get(new UnreadableData.Kind(chunk.lost(group), false));
+    AcknowledgedTrees trees = AcknowledgedTrees.of(tables);
+    boolean acknowledgeable = group.policy.m() == 0 && !trees.paths().isEmpty();
+    List<Long> files =
+        acknowledgeable || known == null || known.chunks() < UnreadableData.EXAMPLE_FILES
+            ? new Retention(tables)
+                .users(group.group.id(), chunk.row().chunk(), UnreadableData.EXAMPLE_FILES)
+            : List.of();
+    var kind =
+        new UnreadableData.Kind(
+            chunk.lost(group),
+            acknowledgeable && files.stream().allMatch(file -> trees.exposedPath(file).isEmpty()));
+    unreadable.merge(kind, new UnreadableData(kind, 1, files), UnreadableData::plus);
   }
 
   private void addPending(ChunkHealth chunk, GroupHealth group, int index, Purpose purpose) {

@@ -27,7 +27,7 @@ final class StallFinder {
       add(
           Stall.Reason.TOO_FEW_SOURCES,
           tally.withoutSources,
-          "policy " + g.policy + " needs " + g.policy.k());
+          "for example, policy " + g.policy + " needs " + g.policy.k());
     }
     tally.withoutTarget.forEach((index, blocks) -> {
       long disk = g.group.target(index);

@@ -71,7 +71,12 @@ public record CapacityChecks(
         reasons.set(
             i,
             new Problem(
-                r.code(), r.subject(), r.severity(), r.message(), r.remedy() + holders.get()));
+                r.code(),
+                r.subject(),
+                r.severity(),
+                r.message(),
+                r.remedy() + holders.get(),
+                r.count()));
         return;
       }
     }

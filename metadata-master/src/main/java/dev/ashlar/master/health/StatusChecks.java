@@ -28,7 +28,6 @@ import java.util.stream.Stream;
 /** Derives health reasons from the state of masters, servers, disks and chunks. */
 public final class StatusChecks {
   private static final int NEARLY_FULL_PERCENT = 90;
-  private static final int EXAMPLE_FILES = 3;
 
   private final ClusterStatus status;
   private final LongPredicate isSsd;
@@ -138,37 +137,19 @@ public final class StatusChecks {
 
   private void checkData() {
     ClusterStatus.Redundancy data = status.redundancy();
-    if (data.lost() > 0) {
-      String examples = String.join(", ", data.lostFiles().stream().limit(EXAMPLE_FILES).toList());
-      error(
-          "DATA_LOST",
-          "Too few blocks are left to decode "
-              + Plural.of(data.lost(), "chunk")
-              + (examples.isEmpty() ? "" : ", for example in " + examples),
-          "Reattach failed or missing disks if possible. Otherwise restore or delete the files "
-              + "that 'ashlar fsck' lists"
-              + (examples.isEmpty()
-                  ? ". If it lists none, only older backups need these chunks: run 'ashlar metadata backup' twice"
-                  : ""));
-    }
-    if (data.away() > 0) {
-      error(
-          "DATA_UNAVAILABLE",
-          Plural.of(data.away(), "chunk") + " cannot be read until servers or disks return",
-          "Bring the missing servers or disks back, and do not erase any disk");
-    }
     // Missing blocks are counted at once, their chunks only after the next scan.
     if (data.degraded() > 0 || data.missingBlocks() > 0 && data.lost() + data.away() == 0) {
-      warn(
-          "DATA_DEGRADED",
-          "",
-          "Redundancy is reduced: "
-              + Plural.of(data.missingBlocks(), "block")
-              + " missing"
-              + (data.critical() == 0
-                  ? ""
-                  : ", " + Plural.of(data.critical(), "chunk") + " without any redundancy"),
-          "Bring missing servers back, or wait for the rebuild; 'ashlar status' shows its progress");
+      reasons.add(
+          Problem.warn(
+                  "DATA_DEGRADED",
+                  "Redundancy is reduced: "
+                      + Plural.of(data.missingBlocks(), "block")
+                      + " missing"
+                      + (data.critical() == 0
+                          ? ""
+                          : ", " + Plural.of(data.critical(), "chunk") + " without any redundancy"),
+                  "Bring missing servers back, or wait for the rebuild; 'ashlar status' shows its progress")
+              .counting(Math.min(1, data.critical())));
     }
   }
 

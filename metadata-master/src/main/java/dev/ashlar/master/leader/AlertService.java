@@ -92,16 +92,8 @@ public final class AlertService {
             .orElse(null);
     String host = JobRunner.printable(poll.host(), 100);
     long nowMs = metadata.world().wallMs();
-    if (poll.outageSinceMs() != 0 && !isRecorded(poll.outageSinceMs())) {
-      String message =
-          host
-              + " reached no leading master since "
-              + Instant.ofEpochSecond(poll.outageSinceMs() / 1000);
-      Event outage =
-          Event.problem(
-              poll.outageSinceMs(), HealthReason.error(PollDeliveries.OUTAGE, message, ""), "");
-      metadata.proposeAndWait(
-          new AlertCommand.AppendEvents(List.of(outage, outage.recovery(nowMs))));
+    if (poll.outageSinceMs() != 0) {
+      recordOutage(host, poll.outageSinceMs(), nowMs);
     }
     if (sender == null) {
       return new AlertReply.Deliveries(List.of(), null);
@@ -126,11 +118,17 @@ public final class AlertService {
         new AlertReply.Notifiers(metadata.topology().cluster().cluster(), all, targets));
   }
 
-  /** A notifier repeats its report if the answer is lost. */
-  private boolean isRecorded(long outageSinceMs) {
-    return read(t -> t.events(outageSinceMs, Long.MAX_VALUE, Integer.MAX_VALUE)).stream()
-        .anyMatch(
-            event -> event.timeMs() == outageSinceMs && event.code().equals(PollDeliveries.OUTAGE));
+  /** Several notifiers may report one outage, and each repeats that if the answer is lost. */
+  private synchronized void recordOutage(String host, long sinceMs, long nowMs)
+      throws AshlarException {
+    if (!read(t -> t.hasOutageSince(sinceMs))) {
+      String message =
+          host + " reached no leading master since " + Instant.ofEpochSecond(sinceMs / 1000);
+      Event outage =
+          Event.problem(sinceMs, HealthReason.error(PollDeliveries.OUTAGE, message, ""), "");
+      metadata.proposeAndWait(
+          new AlertCommand.AppendEvents(List.of(outage, outage.recovery(nowMs))));
+    }
   }
 
   private List<Notifier> notifiers() {

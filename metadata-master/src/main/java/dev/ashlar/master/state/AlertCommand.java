@@ -8,7 +8,7 @@ import java.util.List;
 
 /** The leader's commands on the {@link AlertTables}. */
 public sealed interface AlertCommand extends LogCommand.Alert {
-  /** Ignores a problem that is open already, and the recovery from one that is not. */
+  /** Ignores a problem that is open already and no worse, and the recovery from one that is not. */
   @Tag(5110)
   record AppendEvents(List<Event> events) implements AlertCommand {
     public static final int MAX_EVENTS = 100;

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
@@ -10,12 +11,19 @@ import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.message.AlertRequest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The history of events, the open problems, the targets of notifications and the acknowledgements.
@@ -23,6 +31,9 @@ import java.util.stream.Stream;
 public record AlertTables(Tables tables) {
   /** For each kind of event, so that a flood of one kind does not displace the others. */
   public static final int KEPT_EVENTS = 2_000;
+
+  /** An action that is repeated within this time replaces its earlier event. */
+  private static final long REPETITION_MS = Duration.ofHours(1).toMillis();
 
   static final int MAX_TARGETS = 16;
   static final int MAX_ACKNOWLEDGEMENTS = 64;
@@ -57,6 +68,12 @@ public record AlertTables(Tables tables) {
         .sorted(Comparator.comparingLong(Event::id).reversed())
         .limit(limit)
         .toList();
+  }
+
+  /** Whether an outage of the masters has begun or ended since this time. */
+  public boolean hasOutageSince(long timeMs) {
+    return events(timeMs, Long.MAX_VALUE, Integer.MAX_VALUE).stream()
+        .anyMatch(event -> event.code().equals(AlertRequest.PollDeliveries.OUTAGE));
   }
 
   public List<Event> openProblems() {
@@ -135,27 +152,76 @@ public record AlertTables(Tables tables) {
   private void append(Changes c, Event event) {
     Head head = head();
     Event stored = event.withId(head.lastEvent + 1);
-    byte[] open = Table.OPEN_PROBLEMS.key(event.subject().hashCode(), event.code());
-    if (event.kind() == Event.Kind.PROBLEM) {
-      if (c.bytes(open) != null) {
-        return;
-      }
-      c.put(open, stored);
-    } else if (event.kind() == Event.Kind.RECOVERY) {
-      if (c.bytes(open) == null) {
-        return;
-      }
-      c.delete(open);
+    boolean ofHealth = event.kind() == Event.Kind.PROBLEM || event.kind() == Event.Kind.RECOVERY;
+    if (ofHealth && !changeOpenProblems(c, stored)) {
+      return;
     }
     int kind = number(event.kind());
     long[] counts = Arrays.copyOf(head.counts, Math.max(head.counts.length, kind + 1));
-    if (counts[kind] < KEPT_EVENTS) {
+    List<byte[]> keys = c.keys(Table.EVENTS.key(kind), event.actor().isEmpty() ? 1 : KEPT_EVENTS);
+    Event repeated = event.actor().isEmpty() ? null : findRepeated(event, keys);
+    if (repeated != null) {
+      c.delete(key(repeated));
+      stored = stored.withCount(repeated.count() + 1);
+    } else if (counts[kind] < KEPT_EVENTS) {
       counts[kind]++;
     } else {
-      c.keys(Table.EVENTS.key(kind), 1).forEach(c::delete);
+      c.delete(oldestOfBusiestActor(keys));
     }
-    c.put(Table.EVENTS.key(kind, stored.id()), stored);
+    c.put(key(stored), stored);
     c.put(Table.EVENT_HEAD.key(), new Head(stored.id(), head.lastTarget, counts));
+  }
+
+  /** The hashes spare a new action the decoding of all earlier ones. */
+  private static byte[] key(Event event) {
+    return Table.EVENTS.key(
+        number(event.kind()), event.id(), event.actor().hashCode(), event.message().hashCode());
+  }
+
+  /** Returns false for a problem or a recovery that is no news. */
+  private boolean changeOpenProblems(Changes c, Event event) {
+    int hash = (event.code() + event.subject()).hashCode();
+    Event open =
+        c.rows(Event.class, Table.OPEN_PROBLEMS.key(hash)).stream()
+            .filter(other ->
+                other.code().equals(event.code()) && other.subject().equals(event.subject()))
+            .findAny()
+            .orElse(null);
+    boolean problem = event.kind() == Event.Kind.PROBLEM;
+    if (open == null ? !problem : problem && !event.isWorseThan(open)) {
+      return false;
+    }
+    if (open != null) {
+      c.delete(Table.OPEN_PROBLEMS.key(hash, open.id()));
+    }
+    if (problem) {
+      c.put(Table.OPEN_PROBLEMS.key(hash, event.id()), event);
+    }
+    return true;
+  }
+
+  /** The same action of the same actor, if it is recent. */
+  private @Nullable Event findRepeated(Event action, List<byte[]> keys) {
+    return keys.reversed().stream()
+        .filter(key ->
+            Keys.number(key, 2) == action.actor().hashCode()
+                && Keys.number(key, 3) == action.message().hashCode())
+        .map(key -> Objects.requireNonNull(tables.get(Event.class, key)))
+        .filter(other ->
+            other.actor().equals(action.actor()) && other.message().equals(action.message()))
+        .findFirst()
+        .filter(other -> action.timeMs() - other.timeMs() < REPETITION_MS)
+        .orElse(null);
+  }
+
+  /** So a flood of actions displaces only those of its own actor. */
+  private static byte[] oldestOfBusiestActor(List<byte[]> keys) {
+    Map<Long, List<byte[]>> byActor =
+        keys.stream()
+            .collect(
+                Collectors.groupingBy(
+                    key -> Keys.number(key, 2), LinkedHashMap::new, Collectors.toList()));
+    return Collections.max(byActor.values(), Comparator.comparingInt(List::size)).getFirst();
   }
 
   private void add(Changes c, NotifyTarget wanted) {

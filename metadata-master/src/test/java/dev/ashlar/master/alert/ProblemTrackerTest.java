@@ -30,7 +30,8 @@ final class ProblemTrackerTest {
     for (Event event : tracker.observe(reasons, List.copyOf(open), seconds * 1_000_000_000, 0)) {
 
       sent.add(event.kind() + " " + event.subject());
-      if (!open.removeIf(problem -> problem.subject().equals(event.subject()))) {
+      open.removeIf(problem -> problem.subject().equals(event.subject()));
+      if (event.kind() == Event.Kind.PROBLEM) {
         open.add(event);
       }
     }
@@ -48,6 +49,20 @@ final class ProblemTrackerTest {
     run(5, "host1", "host2");
     run(5, "host2");
     assertEquals(List.of("PROBLEM host1", "PROBLEM host2", "RECOVERY host1"), sent);
+  }
+
+  @Test
+  void problemIsRepeatedWhenItsDamageDoubles() {
+    List<Long> reported = new ArrayList<>();
+    for (long chunks : new long[] {2, 2, 3, 1, 49, 97, 98}) {
+      report(List.of(Problem.error("DATA_LOST", "", "").counting(chunks)));
+      open.forEach(problem -> reported.add(problem.count()));
+      if (chunks == 49) {
+        tracker = new ProblemTracker(seconds * 1_000_000_000);
+      }
+    }
+    assertEquals(List.of(2L, 2L, 2L, 49L, 49L, 98L), reported);
+    assertEquals(3, sent.size());
   }
 
   @Test

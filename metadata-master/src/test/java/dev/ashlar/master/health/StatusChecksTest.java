@@ -176,10 +176,13 @@ final class StatusChecksTest {
   }
 
   @Test
-  void unreadableDataIsAnError() {
+  void degradedDataGetsWorseWhenItsLastRedundancyIsGone() {
     cluster("up", "up");
-    data = new ClusterStatus.Redundancy(3, 0, 1, 1, 1, 5, List.of("/f"), 1);
-    assertEquals("ERROR [DATA_LOST, DATA_UNAVAILABLE, DATA_DEGRADED]", verdict());
+    data = new ClusterStatus.Redundancy(9, 0, 9, 0, 0, 9, List.of(), 0);
+    assertEquals("WARN [DATA_DEGRADED]", verdict());
+    assertEquals(0, problems().getFirst().count());
+    data = new ClusterStatus.Redundancy(9, 0, 9, 4, 0, 13, List.of(), 0);
+    assertEquals(1, problems().getFirst().count());
   }
 
   @Test

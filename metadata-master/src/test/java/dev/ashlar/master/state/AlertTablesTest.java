@@ -103,6 +103,14 @@ final class AlertTablesTest {
   }
 
   @Test
+  void subjectsWithOneHashAreTwoProblems() {
+    addTarget();
+    append(problem("Aa"), problem("BB"), problem("Aa").recovery(2));
+    assertEquals(List.of("PROBLEM Aa", "PROBLEM BB", "RECOVERY Aa"), deliver(A, ""));
+    assertEquals("BB", read(AlertTables::openProblems).getFirst().subject());
+  }
+
+  @Test
   void newTargetGetsOnlyThePresentProblems() {
     append(problem("old"), problem("open"), problem("old").recovery(2));
     addTarget();
@@ -116,6 +124,22 @@ final class AlertTablesTest {
     Event outage = Event.problem(1, HealthReason.error("NO_LEADER", "m", ""), "");
     append(outage, outage.recovery(2));
     assertEquals(List.of("RECOVERY "), deliver(A, ""));
+    assertEquals(
+        List.of(true, false), read(t -> List.of(t.hasOutageSince(2), t.hasOutageSince(3))));
+  }
+
+  @Test
+  void problemIsSentAgainOnlyWhenItIsWorse() {
+    addTarget();
+    append(
+        problem("x").withCount(2),
+        problem("x").withCount(3),
+        problem("x").withCount(4),
+        problem("x").withCount(7));
+    assertEquals(List.of(4L), read(AlertTables::openProblems).stream().map(Event::count).toList());
+    append(problem("x").recovery(2));
+    assertEquals(List.of("PROBLEM x", "PROBLEM x", "RECOVERY x"), deliver(A, ""));
+    assertEquals(List.of(), read(AlertTables::openProblems));
   }
 
   @Test
@@ -170,18 +194,32 @@ final class AlertTablesTest {
   }
 
   @Test
-  void floodOfOneKindKeepsTheOthers() {
-    append(problem("x"));
+  void floodKeepsTheOtherKindsAndActors() {
+    append(problem("x"), Event.of(9, Event.Kind.USER, "neighbour", "did it"));
     Event[] batch = new Event[AlertCommand.AppendEvents.MAX_EVENTS];
-    Arrays.fill(batch, Event.of(9, Event.Kind.USER, "tenant", "did\nit"));
     for (int i = 0; i < AlertTables.KEPT_EVENTS / batch.length + 2; i++) {
+      String round = "did\nit " + i + ".";
+      Arrays.setAll(batch, n -> Event.of(9, Event.Kind.USER, "tenant", round + n));
       append(batch);
     }
     List<Event> all = read(t -> t.events(0, Long.MAX_VALUE, Integer.MAX_VALUE));
     assertEquals(AlertTables.KEPT_EVENTS + 1, all.size());
-    assertEquals(List.of(2_201L, 1L), List.of(all.getFirst().id(), all.getLast().id()));
-    assertEquals("tenant did?it", all.getFirst().text());
-    assertEquals(List.of(202L), read(t -> t.events(2, 203, 5)).stream().map(Event::id).toList());
+    assertEquals(List.of(2_202L, 1L), List.of(all.getFirst().id(), all.getLast().id()));
+    assertEquals("tenant did?it 21.99", all.getFirst().text());
+    assertEquals(
+        List.of(204L, 2L), read(t -> t.events(2, 205, 5)).stream().map(Event::id).toList());
+  }
+
+  @Test
+  void repeatedActionIsOneEvent() {
+    for (int minute : new int[] {0, 50, 100, 200}) {
+      append(
+          Event.of(minute * 60_000L, Event.Kind.USER, "a", "did Aa"),
+          Event.of(minute * 60_000L, Event.Kind.USER, minute == 0 ? "b" : "a", "did BB"));
+    }
+    assertEquals(
+        List.of("b did BB", "a did Aa (3 times)", "a did BB (2 times)", "a did Aa", "a did BB"),
+        read(t -> t.events(0, Long.MAX_VALUE, 9)).reversed().stream().map(Event::text).toList());
   }
 
   /** With -Dashlar.record=FILE, this also records the log for {@link #recordedLogReplays}. */
@@ -191,6 +229,8 @@ final class AlertTablesTest {
     addTarget();
     append(problem("x"), problem("y"), problem("x").recovery(2));
     assertEquals(3, deliver(A, "").size());
+    Event action = Event.of(3, Event.Kind.ADMIN, "a", "did it");
+    append(problem("y").withCount(1), action, action);
     for (int i = 1; i < AlertTables.MAX_TARGETS; i++) {
       done(
           w.apply(

@@ -12,17 +12,21 @@ import dev.ashlar.master.healing.HealingPlanner.Limits;
 import dev.ashlar.master.healing.HealingPlanner.Plan;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.healing.HealingPlanner.Totals;
+import dev.ashlar.master.leader.content.ReclaimPlanner;
+import dev.ashlar.master.leader.lease.ReadPins;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.state.LogCommand.BlocksRebuilt;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -817,6 +821,63 @@ final class HealingPlannerTest {
     assertEquals(List.of(), p.totals().lostInodes());
     assertEquals(2, p.totals().away());
     assertEquals(0, p.totals().whole());
+  }
+
+  private List<String> problems(StateFixture w) {
+    return plan(w, 0).totals().unreadable().stream()
+        .map(data -> w.tables(data::problem))
+        .map(p ->
+            "%s %s '%s' %d %s"
+                .formatted(
+                    p.severity(),
+                    p.code(),
+                    p.subject(),
+                    p.count(),
+                    p.message().replaceFirst(".* in /", "/")))
+        .toList();
+  }
+
+  @Test
+  void acknowledgedLossIsAProblemOfItsOwn() {
+    StateFixture w = cluster("mirror-1", 4);
+    long scratch = w.mkdir(ROOT, "scratch");
+    w.file(scratch, "tmp", 5, w.group(new long[] {100}));
+    w.file(ROOT, "single", 1, w.group(new long[] {101}));
+    w.apply(new AlertCommand.Acknowledge(new Acknowledgement("NO_REDUNDANCY", "/scratch"), false));
+    view.set(Health.DOWN, 100);
+    assertEquals(List.of("ERROR DATA_UNAVAILABLE 'acknowledged' 5 /scratch/tmp"), problems(w));
+    view.set(Health.LOST, 100);
+    view.set(Health.DOWN, 101);
+    String accepted = "ERROR DATA_LOST 'acknowledged' 5 /scratch/tmp";
+    assertEquals(List.of("ERROR DATA_UNAVAILABLE '' 1 /single", accepted), problems(w));
+    view.set(Health.LOST, 101);
+    assertEquals(List.of("ERROR DATA_LOST '' 1 /single", accepted), problems(w));
+  }
+
+  @Test
+  void lossOfRedundantDataIsNeverAcknowledged() {
+    StateFixture w = cluster("mirror-2", 2);
+    w.file(ROOT, "f", 2, w.group(w.firstDisks()));
+    w.apply(new AlertCommand.Acknowledge(new Acknowledgement("NO_REDUNDANCY", "/"), false));
+    view.set(Health.LOST, 100, 101);
+    assertEquals(List.of("ERROR DATA_LOST '' 2 /f"), problems(w));
+  }
+
+  @Test
+  void chunksThatOnlyABackupPinsAreNoLostData() {
+    StateFixture w = cluster("mirror-1", 2);
+    w.file(ROOT, "f", 2, w.group(new long[] {100}));
+    w.apply(new BackupLogCommand.BeginPin(1, Long.MAX_VALUE));
+    w.ask(new Command.Unlink(ROOT, "f"));
+    ReclaimPlanner reclaim = new ReclaimPlanner(new ReadPins(0, () -> w.nowNs));
+    for (var due = w.tables(reclaim::plan); !due.isEmpty(); due = w.tables(reclaim::plan)) {
+      due.forEach(w::apply);
+    }
+    assertEquals(2, w.rows(Table.PINNED_CHUNKS.key()));
+    for (Health health : List.of(Health.DOWN, Health.LOST)) {
+      view.set(health, 100);
+      assertEquals(List.of(), problems(w));
+    }
   }
 
   @Test

@@ -13,6 +13,7 @@ import java.util.Map;
  * @param code that of the health reason, for a problem and its recovery
  * @param subject tells apart the problems with one code, such as the id of a disk
  * @param actor who sent the request, for an action
+ * @param count the size of a problem's damage, or how often an action was taken; 0 if not counted
  */
 public record Event(
     long id,
@@ -23,7 +24,8 @@ public record Event(
     String subject,
     String actor,
     String message,
-    String remedy) {
+    String remedy,
+    long count) {
   private static final int MAX_TEXT = 1_000;
 
   /** Each kind has its own share of the history. The order is the stored format. */
@@ -34,7 +36,7 @@ public record Event(
     CLUSTER,
     /** An action that only admins can take. */
     ADMIN,
-    /** A change of snapshots, schedules or the settings of a bucket. */
+    /** A change of volumes, snapshots, schedules or the settings of a bucket. */
     USER
   }
 
@@ -56,22 +58,32 @@ public record Event(
         subject,
         "",
         reason.message(),
-        reason.remedy());
+        reason.remedy(),
+        0);
   }
 
   /** An event that is no change of health. */
   public static Event of(long timeMs, Kind kind, String actor, String message) {
-    return new Event(0, timeMs, kind, HealthReason.Severity.OK, "", "", actor, message, "");
+    return new Event(0, timeMs, kind, HealthReason.Severity.OK, "", "", actor, message, "", 1);
   }
 
   /** The end of this problem. */
   public Event recovery(long nowMs) {
     return new Event(
-        0, nowMs, Kind.RECOVERY, HealthReason.Severity.OK, code, subject, "", message, "");
+        0, nowMs, Kind.RECOVERY, HealthReason.Severity.OK, code, subject, "", message, "", 0);
   }
 
   public Event withId(long stored) {
-    return new Event(stored, timeMs, kind, severity, code, subject, actor, message, remedy);
+    return new Event(stored, timeMs, kind, severity, code, subject, actor, message, remedy, count);
+  }
+
+  public Event withCount(long counted) {
+    return new Event(id, timeMs, kind, severity, code, subject, actor, message, remedy, counted);
+  }
+
+  /** Whether this state of a problem is news to those who know an earlier one. */
+  public boolean isWorseThan(Event earlier) {
+    return severity.compareTo(earlier.severity) > 0 || count >= Math.max(1, 2 * earlier.count);
   }
 
   /** The event as a sentence, without its remedy. */
@@ -80,7 +92,7 @@ public record Event(
       case PROBLEM -> severity + " " + code + ": " + message;
       case RECOVERY -> "Resolved " + code + " (was: " + message + ")";
       case CLUSTER -> message;
-      case ADMIN, USER -> actor + " " + message;
+      case ADMIN, USER -> actor + " " + message + (count > 1 ? " (" + count + " times)" : "");
     };
   }
 

@@ -91,7 +91,7 @@ public final class HealingService {
 
   private final Rate rate;
   private volatile HealingPlanner.Totals totals =
-      new HealingPlanner.Totals(0, 0, 0, 0, 0, 0, 0, 0, List.of(), 0);
+      new HealingPlanner.Totals(0, 0, 0, 0, 0, 0, 0, 0, List.of(), 0, List.of());
   private volatile boolean planned;
   private volatile List<Stall> stalls = List.of();
   private volatile Movement movement = Movement.NONE;
@@ -361,9 +361,10 @@ public final class HealingService {
     return movement;
   }
 
-  /** Stalled rebuilds, and groups that cannot be spread evenly. */
+  /** Unreadable data, stalled rebuilds, and groups that cannot be spread evenly. */
   public List<Problem> healthReasons() {
     List<Problem> reasons = new ArrayList<>();
+    totals.unreadable().forEach(data -> reasons.add(metadata.read(data::problem)));
     stalls.forEach(s ->
         reasons.add(
             Problem.warn("REBUILD_STALLED", s.message(), s.reason().remedy())

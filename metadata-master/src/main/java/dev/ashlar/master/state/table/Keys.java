@@ -39,11 +39,11 @@ public final class Keys {
     /** (disk), to its {@link DiskLedgerRow.Repairs}. */
     DISK_REPAIRS(77),
     SERVERS(13),
-    /** (kind, id) of the events of the history. */
+    /** (kind, id, hash of the actor, hash of the message) of the events of the history. */
     EVENTS(170),
     /** The last ids of events and targets, and the number of events of each kind. */
     EVENT_HEAD(171),
-    /** (hash of the subject, code) of the problems without a recovery, to their event. */
+    /** (hash of the code and subject, id) of the problems without a recovery, to their event. */
     OPEN_PROBLEMS(172),
     /** (id) of the targets of notifications, with what they have received. */
     NOTIFY_TARGETS(173),
