@@ -109,7 +109,7 @@ public final class LmdbLibrary {
   private static EnvironmentException unusable(String problem, @Nullable Throwable error) {
     return new EnvironmentException(
         problem,
-        "set ASHLAR_JAVA_OPTS=-D"
+        "free space there, or set ASHLAR_JAVA_OPTS=-D"
             + EXTRACT_TO
             + "=DIR to a writable directory that is not mounted noexec",
         error);

@@ -352,7 +352,9 @@ final class HostChecks {
     if (store.getUsableSpace() < store.getTotalSpace() / 100 * MIN_FREE_PERCENT) {
       problem(
           directory + " has only " + Sizes.human(store.getUsableSpace()) + " free",
-          "Delete data, or add a disk with 'ashlar disk add'");
+          unit.equals(Host.MASTER_UNIT)
+              ? "Delete or move other files on that file system, but none in this directory"
+              : "Delete files in the cluster, or add a disk with 'ashlar disk add'");
     }
     if (host.requiresEncryption(terminal) && !host.machine.isEncrypted(directory)) {
       problem(directory + " is not encrypted", "Unlock and mount its device");

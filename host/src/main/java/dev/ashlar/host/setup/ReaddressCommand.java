@@ -153,7 +153,7 @@ public final class ReaddressCommand extends DescribedCommand {
         "Start the servers, and wait for the cluster to see them",
         () -> {
           host.run("systemctl", "start", Host.MASTER_UNIT, Host.SERVER_UNIT);
-          awaitCluster(in, server.name(), address);
+          awaitCluster(in, server.name(), address, moved);
         });
   }
 
@@ -161,21 +161,35 @@ public final class ReaddressCommand extends DescribedCommand {
     return new Peer(name, Quorum.hostOf(clientAddress) + ":" + Host.RAFT_PORT, clientAddress);
   }
 
-  private void awaitCluster(Invocation in, String name, String address)
+  private void awaitCluster(Invocation in, String name, String address, List<String> moved)
       throws IOException, InterruptedException {
     try (Cluster cluster =
         new Cluster(host, Cluster.settings(host), in.terminal(), MASTER_DEADLINE)) {
-      cluster.print(
-          Cluster.await(
-                  patience,
-                  () ->
-                      cluster
-                          .server(name)
-                          .filter(own -> own.state().equals("up"))
-                          .filter(own -> Quorum.hostOf(own.address()).equals(address))
-                          .isPresent())
-              ? name + " runs at " + address + "."
-              : "The cluster does not answer yet. If other servers have moved too, run 'ashlar readdress' with all new addresses on each. Then run 'ashlar wait-healthy'.");
+      cluster.awaitService(
+          Host.MASTER_UNIT,
+          "The master has not started:",
+          () -> cluster.masterAt(address + ":" + Host.MASTER_PORT).isPresent());
+      if (!Cluster.await(
+          patience,
+          () ->
+              cluster
+                  .server(name)
+                  .filter(own -> own.state().equals("up"))
+                  .filter(own -> Quorum.hostOf(own.address()).equals(address))
+                  .isPresent())) {
+        cluster.print(
+            "The cluster does not answer yet. If other servers have moved too, run 'ashlar readdress' with all new addresses on each. Then run 'ashlar wait-healthy'.");
+        return;
+      }
+      cluster.print(name + " runs at " + address + ".");
+      for (String other : moved) {
+        if (cluster.masterAt(other).isEmpty()) {
+          cluster.warn(
+              "No master answers at "
+                  + other
+                  + ": run this command there too, or check that address");
+        }
+      }
     }
   }
 }

@@ -38,7 +38,8 @@ import java.util.function.Consumer;
  * maintenance HOST, revoked HOST, policy, backup, held
  * </pre>
  *
- * Host hN has the address 127.0.0.N, to which nothing is sent. An unsafe request fails the test.
+ * Host hN has the address 127.0.0.N, or 127.0.1.N after a move, to which nothing is sent. An unsafe
+ * request fails the test.
  *
  * @param addresses of the masters that the client knows
  */
@@ -59,7 +60,11 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
     machine.countQuery();
     for (Map.Entry<String, String> master : machine.all("master").entrySet()) {
       if (machine.runs(master.getKey(), Host.MASTER_UNIT)
-          && addresses.contains(address(master.getKey(), Host.MASTER_PORT))) {
+          && addresses.stream()
+              .anyMatch(other ->
+                  other
+                      .replace("127.0.1.", "127.0.0.")
+                      .equals(address(master.getKey(), Host.MASTER_PORT)))) {
         return master.getValue();
       }
     }

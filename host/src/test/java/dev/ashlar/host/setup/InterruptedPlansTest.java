@@ -419,6 +419,20 @@ class InterruptedPlansTest {
     assertEquals("127.0.1.1", host.requireServer(machine.terminal).bind().getHostString());
   }
 
+  @Test
+  void readdressNamesAnAddressWithoutAMaster() throws Exception {
+    joinFourHosts(false);
+    run("readdress 127.0.0.2 127.0.0.77 --address 127.0.0.1");
+    assertEquals(
+        1,
+        machine
+            .warnings
+            .toString(StandardCharsets.UTF_8)
+            .lines()
+            .filter(line -> line.contains("127.0.0."))
+            .count());
+  }
+
   private void backUp() throws Exception {
     host.write(
         host.requireServer(machine.terminal).disks().getFirst().path().resolve("metadata.manifest"),
