@@ -24,7 +24,7 @@ final class AcknowledgeCommand extends DescribedCommand {
         """
         NO_REDUNDANCY takes the path of the data that may have one copy. "may fail" then describes the other data.
         HOST_LOSS_NOT_SURVIVED, DOMAIN_LOSS_NOT_SURVIVED and MASTERS_NOT_REDUNDANT take no path, and change no figure.
-        'health' lists what was acknowledged.
+        They end a minute after their warning has gone. 'health' lists what was acknowledged.
         """,
         "ashlar acknowledge NO_REDUNDANCY /scratch");
   }

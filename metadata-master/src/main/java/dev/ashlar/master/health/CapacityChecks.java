@@ -1,5 +1,6 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport.Provisioning;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest.ReportVolumes;
@@ -61,6 +62,14 @@ public record CapacityChecks(
     return Math.max(
         0,
         ssd ? onSsds - ssds.usableFreeBytes() : unallocated - onSsds - hardDisks.usableFreeBytes());
+  }
+
+  /** A sentence to append to a remedy if blocks are the smaller part of the used space. */
+  public String foreignFiles(List<ClusterStatus.Disk> disks) {
+    long blocks = disks.stream().mapToLong(ClusterStatus.Disk::usedBytes).sum();
+    return 2 * blocks < hardDisks.rawBytes() - hardDisks.rawFreeBytes()
+        ? ". Blocks take less than half of the used space, so look for other files on the disks"
+        : "";
   }
 
   /** Adds what uses the space to the capacity warning, as mounts and NBD report only an errno. */

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.alert.AcknowledgementExpiry;
 import dev.ashlar.master.health.AbandonedReceives;
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
@@ -23,6 +24,7 @@ import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.query.SpaceQueries;
+import dev.ashlar.master.state.AlertCommand;
 import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -76,6 +78,7 @@ public final class HealthMonitor {
   private final ClusterEventLog events;
   private final EventService history;
   private final SingleCopies singleCopies = new SingleCopies();
+  private final AcknowledgementExpiry expiry = new AcknowledgementExpiry();
   private final TrafficHistory traffic;
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
 
@@ -164,7 +167,12 @@ public final class HealthMonitor {
       loggedNs = now;
       List<Problem> problems = new ArrayList<>();
       events.observeHealth(evaluate(problems));
-      history.observe(problems);
+      List<Acknowledgement> accepted = acknowledgements();
+      history.observe(unacknowledged(problems, accepted));
+      for (Acknowledgement ended : expiry.expired(accepted, problems, now)) {
+        history.note("The acknowledgement of " + ended.code() + " has ended with its warning");
+        var _ = metadata.propose(new AlertCommand.Acknowledge(ended, true));
+      }
     } else if (singleCopies.isSearching()) {
       var _ = metadata.read(t -> singleCopies.check(t, topology));
     }
@@ -215,7 +223,7 @@ public final class HealthMonitor {
   }
 
   /**
-   * @param reasons receives the problems
+   * @param reasons receives the problems, including the acknowledged ones
    */
   private HealthReport evaluate(List<Problem> reasons) {
     ClusterStatus current = status.get();
@@ -246,14 +254,21 @@ public final class HealthMonitor {
     var capacity =
         new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);
     reasons.addAll(capacity.reasons());
-    CapacityChecks.explain(reasons, () -> metadata.read(SpaceHolders::describe));
-    for (Acknowledgement known : metadata.read(t -> new AlertTables(t).acknowledgements())) {
-      reasons.removeIf(reason -> known.path().isEmpty() && reason.code().equals(known.code()));
-    }
+    CapacityChecks.explain(
+        reasons,
+        () -> metadata.read(SpaceHolders::describe) + capacity.foreignFiles(current.disks()));
     return new HealthReport(
-        reasons.stream().map(Problem::reason).toList(),
+        unacknowledged(reasons, acknowledgements()).stream().map(Problem::reason).toList(),
         masters.limit(tolerance.figures(StatusChecks.masterMargin(current))),
         capacity.provisioning());
+  }
+
+  private List<Acknowledgement> acknowledgements() {
+    return metadata.read(t -> new AlertTables(t).acknowledgements());
+  }
+
+  private static List<Problem> unacknowledged(List<Problem> all, List<Acknowledgement> known) {
+    return all.stream().filter(p -> !known.contains(new Acknowledgement(p.code(), ""))).toList();
   }
 
   /** Puts errors first, and replaces the excess reasons of a code by their count. */

@@ -2,6 +2,7 @@ package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport.Provisioning;
 import dev.ashlar.protocol.message.MasterReply.Space;
 import dev.ashlar.protocol.message.MonitorRequest.ReportVolumes;
@@ -9,6 +10,16 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class CapacityChecksTest {
+  @Test
+  void otherFilesAreSuspectedIfBlocksTakeLittleOfTheUsedSpace() {
+    Space full = new Space(1000, 0, 500, 0, 0, "mirror-2");
+    CapacityChecks checks = new CapacityChecks(full, full, null);
+    for (long blocks : new long[] {2, 900}) {
+      var disk = new ClusterStatus.Disk(1, "s", "/d", "full", 1000, blocks, 0, 1, "");
+      assertEquals(blocks == 900, checks.foreignFiles(List.of(disk)).isEmpty());
+    }
+  }
+
   @Test
   void volumesCountAgainstTheFreeSpaceOfTheirOwnClass() {
     CapacityChecks checks =
