@@ -211,6 +211,24 @@ public final class ObjectVersions {
     run(new ObjectCommand.SetLegalHold(inode, on));
   }
 
+  /** See {@link ObjectCommand.MoveVersion}. */
+  public ObjectReply.Placed move(long inode, long directory) throws AshlarException {
+    return services
+        .masters()
+        .submit(new ObjectCommand.MoveVersion(inode, directory), ObjectReply.Placed.class);
+  }
+
+  /** The buckets with object lock at or below a directory. It needs feature level 6. */
+  public List<ObjectReply.LockBucket> lockBuckets(long directory) throws AshlarException {
+    List<ObjectReply.LockBucket> all = new ArrayList<>();
+    for (boolean more = true; more; ) {
+      ObjectRequest next =
+          new ObjectRequest.ListLockBuckets(directory, all.isEmpty() ? 0 : all.getLast().inode());
+      more = all.addAll(services.masters().query(next, ObjectReply.LockBuckets.class).buckets());
+    }
+    return all;
+  }
+
   private void run(ObjectCommand command) throws AshlarException {
     requireSupport();
     services.masters().run(command);

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
@@ -64,7 +65,7 @@ public final class Snapshots {
 
   /** Freezes a tree atomically, with every acknowledged fsync and all that mounts have queued. */
   public Snapshot create(long directory, String name) throws AshlarException {
-    return create(directory, name, Duration.ZERO);
+    return create(current(directory, name));
   }
 
   /**
@@ -73,10 +74,8 @@ public final class Snapshots {
    * @param lock zero for none
    */
   public Snapshot create(long directory, String name, Duration lock) throws AshlarException {
-    return create(
-        new TreeCommand.CreateSnapshot(
-            directory, name, services.world().secure().nextLong(), true, 0),
-        lock);
+    ReceiveMarker.requireOther(name);
+    return create(current(directory, name), lock);
   }
 
   /** Like {@link #create(long, String)}, with all choices of the command. */
@@ -195,6 +194,18 @@ public final class Snapshots {
   /** The locks and holds of all snapshots in the cluster, those of volumes included. */
   public List<TreeReply.Protection> protections() throws AshlarException {
     return listProtections(0, "");
+  }
+
+  /** The copies in which nothing acts by itself. Below feature level 6 there are none. */
+  public TreeReply.Copies copies() throws AshlarException {
+    return services.level().recentlyAtLeast(FeatureLevel.BUCKET_HISTORY)
+        ? services.masters().query(new TreeRequest.ListCopies(), TreeReply.Copies.class)
+        : new TreeReply.Copies(List.of());
+  }
+
+  private TreeCommand.CreateSnapshot current(long directory, String name) {
+    return new TreeCommand.CreateSnapshot(
+        directory, name, services.world().secure().nextLong(), true, 0);
   }
 
   private List<TreeReply.Protection> listProtections(long directory, String prefix)

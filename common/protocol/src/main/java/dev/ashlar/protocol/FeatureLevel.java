@@ -135,6 +135,9 @@ public final class FeatureLevel {
   /** The masters keep events, the targets of notifications, and acknowledgements. */
   public static final int EVENTS = 6;
 
+  /** Only S3 and transfers change old versions, and a second site can keep the locks. */
+  public static final int BUCKET_HISTORY = 6;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 6;
 

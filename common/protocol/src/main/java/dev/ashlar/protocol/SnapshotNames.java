@@ -19,7 +19,15 @@ public final class SnapshotNames {
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd-HHmmss", Locale.ROOT).withZone(ZoneOffset.UTC);
 
+  private static final Pattern GENERATED =
+      Pattern.compile("(before-(restore|resume)|replica-.+)-\\d{8}-\\d{6}(\\.\\d+)?");
+
   private SnapshotNames() {}
+
+  /** Whether a name is one that a restore or a replication gives to a snapshot of its own. */
+  public static boolean isGenerated(String name) {
+    return GENERATED.matcher(name).matches();
+  }
 
   public static boolean isValid(String name) {
     return name.getBytes(StandardCharsets.UTF_8).length <= MAX_BYTES

@@ -8,6 +8,7 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
+import dev.ashlar.protocol.message.TreeReply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -30,8 +31,12 @@ public final class OverdueSchedules {
   public synchronized List<Problem> reasons(Tables t, long wallMs, long nowNs) {
     Map<ConfigureSchedule, Long> missing = new HashMap<>();
     List<Problem> reasons = new ArrayList<>();
-    for (ConfigureSchedule s : Schedules.all(t)) {
-      if (!hasRecentSnapshot(t, s, wallMs)) {
+    List<ConfigureSchedule> late =
+        Schedules.all(t).stream().filter(s -> !hasRecentSnapshot(t, s, wallMs)).toList();
+    TreeReply.Copies paused =
+        late.isEmpty() ? new TreeReply.Copies(List.of()) : new ReplicationJobs(t).copies();
+    for (ConfigureSchedule s : late) {
+      if (!paused.contains(new TreeReply.ScheduleDetails(Inodes.path(t, s.directory()), s))) {
         long sinceNs = missingSinceNs.getOrDefault(s, nowNs);
         missing.put(s, sinceNs);
         if (nowNs - sinceNs >= WARN_AFTER_NS) {

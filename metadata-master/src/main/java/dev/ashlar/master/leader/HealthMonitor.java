@@ -12,6 +12,7 @@ import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.health.MasterTolerance;
 import dev.ashlar.master.health.OverdueSchedules;
 import dev.ashlar.master.health.Problem;
+import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.health.StatusChecks;
 import dev.ashlar.master.health.TrafficHistory;
@@ -116,6 +117,7 @@ public final class HealthMonitor {
             .reasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
     checks.add(_ -> metadata.read(AbandonedReceives::reasons));
+    checks.add(_ -> metadata.read(t -> new ReplicationJobs(t).overdue(metadata.world().wallMs())));
   }
 
   private String replacement(long disk) {

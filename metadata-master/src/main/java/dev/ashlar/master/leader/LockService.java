@@ -105,6 +105,11 @@ public final class LockService {
             m.bypassGovernance(),
             clocks.read().orElse(ClockReading.NONE));
       }
+      case ObjectCommand.PutDirectory m -> {
+        admit(m.name());
+        clocks.read().filter(_ -> anyBucketHasLock()).ifPresent(this::refreshClock);
+        yield m;
+      }
       case ObjectCommand.SetBucketLock m -> {
         requireAllowed(m.retention().mode(), m.retention().termMs());
         refreshClock(requireReading()); // for the commits that pass before this one is applied
@@ -132,14 +137,18 @@ public final class LockService {
    * check each file before, with their own clock, because this refuses a whole pack.
    */
   public void admit(CommitFiles commit) {
-    for (CommitFiles.File file : commit.files()) {
-      ObjectLock lock =
-          file.name() == null ? ObjectLock.NONE : ObjectWrite.requestedLock(file.name());
-      requireAllowed(lock.mode(), lock.untilMs() - metadata.world().wallMs() - CLOCK_SKEW_MS);
-    }
+    commit.files().stream()
+        .map(CommitFiles.File::name)
+        .filter(Objects::nonNull)
+        .forEach(this::admit);
     if (commit.files().stream().anyMatch(file -> file.name() != null) && anyBucketHasLock()) {
       clocks.read().ifPresent(this::refreshClock);
     }
+  }
+
+  private void admit(CommitFiles.Name name) {
+    ObjectLock lock = ObjectWrite.requestedLock(name);
+    requireAllowed(lock.mode(), lock.untilMs() - metadata.world().wallMs() - CLOCK_SKEW_MS);
   }
 
   /**

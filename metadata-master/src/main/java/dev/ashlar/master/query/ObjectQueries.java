@@ -39,6 +39,7 @@ public record ObjectQueries(Tables t) {
       case ObjectRequest.ListKeyLimits _ -> AccessKeyTable.limits(t);
       case ObjectRequest.GetLifecycle m -> LifecycleTable.get(t, m.bucket());
       case ObjectRequest.ListLifecycles m -> LifecycleTable.list(t, m.after());
+      case ObjectRequest.ListLockBuckets m -> BucketTable.withLock(t, m);
       case ObjectRequest.GetEncryption _ ->
           throw new IllegalArgumentException("Only the leader knows");
     };

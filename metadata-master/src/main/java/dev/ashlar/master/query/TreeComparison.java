@@ -1,5 +1,6 @@
 package dev.ashlar.master.query;
 
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
@@ -10,7 +11,9 @@ import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Difference;
 import dev.ashlar.protocol.message.TreeRequest;
@@ -82,8 +85,10 @@ final class TreeComparison {
     if (!request.entries()) {
       Attr before = from.attr(inode);
       Attr after = to.attr(inode);
-      boolean xattrs = !xattrs(from, inode).equals(xattrs(to, inode));
-      return xattrs || differ(before, after)
+      boolean xattrs = !xattrs(from, inode, false).equals(xattrs(to, inode, false));
+      return xattrs
+              || differ(before, after)
+              || !xattrs(from, inode, true).equals(xattrs(to, inode, true))
           ? new Difference(oldPath, newPath, "", before, after, xattrs)
           : null;
     }
@@ -111,14 +116,17 @@ final class TreeComparison {
         || !a.policy().equals(b.policy());
   }
 
-  private static List<ByteBuffer> xattrs(Subtree tree, long inode) {
+  /** Either the lock of an object, or the extended attributes that a transfer sends. */
+  private static List<ByteBuffer> xattrs(Subtree tree, long inode, boolean lock) {
     List<ByteBuffer> rows = new ArrayList<>();
-    byte[] prefix = Table.XATTRS.key(inode);
+    byte[] prefix = lock ? Inodes.xattrKey(inode, ObjectLock.XATTR) : Table.XATTRS.key(inode);
     tree.tables()
         .scan(
             prefix,
             prefix,
-            (key, value) -> rows.add(ByteBuffer.wrap(key)) && rows.add(ByteBuffer.wrap(value)));
+            (key, value) ->
+                (!lock && BucketXattrs.UNLISTED.contains(Keys.name(key, 1)))
+                    || (rows.add(ByteBuffer.wrap(key)) && rows.add(ByteBuffer.wrap(value))));
     return rows;
   }
 }

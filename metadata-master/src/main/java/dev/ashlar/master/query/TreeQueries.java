@@ -1,5 +1,6 @@
 package dev.ashlar.master.query;
 
+import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -55,6 +56,8 @@ public final class TreeQueries {
     return switch (request) {
       case TreeRequest.ListSnapshots m -> snapshots(m);
       case TreeRequest.ListProtections m -> protections(m);
+      case TreeRequest.ListCopies _ -> // limited credentials must not learn the paths of others
+          permissions == null ? new ReplicationJobs(t).copies() : new TreeReply.Copies(List.of());
       case TreeRequest.ListSchedules _ -> schedules();
       case TreeRequest.Compare m -> {
         requireWholeTree(m.from());

@@ -171,6 +171,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           ObjectCommand.SetBucketLock _,
           ObjectCommand.SetRetention _,
           ObjectCommand.SetLegalHold _,
+          ObjectCommand.MoveVersion _,
           ObjectCommand.SetLifecycle _,
           ObjectCommand.CreateAccessKey _,
           ObjectCommand.CreateLimitedKey _,

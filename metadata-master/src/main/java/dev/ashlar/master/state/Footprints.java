@@ -150,6 +150,9 @@ public final class Footprints {
           attributes(m.bucket(), "").needingSpace(m.rules().length > 0);
       case ObjectCommand.SetBucketLock m -> tree(m.bucket(), true);
       case ObjectCommand.SetRetention m -> NONE.recalling(targets -> targets.inode(m.inode()));
+      case ObjectCommand.MoveVersion m ->
+          NONE.recalling(targets -> targets.version(m.inode()))
+              .awaiting(new JournalWait.File(m.inode()));
       case ObjectCommand.SetLegalHold m -> NONE.recalling(targets -> targets.inode(m.inode()));
 
       // Whole trees.

@@ -15,6 +15,7 @@ import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
 import dev.ashlar.master.state.object.AccessKeyTable;
+import dev.ashlar.master.state.object.ArchiveGuard;
 import dev.ashlar.master.state.object.ObjectCommands;
 import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.posix.Delegations;
@@ -139,6 +140,7 @@ public final class MetadataState {
   static Message applyClientCommand(Changes c, long client, Command command) {
     Footprint footprint = Footprints.of(command);
     ProtectionGuard.requireAllowed(c, command, footprint.changed());
+    new ArchiveGuard(c).requireAllowed(command, footprint.changed());
     if (ProtectionGuard.isIgnored(c, command)) {
       return new MasterReply.Done();
     }

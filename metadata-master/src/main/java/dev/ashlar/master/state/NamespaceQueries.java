@@ -21,6 +21,7 @@ import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -29,6 +30,7 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -136,7 +138,7 @@ public record NamespaceQueries(Tables t) {
     if (name.equals(ObjectLock.XATTR)
         && row.attr().isDirectory()
         && BucketTable.mayHaveLocks(t, inode)) {
-      return new byte[0];
+      return Objects.requireNonNullElse(t.bytes(Inodes.xattrKey(inode, name)), new byte[0]);
     }
     byte[] value =
         name.equals(Attributes.POLICY)
@@ -161,7 +163,8 @@ public record NamespaceQueries(Tables t) {
       names.add(Attributes.POLICY);
     }
     t.keys(Table.XATTRS.key(inode), Integer.MAX_VALUE).forEach(k -> names.add(Keys.name(k, 1)));
-    names.removeAll(List.of(ObjectLock.XATTR, ObjectCommand.CONTENT_VERSION));
+    names.removeAll(BucketXattrs.UNLISTED);
+    names.remove(ObjectCommand.CONTENT_VERSION);
     return names;
   }
 

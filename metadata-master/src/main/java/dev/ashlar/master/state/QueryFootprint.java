@@ -112,6 +112,8 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           ObjectRequest.ListKeyLimits _,
           ObjectRequest.GetLifecycle _,
           ObjectRequest.ListLifecycles _,
+          ObjectRequest.ListLockBuckets _,
+          TreeRequest.ListCopies _,
           ObjectRequest.GetEncryption _,
           FeatureRequest _,
           JournalRequest _ ->

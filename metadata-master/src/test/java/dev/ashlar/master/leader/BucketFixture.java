@@ -10,6 +10,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
@@ -22,6 +23,8 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
@@ -143,6 +146,16 @@ final class BucketFixture {
   Message apply(Command command) throws AshlarException {
     return metadata.proposeAndWait(
         new LogCommand.ClientCommand(1, ++sequence, sequence, command, ""));
+  }
+
+  /** Lets the client change old versions, as a transfer may. */
+  void lockTree() throws AshlarException {
+    long lease = ((PosixReply.Granted) apply(new PosixCommand.OpenClientLease())).token();
+    var range = new PosixCommand.LockRange(ReceiveMarker.TREE_LOCK_START, Long.MAX_VALUE, true);
+    var _ =
+        apply(
+            new PosixCommand.SetLocks(
+                lease, new PosixCommand.LockKey(bucket, false, 1), 0, List.of(range)));
   }
 
   void versioning(boolean enabled) throws AshlarException {

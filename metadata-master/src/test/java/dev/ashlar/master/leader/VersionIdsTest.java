@@ -260,6 +260,7 @@ class VersionIdsTest {
       case 3 -> b.replaceFile(b.bucket, KEY, copied);
       case 4 -> {
         if (b.archive() != 0) {
+          b.lockTree();
           forged.add(b.replaceFile(b.archive(), ".s3-version-" + ObjectVersion.format(id), copied));
         }
       }

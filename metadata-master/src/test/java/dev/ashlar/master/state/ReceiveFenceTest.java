@@ -55,7 +55,8 @@ final class ReceiveFenceTest {
       StateFixture.refused(ErrorCode.CONFLICT, snapshot(directory, "auto-1", 0));
     }
     StateFixture.refused(ErrorCode.CONFLICT, snapshot(copy, "manual", 0));
-    created(snapshot(copy, "before-restore-1", 0));
+    StateFixture.refused(ErrorCode.CONFLICT, snapshot(copy, "before-upgrade", 0));
+    created(snapshot(copy, "before-restore-20300131-120000", 0));
     created(snapshot(top, "manual", 0));
     created(snapshot(w.mkdir(top, "other"), "auto-1", 0));
 

@@ -56,6 +56,7 @@ public final class RoleTable {
         TreeRequest.ListProtections.class,
         TreeCommand.HoldSnapshotForSend.class,
         TreeRequest.ListSchedules.class,
+        TreeRequest.ListCopies.class,
         TreeRequest.Compare.class,
         TreeRequest.LocateFiles.class,
         TreeRequest.FindClones.class,
@@ -148,6 +149,7 @@ public final class RoleTable {
         PosixCommand.RenameWithWhiteout.class,
         PosixCommand.HoldFile.class,
         PosixCommand.SetLocks.class,
+        ObjectCommand.MoveVersion.class,
         PosixCommand.CommitSmallFiles.class);
     require(
         Privilege.READ_ALL,
@@ -158,6 +160,7 @@ public final class RoleTable {
         ObjectRequest.ListVersions.class,
         ObjectRequest.GetLifecycle.class,
         ObjectRequest.ListLifecycles.class,
+        ObjectRequest.ListLockBuckets.class,
         ObjectRequest.GetEncryption.class,
         MasterRequest.GetLayout.class,
         MasterRequest.Open.class,

@@ -113,4 +113,14 @@ public sealed interface ObjectCommand extends Command.Extension {
   record SetLifecycle(long bucket, byte[] rules) implements ObjectCommand {
     public static final int MAX_BYTES = 128 << 10;
   }
+
+  /**
+   * Turns the current version of a key into an old one, or the reverse, even if it is locked. A
+   * file that is old already stays so. INVALID if the file is no version, or has a hard link. It
+   * needs feature level 6. Answered by {@link ObjectReply.Placed}.
+   *
+   * @param directory the directory of its key, to make it current; or else 0
+   */
+  @Tag(5200)
+  record MoveVersion(long inode, long directory) implements ObjectCommand {}
 }

@@ -89,4 +89,18 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
    */
   @Tag(4526)
   record Encryption(boolean required) implements ObjectReply {}
+
+  /**
+   * The directory entry of a version.
+   *
+   * @param replacedTwin whether a locked version has taken the place of an unlocked one with its id
+   */
+  @Tag(5220)
+  record Placed(long directory, String name, long bucket, String key, boolean replacedTwin)
+      implements ObjectReply {}
+
+  record LockBucket(long inode, BucketSettings.DefaultRetention retention) {}
+
+  @Tag(5221)
+  record LockBuckets(List<LockBucket> buckets) implements ObjectReply {}
 }

@@ -96,4 +96,11 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   /** Answered by {@link ObjectReply.Encryption}. It needs feature level 5. */
   @Tag(4516)
   record GetEncryption() implements ObjectRequest {}
+
+  /**
+   * Lists the next buckets with object lock at or below a directory, by their inodes. It needs
+   * feature level 6. Answered by {@link ObjectReply.LockBuckets}, which is empty at the end.
+   */
+  @Tag(5210)
+  record ListLockBuckets(long directory, long after) implements ObjectRequest {}
 }

@@ -186,4 +186,21 @@ public sealed interface TreeReply extends MasterReply.Tree {
    */
   @Tag(4171)
   record FrozenSettingsPage(List<FrozenSettings> settings, long next) implements TreeReply {}
+
+  /**
+   * The directories and the files of volumes that a replication writes to, and that have not been
+   * promoted. Their schedules and lifecycle rules are paused.
+   */
+  @Tag(5231)
+  record Copies(List<String> paths) implements TreeReply {
+    public boolean contains(String path) {
+      return paths.stream()
+          .anyMatch(copy -> copy.equals("/") || (path + "/").startsWith(copy + "/"));
+    }
+
+    public boolean contains(ScheduleDetails schedule) {
+      String volume = schedule.settings().volume();
+      return contains(volume.isEmpty() ? schedule.path() : schedule.path() + "/" + volume);
+    }
+  }
 }

@@ -92,4 +92,8 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    */
   @Tag(4161)
   record ListFrozenSettings(long directory, long after) implements TreeRequest {}
+
+  /** Needs feature level 6. Answered by {@link TreeReply.Copies}. */
+  @Tag(5230)
+  record ListCopies() implements TreeRequest {}
 }

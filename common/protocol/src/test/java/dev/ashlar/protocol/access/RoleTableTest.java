@@ -38,7 +38,7 @@ class RoleTableTest {
           CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
-          GetPendingUsage ListFrozenSettings LeaseVersion ReportClient
+          GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies
           """;
   private static final String WRITE =
       """
@@ -48,7 +48,7 @@ class RoleTableTest {
       BreakLease Detach CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
-      CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule
+      CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion
       """;
   private static final String SCAN =
       """
@@ -56,7 +56,7 @@ class RoleTableTest {
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
       ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption GetDiskDetails
-      ListProcesses ListAcknowledgements
+      ListProcesses ListAcknowledgements ListLockBuckets
       """;
 
   private static final String OBJECTS =

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
@@ -82,6 +83,7 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
   private boolean needsSuperuser(String xattr) {
     return caller.uid() != 0
         && (xattr.startsWith("trusted.")
+            || (xattr.equals(BucketXattrs.COPY_NOTE) && c.level() >= FeatureLevel.BUCKET_HISTORY)
             || xattr.startsWith("security.")
             || isS3Setting(xattr, "policy"));
   }

@@ -211,6 +211,10 @@ public final class CommandGuard {
         manageTree(m);
         readers(m.frozen()).requireWholeTree(m.frozen());
       }
+      case ObjectCommand.MoveVersion m -> {
+        allowOnly(caller.uid() == 0, m);
+        permissions.require(m.inode(), Mode.WRITE);
+      }
       case Command.SetXattr m -> attributes.setXattr(m);
       case Command.RemoveXattr m -> attributes.removeXattr(m);
       case ExtentCommand.SetFilePolicy m ->

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.namespace.Namespace;
+import dev.ashlar.master.state.object.ArchiveGuard;
 import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
@@ -109,6 +110,9 @@ public final class FileNamer {
     } else if (name.condition().expectsFile()) {
       String missing = parents.missing.isEmpty() ? name.name() : parents.missing.getFirst();
       throw Refusal.noSuchName(Inodes.path(c, directory, missing) + ": no such file or directory");
+    }
+    if (object == null) {
+      new ArchiveGuard(c).requireChangeable(directory, name.name());
     }
     if (object != null && object.keepsReplaced()) {
       ProtectionGuard.requireSnapshotsIntact(c, directory, name.name());

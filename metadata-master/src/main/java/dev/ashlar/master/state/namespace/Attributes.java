@@ -10,7 +10,9 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
@@ -19,6 +21,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.AttrReply;
 import dev.ashlar.protocol.message.MasterReply.Done;
+import java.util.List;
 import java.util.Objects;
 
 /**
@@ -71,7 +74,7 @@ public record Attributes(Changes c) {
       policyHolder(row);
       c.putAttr(row, Inodes.policy(row.attr(), text, c.nowNs()));
     } else {
-      touch(row);
+      touch(row, x.name());
       store(x.inode(), x.name(), x.value());
     }
     return new Done();
@@ -102,7 +105,7 @@ public record Attributes(Changes c) {
       throw noAttribute(c, x.inode(), x.name());
     }
     c.delete(key);
-    touch(row);
+    touch(row, x.name());
     return new Done();
   }
 
@@ -143,8 +146,22 @@ public record Attributes(Changes c) {
     }
   }
 
-  private void touch(InodeRow row) {
-    c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
+  /** As in S3, tags and an ACL leave the age of an object as it is. */
+  private void touch(InodeRow row, String xattr) {
+    long inode = row.attr().inode();
+    if (c.level() < FeatureLevel.BUCKET_HISTORY
+        || !List.of(BucketXattrs.TAGS, BucketXattrs.ACL, BucketXattrs.COPY_NOTE).contains(xattr)) {
+      c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
+      return;
+    }
+    Inodes.noteChange(c, inode);
+    if (xattr.equals(BucketXattrs.TAGS)) {
+      stamp(c, inode, BucketXattrs.TAGGED);
+    }
+  }
+
+  static void stamp(Changes c, long inode, String xattr) {
+    c.put(Inodes.xattrKey(inode, xattr), Long.toString(c.nowNs() / 1_000_000).getBytes(UTF_8));
   }
 
   private static void validName(Tables t, String name) {
@@ -162,7 +179,9 @@ public record Attributes(Changes c) {
               + Keys.MAX_NAME_BYTES
               + " are allowed");
     }
-    if (name.startsWith(RESERVED) && !name.equals(POLICY)) {
+    if (name.startsWith(RESERVED)
+        && !name.equals(POLICY)
+        && !(name.equals(BucketXattrs.COPY_NOTE) && t.level() >= FeatureLevel.BUCKET_HISTORY)) {
       throw new Refusal(
           ErrorCode.INVALID,
           "Attribute names that start with '"

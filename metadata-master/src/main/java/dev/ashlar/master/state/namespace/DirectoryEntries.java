@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.FileType;
@@ -143,6 +144,9 @@ public final class DirectoryEntries {
   private void renameLink(long inode, long parent, String name, long newParent, String newName) {
     InodeRow row = Inodes.existing(c, inode);
     Attr attr = Attrs.links(row.attr(), row.attr().links(), c.nowNs());
+    if (attr.isDirectory() && c.level() >= FeatureLevel.BUCKET_HISTORY) {
+      Attributes.stamp(c, inode, BucketXattrs.MOVED);
+    }
     if (!isFirst(row, parent, name)) {
       c.delete(Table.LINKS.key(inode, parent, name));
       attach(row, attr, newParent, newName, parent != newParent);

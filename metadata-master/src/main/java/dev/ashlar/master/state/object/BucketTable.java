@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -11,6 +12,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -18,6 +20,8 @@ import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.BucketSettings.Versioning;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -31,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * renamed.
  */
 public final class BucketTable {
-  private static final String VERSIONING = ObjectCommand.XATTR_PREFIX + "versioning";
+
   private static final byte[] ENABLED = "Enabled".getBytes(US_ASCII);
   private static final byte[] SUSPENDED = "Suspended".getBytes(US_ASCII);
   private static final int MAX_DEPTH = 64;
@@ -44,7 +48,8 @@ public final class BucketTable {
       return BucketSettings.NONE;
     }
     DefaultRetention lock = lock(t, bucket);
-    byte[] stored = lock == null ? t.bytes(Inodes.xattrKey(bucket, VERSIONING)) : ENABLED;
+    byte[] stored =
+        lock == null ? t.bytes(Inodes.xattrKey(bucket, BucketXattrs.VERSIONING)) : ENABLED;
     return stored == null
         ? BucketSettings.NONE
         : new BucketSettings(
@@ -92,7 +97,7 @@ public final class BucketTable {
               + Inodes.path(c, m.bucket())
               + " first");
     }
-    c.put(Inodes.xattrKey(m.bucket(), VERSIONING), m.enabled() ? ENABLED : SUSPENDED);
+    c.put(Inodes.xattrKey(m.bucket(), BucketXattrs.VERSIONING), m.enabled() ? ENABLED : SUSPENDED);
     c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
   }
 
@@ -117,6 +122,20 @@ public final class BucketTable {
               + " directories deep");
     }
     ancestors.forEach(at -> c.put(Table.LOCK_BUCKETS.key(at, m.bucket()), retention));
+  }
+
+  public static ObjectReply.LockBuckets withLock(Tables t, ObjectRequest.ListLockBuckets m) {
+    byte[] from = Keys.next(Table.LOCK_BUCKETS.key(m.directory(), m.after()));
+    return new ObjectReply.LockBuckets(
+        t
+            .page(
+                DefaultRetention.class,
+                Table.LOCK_BUCKETS.key(m.directory()),
+                from,
+                ObjectRequest.MAX_ITEMS)
+            .stream()
+            .map(found -> new ObjectReply.LockBucket(Keys.number(found.key(), 1), found.row()))
+            .toList());
   }
 
   /** Call before a directory is deleted. */

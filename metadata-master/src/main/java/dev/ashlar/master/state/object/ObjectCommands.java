@@ -7,14 +7,17 @@ import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectReply;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -34,6 +37,9 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       case ObjectCommand.Remove m -> new ObjectDeletions(c, entries, this).remove(m);
       case ObjectCommand.Delete m -> {
         return new ObjectDeletions(c, entries, this).delete(m);
+      }
+      case ObjectCommand.MoveVersion m -> {
+        return move(m);
       }
       case ObjectCommand.SetVersioning m -> BucketTable.setVersioning(c, m);
       case ObjectCommand.SetBucketLock m -> BucketTable.setLock(c, m);
@@ -87,7 +93,52 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
       entries.noteAttributes(inode);
     }
     xattrs.forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
+    if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+      ObjectLocks.lockFolder(c, inode, ObjectWrite.requestedLock(name));
+    }
     return Inodes.existing(c, inode).attr();
+  }
+
+  private ObjectReply.Placed move(ObjectCommand.MoveVersion m) {
+    TreeGuard.requireLive(m.inode());
+    InodeRow file = Inodes.file(c, m.inode());
+    VersionPlace place = VersionPlace.find(c, m.inode()).orElse(null);
+    if (place == null
+        || place.key().isEmpty()
+        || VersionChain.isReserved(place.key())
+        || file.attr().links() != 1
+        || !KeyPath.isRegularFile(file.attr())) {
+      throw new Refusal(
+          ErrorCode.INVALID, Inodes.path(c, m.inode()) + ": is no version of an object");
+    }
+    BucketSettings settings =
+        new BucketSettings(
+            BucketSettings.Versioning.ENABLED, BucketTable.of(c, place.bucket()).lock());
+    if (settings.lock() == null) {
+      ObjectLocks.requireUnlocked(c, m.inode()); // of a bucket around this one
+    }
+    KeyPath path = KeyPath.of(c, place.bucket(), place.key(), false);
+    VersionChain.Entry twin = null;
+    if (!place.isArchived() && m.directory() == 0) {
+      VersionChain chain = VersionChain.forCommand(c, path);
+      twin = chain.unlockedTwin();
+      if (twin != null) {
+        entries.remove(
+            twin.directory(), twin.name(), Inodes.entry(c, twin.directory(), twin.name()));
+      }
+      new Supersession(c, settings, chain).run(entries);
+    } else if (place.isArchived()
+        && path.missing() == 1
+        && path.deepestDirectory() == m.directory()) {
+      new ObjectDeletions(c, entries, this)
+          .promote(
+              path,
+              new VersionChain.Entry(
+                  file.parent(), file.name(), file.attr(), VersionChain.stored(c, m.inode())));
+    }
+    InodeRow moved = Inodes.existing(c, m.inode());
+    return new ObjectReply.Placed(
+        moved.parent(), moved.name(), place.bucket(), String.join("/", place.key()), twin != null);
   }
 
   KeyPath live(long bucket, String key) {

@@ -51,14 +51,18 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     objects.require(m.condition(), named ? path.object(c) : null, m.key());
     Attr target = path.target();
     if (named && target != null) {
-      deleteUnversioned(path, target);
+      deleteUnversioned(m, path, target);
     }
     return new ObjectReply.Deleted(m.version(), false);
   }
 
-  private void deleteUnversioned(KeyPath path, Attr target) {
+  private void deleteUnversioned(ObjectCommand.Delete m, KeyPath path, Attr target) {
     long parent = path.rows().get(path.names().size() - 1).attr().inode();
     String name = path.names().getLast();
+    if (target.isDirectory()) {
+      ObjectLocks.requireDeletable(c, target.inode(), m.bypassGovernance(), m.now());
+      ObjectLocks.remove(c, target.inode());
+    }
     ProtectionGuard.requireChangeable(c, parent, name);
     if (!target.isDirectory()) {
       new LinkedFiles(c).requireUnlink(parent, name);
@@ -129,7 +133,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   }
 
   /** Makes an old version the current one. */
-  private void promote(KeyPath path, Entry old) {
+  void promote(KeyPath path, Entry old) {
     List<String> directories = path.names().subList(0, path.names().size() - 1);
     Name name =
         new Name(

@@ -62,6 +62,12 @@ public final class ObjectLocks {
             .array());
   }
 
+  static void remove(Changes c, long inode) {
+    if (!row(c, inode).equals(NONE)) {
+      c.delete(Inodes.xattrKey(inode, ObjectLock.XATTR));
+    }
+  }
+
   public static boolean isLocked(Tables t, long inode) {
     Row row = row(t, inode);
     return row.lock.legalHold() || row.isRetained(t);
@@ -137,6 +143,21 @@ public final class ObjectLocks {
     }
   }
 
+  /** A folder has only one version, so its lock never gets weaker when it is stored again. */
+  static void lockFolder(Changes c, long inode, ObjectLock requested) {
+    if (requested.legalHold()) {
+      setLegalHold(c, new ObjectCommand.SetLegalHold(inode, true));
+    }
+    ObjectLock old = row(c, inode).lock;
+    if (requested.mode() != Mode.NONE
+        && (old.mode() != requested.mode() || old.untilMs() < requested.untilMs())) {
+      setRetention(
+          c,
+          new ObjectCommand.SetRetention(
+              inode, requested.mode(), requested.untilMs(), false, ClockReading.NONE));
+    }
+  }
+
   static void setRetention(Changes c, ObjectCommand.SetRetention m) {
     requireLockable(c, m.inode());
     advanceClock(c, m.inode(), m.now());
@@ -152,6 +173,7 @@ public final class ObjectLocks {
     }
     keepVersionId(c, m.inode());
     store(c, m.inode(), lock, term);
+    noteChange(c, m.inode());
   }
 
   static void setLegalHold(Changes c, ObjectCommand.SetLegalHold m) {
@@ -159,11 +181,19 @@ public final class ObjectLocks {
     keepVersionId(c, m.inode());
     Row old = row(c, m.inode());
     store(c, m.inode(), new ObjectLock(old.lock.mode(), old.lock.untilMs(), m.on()), old.term);
+    noteChange(c, m.inode());
+  }
+
+  private static void noteChange(Changes c, long inode) {
+    if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+      Inodes.noteChange(c, inode);
+    }
   }
 
   /** A lock decides which of two versions keeps an id, so the file's id is stored first. */
   private static void keepVersionId(Changes c, long inode) {
-    if (c.level() < FeatureLevel.UNIQUE_VERSION_IDS) {
+    if (c.level() < FeatureLevel.UNIQUE_VERSION_IDS
+        || Inodes.existing(c, inode).attr().isDirectory()) {
       return;
     }
     Deque<String> names = new ArrayDeque<>();
@@ -182,14 +212,18 @@ public final class ObjectLocks {
   /** A writer or a hard link could bypass the lock. */
   private static void requireLockable(Changes c, long inode) {
     TreeGuard.requireLive(inode);
-    InodeRow file = Inodes.writableFile(c, inode);
+    boolean isFolder =
+        c.level() >= FeatureLevel.BUCKET_HISTORY
+            && Inodes.existing(c, inode).attr().isDirectory()
+            && KeyPath.hasDigest(c, inode);
+    InodeRow file = isFolder ? Inodes.existing(c, inode) : Inodes.writableFile(c, inode);
     if (!BucketTable.hasLockAbove(c, file.parent())) {
       throw notEnabled();
     }
     if (c.lease(inode) != null
         || c.isBeingEdited(inode)
         || Journals.openOf(c, inode) != null
-        || file.attr().links() > 1) {
+        || (!isFolder && file.attr().links() > 1)) {
       throw new Refusal(
           ErrorCode.CONFLICT,
           Inodes.path(c, inode)

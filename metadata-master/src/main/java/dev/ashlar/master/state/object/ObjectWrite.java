@@ -14,6 +14,7 @@ import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -195,7 +196,7 @@ public final class ObjectWrite {
     for (byte[] key : xattrKeys(file)) {
       String xattr = Keys.name(key, 1);
       if (!xattr.startsWith(ObjectCommand.XATTR_PREFIX)
-          && !xattr.equals(ObjectLock.XATTR)
+          && !BucketXattrs.UNLISTED.contains(xattr)
           && !xattr.equals(ObjectCommand.CONTENT_VERSION)
           && !xattr.equals(Attrs.CAPABILITY)
           && name.xattrs().stream().noneMatch(given -> given.name().equals(xattr))) {

@@ -12,7 +12,6 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.ArrayList;
 import java.util.List;
@@ -173,10 +172,7 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
     var version = new ObjectVersion(current.version.id(), current.version.isNull(), false, false);
     if (!version.equals(stored(t, current.attr.inode()))) {
       c.put(Inodes.xattrKey(current.attr.inode(), ObjectVersion.XATTR), version.toBytes());
-      // Comparisons of snapshots look only at changed inodes. Lifecycle rules count from the ctime.
-      InodeRow row = Inodes.existing(c, current.attr.inode());
-      Attr a = row.attr();
-      c.putAttr(row, Attrs.content(a, a.size(), a.version(), a.modifiedNs(), a.changedNs() + 1));
+      Inodes.noteChange(c, current.attr.inode());
     }
   }
 
@@ -246,6 +242,17 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
     Entry entry =
         id == null ? null : old(t, directory, ObjectVersion.parseId(new String(id, US_ASCII)));
     return entry != null && entry.version.isNull() ? entry : null;
+  }
+
+  /** An old version without a lock that has the id of the locked current one. */
+  @Nullable Entry unlockedTwin() {
+    Entry current = current();
+    Attr directory = archive.target();
+    Entry twin =
+        current == null || directory == null || !ObjectLocks.isLocked(t, current.attr.inode())
+            ? null
+            : old(t, directory.inode(), current.version.id());
+    return twin == null || ObjectLocks.isLocked(t, twin.attr.inode()) ? null : twin;
   }
 
   /** Whether any entry has the name of an old version with this id. */

@@ -4,6 +4,7 @@ import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectWrite;
 import dev.ashlar.master.state.object.VersionChain;
+import dev.ashlar.master.state.object.VersionPlace;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
@@ -102,5 +103,11 @@ public record CommandTargets(
     VersionChain.inodes(t, bucket, key)
         .filter(Attr::isDirectory)
         .forEach(attr -> directories.add(attr.inode()));
+  }
+
+  /** Adds the directories of the key that a file is a version of. */
+  public void version(long inode) {
+    inodes.add(inode);
+    VersionPlace.find(t, inode).ifPresent(at -> key(at.bucket(), String.join("/", at.key())));
   }
 }

@@ -1,14 +1,17 @@
 package dev.ashlar.master.state.posix;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixCommand.LockKey;
@@ -21,8 +24,11 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Advisory locks: one row per owner and inode. Locks outlive the deletion of their inode. */
-final class LockTable {
+public final class LockTable {
   private static final int MAX_OWNERS = 16_384;
+
+  /** Bounds the search for a tree lock among the other range locks of a directory. */
+  private static final int MAX_TREE_OWNERS = 16;
 
   record LockRow(int pid, String host, List<LockRange> ranges) {}
 
@@ -105,6 +111,26 @@ final class LockTable {
       }
       end = range.end();
     }
+  }
+
+  /** Whether the sender of the command has the tree lock of a directory, or of one above it. */
+  public static boolean holdsTree(Changes c, long directory) {
+    List<LockRange> tree =
+        List.of(new LockRange(ReceiveMarker.TREE_LOCK_START, Long.MAX_VALUE, true));
+    int levels = 0;
+    for (InodeRow at = c.inode(directory); at != null; at = c.inode(at.parent())) {
+      Inodes.requireDepth(c, levels++);
+      byte[] locks = Table.LOCKS.key(at.attr().inode(), 0);
+      for (Found<LockRow> lock : c.page(LockRow.class, locks, locks, MAX_TREE_OWNERS)) {
+        LeaseOwner owner = c.leaseOwner(Keys.number(lock.key(), 2));
+        if (lock.row().ranges.equals(tree)
+            && owner != null
+            && owner.client() == c.owner().client()) {
+          return true;
+        }
+      }
+    }
+    return false;
   }
 
   /** Drops the locks of a client lease within the budget, and returns whether none is left. */

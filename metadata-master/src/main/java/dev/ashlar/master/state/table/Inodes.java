@@ -239,4 +239,14 @@ public final class Inodes {
   public static byte[] xattrKey(long inode, String name) {
     return Table.XATTRS.key(inode, name);
   }
+
+  /**
+   * Adds a nanosecond to the ctime. Comparisons of snapshots look only at changed inodes, while
+   * lifecycle rules count from the ctime.
+   */
+  public static void noteChange(Changes c, long inode) {
+    InodeRow row = existing(c, inode);
+    Attr a = row.attr();
+    c.putAttr(row, Attrs.content(a, a.size(), a.version(), a.modifiedNs(), a.changedNs() + 1));
+  }
 }

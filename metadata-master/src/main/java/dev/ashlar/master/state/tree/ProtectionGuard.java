@@ -3,6 +3,7 @@ package dev.ashlar.master.state.tree;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.object.ObjectLocks;
 import dev.ashlar.master.state.object.VersionChain;
+import dev.ashlar.master.state.posix.LockTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -22,6 +23,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FileType;
@@ -99,6 +101,8 @@ public final class ProtectionGuard {
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
       // Lifecycle rules may move a locked object. The command itself refuses to lower its parity.
       case ExtentCommand.Transition m when ObjectLocks.isLocked(t, m.change().inode()) -> {}
+      case ExtentCommand.SetFilePolicy m
+          when t.level() >= FeatureLevel.BUCKET_HISTORY && ObjectLocks.isLocked(t, m.inode()) -> {}
       case Command.SetXattr m -> requireXattrChangeable(t, m.inode(), m.name(), changed);
       case Command.RemoveXattr m -> requireXattrChangeable(t, m.inode(), m.name(), changed);
       default -> changed.forEach(inode -> requireUnlocked(t, inode));
@@ -109,7 +113,8 @@ public final class ProtectionGuard {
       Tables t, long inode, String xattr, List<Long> changed) {
     if (xattr.equals(VersionChain.NULL_ID)) {
       requireNullUnlocked(t, inode);
-    } else if (isClientList(xattr)) {
+    } else if (isClientList(xattr)
+        || (xattr.equals(ObjectCommand.DIGEST) && ObjectLocks.isLocked(t, inode))) {
       ObjectLocks.requireUnlocked(t, inode); // on a locked snapshot, the change is ignored instead
     } else if (!isExemptFromLock(t, inode, xattr)) {
       changed.forEach(each -> requireUnlocked(t, each));
@@ -147,15 +152,17 @@ public final class ProtectionGuard {
 
   /** As in S3, the tags and the ACL of a locked object can change. */
   private static boolean isExemptFromLock(Tables t, long inode, String xattr) {
-    return (xattr.equals(ObjectCommand.XATTR_PREFIX + "tags")
-            || xattr.equals(ObjectCommand.XATTR_PREFIX + "acl"))
+    return (xattr.equals(BucketXattrs.TAGS) || xattr.equals(BucketXattrs.ACL))
         && ObjectLocks.isLocked(t, inode);
   }
 
   /** Refuses to change the content, attributes or names of a locked object or volume snapshot. */
   public static void requireUnlocked(Tables t, long inode) {
-    ObjectLocks.requireUnlocked(t, inode);
     InodeRow file = t.inode(inode);
+    if (file == null || !file.attr().isDirectory()) { // a locked folder still takes entries
+      ObjectLocks.requireUnlocked(t, inode);
+    }
+
     if (file != null && ProtectionRow.isLockedFile(t, file)) {
       requireRemovable(t, new Target(file.parent(), file.name()));
     }
@@ -203,28 +210,31 @@ public final class ProtectionGuard {
   /**
    * Refuses to create, replace or remove the entry of a valid name, if a lock or hold forbids it.
    */
-  public static void requireChangeable(Tables t, long parent, String name) {
-    requireSnapshotsIntact(t, parent, name);
-    EntryRow entry = t.level() < FeatureLevel.OBJECT_VERSIONS ? null : t.entry(parent, name);
+  public static void requireChangeable(Changes c, long parent, String name) {
+    requireSnapshotsIntact(c, parent, name);
+    EntryRow entry = c.level() < FeatureLevel.OBJECT_VERSIONS ? null : c.entry(parent, name);
     if (entry != null) {
-      ObjectLocks.requireUnlocked(t, entry.inode());
+      ObjectLocks.requireUnlocked(c, entry.inode());
     }
   }
 
   /**
    * Refuses an entry that is a volume's protected snapshot or would hide a directory's locked one.
+   * A transfer may do the latter, or any user of its source could stop it.
    */
-  public static void requireSnapshotsIntact(Tables t, long parent, String name) {
+  public static void requireSnapshotsIntact(Changes c, long parent, String name) {
     Target entry = new Target(parent, name);
     if (entry.isOfVolume()) {
-      requireRemovable(t, entry);
-    } else if (name.equals(SnapshotIds.DIRECTORY) && t.entry(parent, name) == null) {
+      requireRemovable(c, entry);
+    } else if (name.equals(SnapshotIds.DIRECTORY)
+        && c.entry(parent, name) == null
+        && !(c.level() >= FeatureLevel.BUCKET_HISTORY && LockTable.holdsTree(c, parent))) {
       for (byte[] key :
-          t.keys(Table.SNAPSHOT_NAMES.key(parent), SnapshotCommands.MAX_PER_DIRECTORY)) {
+          c.keys(Table.SNAPSHOT_NAMES.key(parent), SnapshotCommands.MAX_PER_DIRECTORY)) {
         Target snapshot = Target.of(key);
-        LockTerm lock = ProtectionRow.of(t, snapshot).lock();
+        LockTerm lock = ProtectionRow.of(c, snapshot).lock();
         if (lock != null) {
-          throw locked(t, snapshot, lock, "an entry named " + name + " would hide it");
+          throw locked(c, snapshot, lock, "an entry named " + name + " would hide it");
         }
       }
     }
@@ -234,18 +244,18 @@ public final class ProtectionGuard {
    * Refuses to rename a volume with protected snapshots, the directory of the volumes, or one that
    * may have locked objects. Such snapshots and objects are found by name.
    */
-  public static void requireMovable(Tables t, long parent, String name, EntryRow entry) {
-    requireChangeable(t, parent, name);
+  public static void requireMovable(Changes c, long parent, String name, EntryRow entry) {
+    requireChangeable(c, parent, name);
     boolean directory = entry.type() == FileType.DIRECTORY;
     if (directory) {
-      BucketTable.requireMovable(t, entry.inode());
+      BucketTable.requireMovable(c, entry.inode());
     }
-    if (Quotas.isVolumeDirectory(t, directory ? entry.inode() : parent)) {
+    if (Quotas.isVolumeDirectory(c, directory ? entry.inode() : parent)) {
       byte[] prefix =
           directory
               ? Table.SNAPSHOT_PROTECTIONS.key(entry.inode())
               : new Target(parent, name + "@").key();
-      t.keys(prefix, 1).forEach(key -> requireRemovable(t, Target.of(key)));
+      c.keys(prefix, 1).forEach(key -> requireRemovable(c, Target.of(key)));
     }
   }
 }

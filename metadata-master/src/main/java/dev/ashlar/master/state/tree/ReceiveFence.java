@@ -12,6 +12,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -23,8 +24,6 @@ import org.jspecify.annotations.Nullable;
  * source never had that state. It is active while the transfer's marker snapshot exists.
  */
 final class ReceiveFence {
-  /** Safety snapshots, taken before a restore or a receive, are exempt from the fence. */
-  private static final String SAFETY_PREFIX = "before-";
 
   /** The longest that a receive may delay a scheduled snapshot, which covers other data too. */
   private static final Duration MAX_DELAY = Duration.ofHours(1);
@@ -48,7 +47,7 @@ final class ReceiveFence {
   /** Refuses a snapshot that would capture an unfinished receive. */
   static void check(Changes c, TreeCommand.CreateSnapshot m, @Nullable SnapshotRow replaced) {
     if (c.level() < FeatureLevel.RECEIVE_FENCE
-        || m.name().startsWith(SAFETY_PREFIX)
+        || isSafety(c, m.name())
         || m.name().equals(ReceiveMarker.NAME)
         || (replaced != null && replaced.name().equals(ReceiveMarker.NAME))) {
       return;
@@ -64,6 +63,12 @@ final class ReceiveFence {
     if (m.name().startsWith(ScheduledNames.PREFIX)) {
       awaitCopyBelow(c, m.directory());
     }
+  }
+
+  /** Safety snapshots, taken before a restore or a receive, are exempt from the fence. */
+  private static boolean isSafety(Tables t, String name) {
+    return name.startsWith("before-")
+        && (t.level() < FeatureLevel.BUCKET_HISTORY || SnapshotNames.isGenerated(name));
   }
 
   /** Delays a scheduled snapshot while a receive runs below it. Delay and search are bounded. */

@@ -1,0 +1,29 @@
+package dev.ashlar.protocol.internal;
+
+import java.time.Duration;
+import java.util.regex.Pattern;
+
+/** The holds in which a replication keeps its state; see docs/design/FORMATS.md. */
+public final class CopyHolds {
+  /** The holder of a job's base on its copy. */
+  public static final String COPY = "replication-copy";
+
+  /** Followed by the job's id, the holder of its base on its source. */
+  public static final String SOURCE = "replication-to-";
+
+  /** The holder of the last round of a copy that has taken over from its source. */
+  public static final String PROMOTED = "replication-promoted";
+
+  /** The note of a base: the job, its reverse, the time of the round, and the other side. */
+  public static final Pattern NOTE =
+      Pattern.compile("(\\S+) (\\S+) (-?\\d{1,18}) (.*)", Pattern.DOTALL);
+
+  private CopyHolds() {}
+
+  /** The interval in the text of a job, or zero if it has none. */
+  public static Duration interval(String job) {
+    String[] fields = job.split("/", -1);
+    return Duration.ofSeconds(
+        fields.length > 5 && fields[5].matches("\\d{1,10}") ? Long.parseLong(fields[5]) : 0);
+  }
+}

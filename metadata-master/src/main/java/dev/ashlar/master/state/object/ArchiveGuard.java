@@ -1,0 +1,88 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.master.state.namespace.Attributes;
+import dev.ashlar.master.state.posix.LockTable;
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.BucketXattrs;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.protocol.message.PosixCommand;
+import dev.ashlar.protocol.message.TreeCommand;
+import java.util.List;
+
+/**
+ * Keeps file commands from changing a bucket's old versions or its versioning. Only S3 may, and the
+ * holder of a tree lock around the bucket.
+ */
+public record ArchiveGuard(Changes c) {
+  /**
+   * @param changed the inodes that the command changes
+   */
+  public void requireAllowed(Command command, List<Long> changed) {
+    if (c.level() < FeatureLevel.BUCKET_HISTORY) {
+      return;
+    }
+    switch (command) {
+      case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
+      case Command.Rmdir _ -> {} // an empty directory has no versions
+      case TreeCommand _, ExtentCommand.SetFilePolicy _, ExtentCommand.Transition _ -> {}
+      case Command.SetXattr m -> requireXattrChangeable(m.inode(), m.name());
+      case Command.RemoveXattr m -> requireXattrChangeable(m.inode(), m.name());
+      case PosixCommand.RenameWithWhiteout m -> requireAllowed(m.rename(), changed);
+      case Command.Rename m -> {
+        requireChangeable(m.parent(), m.name());
+        requireChangeable(m.newParent(), m.newName());
+      }
+      default -> changed.forEach(this::requireChangeable);
+    }
+  }
+
+  private void requireXattrChangeable(long inode, String xattr) {
+    if (xattr.equals(BucketXattrs.VERSIONING)) {
+      requireTreeLock(inode, inode, "only an S3 client can change the versioning of a bucket");
+    } else if (!List.of(BucketXattrs.TAGS, BucketXattrs.ACL, Attributes.POLICY).contains(xattr)) {
+      requireChangeable(inode);
+    }
+  }
+
+  /** Refuses to create, replace or remove an entry among the old versions. */
+  public void requireChangeable(long parent, String name) {
+    if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+      requireChangeable(parent);
+      if (name.equals(ObjectVersion.DIRECTORY) && BucketTable.of(c, parent).isVersioned()) {
+        requireTreeLock(
+            parent, parent, "only S3 can change " + name + ", which has its old versions");
+      }
+    }
+  }
+
+  private void requireChangeable(long inode) {
+    InodeRow row = c.inode(inode);
+    // This spares other files the walk to the root.
+    if (row != null
+        && (row.name().startsWith(ObjectVersion.RESERVED)
+            || (row.attr().isDirectory()
+                && c.bytes(Inodes.xattrKey(inode, ObjectCommand.IMPLICIT)) != null))) {
+      VersionPlace.find(c, inode)
+          .filter(VersionPlace::isArchived)
+          .ifPresent(place ->
+              requireTreeLock(
+                  place.bucket(),
+                  inode,
+                  "belongs to the old versions of a bucket. Delete those with an S3 client or a lifecycle rule"));
+    }
+  }
+
+  private void requireTreeLock(long bucket, long inode, String problem) {
+    if (!LockTable.holdsTree(c, bucket)) {
+      throw new Refusal(ErrorCode.PERMISSION, Inodes.path(c, inode) + ": " + problem);
+    }
+  }
+}

@@ -1,0 +1,39 @@
+package dev.ashlar.master.state.object;
+
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Rows.InodeRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.message.ObjectVersion;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Where an inode lies in the innermost bucket around it that has versioning.
+ *
+ * @param names lead from the bucket to the inode
+ */
+public record VersionPlace(long bucket, List<String> names) {
+  public static Optional<VersionPlace> find(Tables t, long inode) {
+    Deque<String> names = new ArrayDeque<>();
+    for (InodeRow at = t.inode(inode); at != null && at.parent() != 0; at = t.inode(at.parent())) {
+      Inodes.requireDepth(t, names.size());
+      names.addFirst(at.name());
+      if (BucketTable.of(t, at.parent()).isVersioned()) {
+        return Optional.of(new VersionPlace(at.parent(), List.copyOf(names)));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Whether it is the directory with the old versions, or lies in it. */
+  boolean isArchived() {
+    return names.getFirst().equals(ObjectVersion.DIRECTORY);
+  }
+
+  /** The key of a file that is a version. */
+  public List<String> key() {
+    return isArchived() ? names.subList(1, Math.max(1, names.size() - 1)) : names;
+  }
+}
