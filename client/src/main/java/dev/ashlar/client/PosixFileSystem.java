@@ -174,16 +174,24 @@ public final class PosixFileSystem implements Closeable {
     return writeBack.covers(inode);
   }
 
-  /** Like {@link AshlarFileSystem#readdir}, with this client's buffered changes. */
+  /**
+   * Like {@link AshlarFileSystem#readdir}, with this client's buffered changes, and without the old
+   * versions of a bucket.
+   */
   public MasterReply.Entries readdir(long inode, String after, int limit) throws AshlarException {
     MasterReply.Entries page = writeBack.readdir(inode, after, limit);
     if (page != null) {
       return page;
     }
     page =
-        queries.query(
-            files.listingQuery(new MasterRequest.ReadDir(inode, after, limit)),
-            MasterReply.Entries.class);
+        new BucketView(fs)
+            .page(
+                inode,
+                after,
+                from ->
+                    queries.query(
+                        files.listingQuery(new MasterRequest.ReadDir(inode, from, limit)),
+                        MasterReply.Entries.class));
     return new MasterReply.Entries(
         page.entries().stream()
             .map(entry -> new MasterReply.Entry(entry.name(), current(entry.attr())))

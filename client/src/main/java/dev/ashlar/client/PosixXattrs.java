@@ -53,7 +53,8 @@ public final class PosixXattrs {
   public List<String> list(long inode) throws AshlarException {
     return writeBack.getattr(inode) != null
         ? List.of()
-        : fs.listxattrs(inode).stream().filter(name -> !isDropped(inode, name)).toList();
+        : new BucketView(fs)
+            .xattrs(inode).stream().filter(name -> !isDropped(inode, name)).toList();
   }
 
   /**
@@ -61,6 +62,7 @@ public final class PosixXattrs {
    */
   public void set(long inode, String name, byte[] value, boolean create, boolean replace)
       throws AshlarException {
+    BucketView.requireVisible(name);
     Attr delegated = name.equals(Acl.ACCESS) && !replace ? writeBack.getattr(inode) : null;
     Acl acl = delegated == null ? null : Acl.parse(value);
     if (delegated != null
@@ -85,6 +87,7 @@ public final class PosixXattrs {
 
   /** Fails with NO_ATTRIBUTE if there is no such attribute. */
   public void remove(long inode, String name) throws AshlarException {
+    BucketView.requireVisible(name);
     if (writeBack.getattr(inode) != null) {
       throw new AshlarException(
           ErrorCode.NO_ATTRIBUTE, "inode " + inode + ": has no attribute " + name);

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.LockedVersions;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -124,7 +125,7 @@ public record DirectoryReplica(
     try (var _ = holdWhileOpen(base);
         var _ = holdWhileOpen(snapshot);
         TreeSender sender = new TreeSender(fs, world, sink, null)) {
-      sender.skip(ClusterDirectories::isUpload);
+      sender.skip(ClusterDirectories::isUpload, notices);
       sender.sendTree(base == null ? 0 : get(base).root(), get(snapshot).root());
     }
   }
@@ -136,7 +137,7 @@ public record DirectoryReplica(
     try (var _ = copy.holdWhileOpen(base);
         var _ = holdWhileOpen(snapshot);
         TreeSender sender = new TreeSender(fs, world, sink, null)) {
-      sender.skip(ClusterDirectories::isUpload);
+      sender.skip(ClusterDirectories::isUpload, notices);
       sender.sendComparison(copy.fs, copy.get(base).root(), get(snapshot).root());
     }
   }
@@ -167,6 +168,11 @@ public record DirectoryReplica(
     if (header.volumeBytes() == 0
         && all().stream().noneMatch(taken -> taken.name().equals(header.name()))) {
       check(header.base().isEmpty() ? null : header.baseGuid(), force, false, stream::preview);
+    }
+    for (TreeReply.Snapshot base : force ? all() : List.<TreeReply.Snapshot>of()) {
+      if (!header.base().isEmpty() && base.guid() == header.baseGuid()) {
+        LockedVersions.requireNoneSince(fs, base);
+      }
     }
     Replica.super.receive(stream, force, progress);
   }

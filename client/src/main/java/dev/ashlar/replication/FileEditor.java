@@ -42,7 +42,7 @@ final class FileEditor {
 
   /**
    * @param file null to create it under this name
-   * @param delivered the offset below which the content is complete
+   * @param delivered the offset below which the content is complete; the largest for all of it
    */
   FileEditor(
       AshlarFileSystem fs,
@@ -62,7 +62,7 @@ final class FileEditor {
   }
 
   long delivered() {
-    return delivered;
+    return Math.min(delivered, metadata.size());
   }
 
   /** Takes a range of another file, whose inode replaces the reference of the record. */
@@ -102,7 +102,7 @@ final class FileEditor {
    * before}.
    */
   void cloneFrom(@Nullable Attr before, Attr source) {
-    if (before == null || !TreeDifferences.isSameVersion(before, source)) {
+    if (delivered == 0 && (before == null || !TreeDifferences.isSameVersion(before, source))) {
       cloneBase = before;
       cloneSource = source;
     }

@@ -41,7 +41,7 @@ enum LateChanges {
     long stoppedNs =
         Math.max(
             Math.max(runningNs, marker.createdNs()),
-            new Trash(fs, marker.directory(), marker.id()).changedNs());
+            new Trash(fs, marker.directory(), marker).changedNs());
     LongAccumulator newestNs = new LongAccumulator(Math::max, stoppedNs);
     fs.snapshots()
         .compare(

@@ -3,16 +3,67 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.BucketXattrs;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** Gives an object the owner, extended attributes, mode and time of its {@link Change.Metadata}. */
-record MetadataWriter(AshlarFileSystem fs, boolean withPolicies) {
+final class MetadataWriter {
   private static final int PERMISSIONS = 07777;
+
+  /**
+   * What was in the place of an object.
+   *
+   * @param mayHaveXattrs false if the object is known to have none
+   * @param predecessor finds the object that had its name before the transfer
+   */
+  record Before(boolean mayHaveXattrs, Calls.Call<@Nullable Attr, AshlarException> predecessor) {}
+
+  private final AshlarFileSystem fs;
+  private final TreeEditor.Mode mode;
+  private final AtomicLong keptPrivate = new AtomicLong();
+
+  MetadataWriter(AshlarFileSystem fs, TreeEditor.Mode mode) {
+    this.fs = fs;
+    this.mode = mode;
+  }
+
+  long keptPrivate() {
+    return keptPrivate.get();
+  }
+
+  /** Whether a file is another version of an object, or has other attributes. */
+  boolean differs(Attr file, Change.Metadata wanted) throws AshlarException {
+    return file.size() != wanted.size()
+        || file.modifiedNs() != wanted.modifiedNs()
+        || file.uid() != wanted.uid()
+        || file.gid() != wanted.gid()
+        || (file.mode() & PERMISSIONS) != (wanted.mode() & PERMISSIONS)
+        || !Arrays.equals(
+            value(file, ObjectVersion.XATTR),
+            wanted.xattrs().stream()
+                .filter(xattr -> xattr.name().equals(ObjectVersion.XATTR))
+                .findAny()
+                .map(CommitFiles.Xattr::value)
+                .orElse(null));
+  }
+
+  private byte @Nullable [] value(@Nullable Attr object, String name) throws AshlarException {
+    return object == null
+        ? null
+        : Calls.orNull(() -> fs.getxattr(object.inode(), name), ErrorCode.NO_ATTRIBUTE);
+  }
 
   /** The mode for a new object. The set-ID bits come only after its owner and content. */
   static int initialMode(Change.Metadata wanted) {
@@ -21,9 +72,8 @@ record MetadataWriter(AshlarFileSystem fs, boolean withPolicies) {
 
   /**
    * @param attr the present attributes
-   * @param mayHaveXattrs false if the object is known to have none
    */
-  void apply(Attr attr, Change.Metadata wanted, boolean mayHaveXattrs) throws AshlarException {
+  void apply(Attr attr, Change.Metadata wanted, Before before) throws AshlarException {
     Attr now = attr;
     if (now.uid() != wanted.uid()
         || now.gid() != wanted.gid()) { // first, because it drops capabilities
@@ -31,7 +81,11 @@ record MetadataWriter(AshlarFileSystem fs, boolean withPolicies) {
     }
     boolean changed =
         setXattrs(
-            attr.inode(), wanted.xattrs(), mayHaveXattrs ? fs.listxattrs(attr.inode()) : List.of());
+            attr.inode(),
+            mode == TreeEditor.Mode.RESTORE
+                ? withPresentSettings(attr, wanted.xattrs(), before)
+                : wanted.xattrs(),
+            before.mayHaveXattrs ? fs.listxattrs(attr.inode()) : List.of());
     if (changed
         || (now.mode() & PERMISSIONS) != (wanted.mode() & PERMISSIONS)
         || now.modifiedNs() != wanted.modifiedNs()) {
@@ -39,6 +93,33 @@ record MetadataWriter(AshlarFileSystem fs, boolean withPolicies) {
           attr.inode(),
           AttrChange.NONE.mode(wanted.mode() & PERMISSIONS).modifiedNs(wanted.modifiedNs()));
     }
+  }
+
+  /**
+   * A bucket that exists keeps its settings. Nothing becomes public: a bucket that comes back is
+   * private, and an object is public only if it is so in both states.
+   */
+  private List<CommitFiles.Xattr> withPresentSettings(
+      Attr attr, List<CommitFiles.Xattr> old, Before before) throws AshlarException {
+    Map<String, CommitFiles.Xattr> xattrs = new TreeMap<>();
+    old.forEach(xattr -> xattrs.put(xattr.name(), xattr));
+    boolean wasPublic = xattrs.keySet().stream().anyMatch(BucketXattrs.PUBLIC_ACCESS::contains);
+    Attr present = attr.isDirectory() || wasPublic ? before.predecessor.run() : null;
+    if (attr.isDirectory() && present != null) {
+      xattrs
+          .keySet()
+          .removeIf(name ->
+              BucketXattrs.SETTINGS.contains(name) && !name.equals(BucketXattrs.VERSIONING));
+      for (String name : fs.listxattrs(attr.inode())) {
+        if (BucketXattrs.SETTINGS.contains(name)) {
+          xattrs.put(name, new CommitFiles.Xattr(name, fs.getxattr(attr.inode(), name)));
+        }
+      }
+    } else if (wasPublic && value(present, BucketXattrs.ACL) == null) {
+      xattrs.keySet().removeAll(BucketXattrs.PUBLIC_ACCESS);
+      keptPrivate.incrementAndGet();
+    }
+    return List.copyOf(xattrs.values());
   }
 
   /** Returns whether anything was set, which for an ACL also changes the mode. */
@@ -63,6 +144,6 @@ record MetadataWriter(AshlarFileSystem fs, boolean withPolicies) {
   }
 
   private boolean isCopied(String name) {
-    return withPolicies || !name.equals(TreeSender.POLICY);
+    return mode.isLocal() || !name.equals(TreeSender.POLICY);
   }
 }

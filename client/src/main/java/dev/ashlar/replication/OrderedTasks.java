@@ -54,7 +54,7 @@ public final class OrderedTasks implements AutoCloseable {
   }
 
   /** Starts a task without a follow-up step. */
-  void run(Step work) throws IOException {
+  public void run(Step work) throws IOException {
     start(() -> {
       work.run();
       return Step.NONE;

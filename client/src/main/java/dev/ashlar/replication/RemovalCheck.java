@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.TreeRequest;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.replication.internal.ObjectLocks;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -83,6 +84,7 @@ final class RemovalCheck {
    * Fails with NOT_EMPTY or PERMISSION unless a directory can be removed with all that is in it.
    */
   void requireTree(long directory) throws AshlarException {
+    new ObjectLocks(fs).requireUnlockedBelow(directory);
     if (identity == null || !Caller.of(identity).isRestricted()) {
       requirePart(directory, 0, _ -> false);
       return;

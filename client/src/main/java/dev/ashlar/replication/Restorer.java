@@ -6,18 +6,19 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.Subtrees;
+import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -103,7 +104,7 @@ public final class Restorer {
     }
     List<MasterReply.Entry> live = follow(fs, snapshot.directory(), path);
     if (live.size() == path.size()) {
-      requireNoObjectLock(
+      requireLockSupport(
           fs, whole, path.isEmpty() ? snapshot.directory() : live.getLast().attr().inode());
     }
 
@@ -120,6 +121,7 @@ public final class Restorer {
 
     try (TreeLock lock = new TreeLock(fs, snapshot.directory())) {
       Restorer restorer = new Restorer(fs, world, lock, snapshot);
+      restorer.requireMovable(path, skipped);
       restorer.requireFit(path, skipped);
       restorer.restoreOrUndo(path, skipped, onSafety, notices);
       restorer.restoreSettings(path, live.size(), skipped, notices);
@@ -131,14 +133,35 @@ public final class Restorer {
   }
 
   /** Refuses before the first change, because the masters would refuse half way. */
-  static void requireNoObjectLock(AshlarFileSystem fs, String path, long inode)
+  static void requireLockSupport(AshlarFileSystem fs, String path, long inode)
       throws AshlarException {
-    if (Calls.attempt(
-        () -> fs.getxattr(inode, ObjectLock.XATTR), ErrorCode.NO_ATTRIBUTE, ErrorCode.INVALID)) {
-      throw new AshlarException(
-          ErrorCode.PERMISSION,
-          path
-              + " has or may have locked S3 objects, which cannot be replaced: choose another directory, or copy files out of the snapshot");
+    if (new ObjectLocks(fs).concern(inode)) {
+      FeatureLevel.require(
+          fs.featureLevel(),
+          FeatureLevel.BUCKET_HISTORY,
+          path + " may have locked S3 objects. Changing it");
+    }
+  }
+
+  /** A directory cannot be renamed once it is in or above a bucket with object lock. */
+  private void requireMovable(List<String> path, Predicate<String> skipped) throws IOException {
+    Part part = part(snapshot.directory(), path);
+    ObjectLocks locks = new ObjectLocks(fs);
+    BasePaths base = new BasePaths(fs, part.top);
+    ChangeSink check =
+        change -> {
+          BasePaths.Found moved =
+              change instanceof Change.Attach m ? base.entry(m.basePath()) : null;
+          if (moved != null && moved.attr().isDirectory() && locks.concern(moved.inode())) {
+            throw new AshlarException(
+                ErrorCode.PERMISSION,
+                "The directory "
+                    + moved.name()
+                    + " has moved since the snapshot, and object lock keeps it in its present place: restore single paths, or copy them out of the snapshot");
+          }
+        };
+    if (locks.concern(part.top)) {
+      part.send(TreeSender.outline(fs, world, check), skipped);
     }
   }
 
@@ -161,7 +184,7 @@ public final class Restorer {
       Snapshot safety = takeSafety();
       onSafety.accept(safety);
       try {
-        restorePart(safety, path, skipped);
+        restorePart(safety, path, skipped, TreeEditor.Mode.RESTORE, notices);
         overdraft.requireFit();
       } catch (AshlarException e) {
         if (DirectoryQuotas.isExceeded(e) && overdraft.isOpen()) {
@@ -178,12 +201,24 @@ public final class Restorer {
     }
   }
 
-  private void restorePart(Snapshot safety, List<String> path, Predicate<String> skipped)
+  private void restorePart(
+      Snapshot safety,
+      List<String> path,
+      Predicate<String> skipped,
+      TreeEditor.Mode mode,
+      Consumer<String> notices)
       throws IOException {
     Part part = part(safety.root(), path);
-    try (TreeEditor editor =
-        new TreeEditor(fs, lock.posix(), world, part.top, safety.id(), TreeEditor.Mode.RESTORE)) {
-      part.send(new TreeSender(fs, world, editor, editor), skipped);
+    try (TreeEditor editor = new TreeEditor(fs, lock.posix(), world, part.top, safety, mode);
+        TreeSender sender = new TreeSender(fs, world, editor, editor)) {
+      sender.skip(skipped, notices);
+      part.records.visit(sender);
+      if (editor.keptPrivate() > 0) {
+        notices.accept(
+            "Public access was not restored for "
+                + editor.keptPrivate()
+                + " of the buckets and objects: an S3 client can set their policies and ACLs again");
+      }
     }
   }
 
@@ -196,7 +231,7 @@ public final class Restorer {
     List<MasterReply.Entry> before = follow(fs, snapshot.root(), path);
     boolean leadsOn = before.isEmpty() || before.getLast().attr().isDirectory();
     if (before.size() == path.size() || !leadsOn) {
-      restorePart(failed, path.subList(0, before.size()), skipped);
+      restorePart(failed, path.subList(0, before.size()), skipped, TreeEditor.Mode.REVERT, _ -> {});
     } else { // the restore has created the next name
       long parent = before.isEmpty() ? snapshot.root() : before.getLast().attr().inode();
       String created = path.get(before.size());
@@ -279,7 +314,7 @@ public final class Restorer {
   /** Restores everything, including volumes, which must be detached. */
   void restoreAll(Snapshot safety) throws IOException {
     try (Overdraft _ = Overdraft.forRestore(fs, snapshot.directory())) {
-      restorePart(safety, List.of(), _ -> false);
+      restorePart(safety, List.of(), _ -> false, TreeEditor.Mode.REVERT, _ -> {});
     }
   }
 

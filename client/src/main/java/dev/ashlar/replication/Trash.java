@@ -7,6 +7,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 
 /**
@@ -21,12 +22,18 @@ final class Trash {
   private volatile long inode;
 
   /**
-   * @param transfer distinguishes this directory from those of other transfers
+   * @param before the snapshot of the transfer. Its time keeps users from guessing the name
    */
-  Trash(AshlarFileSystem fs, long parent, long transfer) {
+  Trash(AshlarFileSystem fs, long parent, TreeReply.Snapshot before) throws AshlarException {
     this.fs = fs;
     this.parent = parent;
-    name = ".ashlar-transfer-" + transfer;
+    String plain = ".ashlar-transfer-" + before.id(); // the name in 0.5.0, which may have begun it
+    String timed = plain + "-" + Long.toHexString(before.createdNs());
+    boolean isOlder =
+        TreeEditor.find(fs, parent, plain) != null
+            && TreeEditor.find(fs, parent, timed) == null
+            && TreeEditor.find(fs, before.root(), plain) == null;
+    name = isOlder && parent == before.directory() ? plain : timed;
   }
 
   /** Call on one thread, before the other methods are used by several. */

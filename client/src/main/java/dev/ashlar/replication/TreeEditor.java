@@ -3,17 +3,23 @@ package dev.ashlar.replication;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -32,7 +38,13 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     /** Repeats a {@link #RECEIVE}, and skips what that has done. */
     RESUME,
     /** Deletes files at once, because their snapshot keeps them. Policies are restored too. */
-    RESTORE
+    REVERT,
+    /** Like {@link #REVERT}, but buckets keep their settings and their old versions. */
+    RESTORE;
+
+    boolean isLocal() {
+      return this == REVERT || this == RESTORE;
+    }
   }
 
   /**
@@ -50,7 +62,7 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       @Nullable FileEditor content,
       Change.Metadata metadata,
       Calls.Call<Attr, AshlarException> object,
-      boolean mayHaveXattrs,
+      MetadataWriter.Before before,
       long link) {}
 
   private final AshlarFileSystem fs;
@@ -63,6 +75,8 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
   private final Trash trash;
   private final MetadataWriter attributes;
   private final VolumeGuard volumes;
+  private final VersionEditor versions;
+  private final int slot;
   private final Deque<Directory> directories = new ArrayDeque<>();
   private @Nullable Open open;
   private String entered = "";
@@ -72,15 +86,16 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   /**
    * @param frozen the directory in the snapshot
-   * @param snapshot the id of that snapshot
+   * @param snapshot that snapshot
    */
   TreeEditor(
       AshlarFileSystem fs,
       PosixFileSystem posix,
       World world,
       long frozen,
-      long snapshot,
-      Mode mode) {
+      TreeReply.Snapshot snapshot,
+      Mode mode)
+      throws AshlarException {
     this.fs = fs;
     this.posix = posix;
     this.world = world;
@@ -89,7 +104,12 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     base = new BasePaths(fs, frozen);
     tasks = new OrderedTasks(world);
     trash = new Trash(fs, root, snapshot);
-    attributes = new MetadataWriter(fs, mode == Mode.RESTORE);
+    attributes = new MetadataWriter(fs, mode);
+    slot = SnapshotIds.slot(frozen);
+    boolean keepsHistory = mode == Mode.RESTORE && fs.featureLevel() >= FeatureLevel.BUCKET_HISTORY;
+    versions =
+        new VersionEditor(
+            fs, root, keepsHistory ? new BucketPaths(fs, frozen) : null, !mode.isLocal());
     volumes = new VolumeGuard(fs);
   }
 
@@ -153,6 +173,16 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     trash.touch();
   }
 
+  /** Whether an object of the base stays as it is, whatever the records say. */
+  boolean keeps(String basePath) throws AshlarException {
+    return versions.isKept(basePath);
+  }
+
+  /** The number of buckets and objects that were not made public again. */
+  long keptPrivate() {
+    return attributes.keptPrivate();
+  }
+
   /** Gives the open file the content of one in the same cluster. */
   void cloneContent(@Nullable Attr before, Attr source) throws AshlarException {
     content().cloneFrom(before, source);
@@ -203,11 +233,58 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     beginPhase(0);
     BasePaths.Found old = base.entry(m.basePath());
     volumes.checkDetached(old.parent(), old.name());
-    boolean kept = m.needed() || old.attr().isDirectory() || mode != Mode.RESTORE;
+    if (!old.attr().isDirectory() || !versions.isImmovable(m.basePath(), old.inode())) {
+      detach(m.basePath(), old, m.needed());
+      return;
+    }
+    tasks.drain(); // earlier records may have named some of its files
+    Subtrees.walk(
+        Subtrees.committed(fs),
+        old.parent(),
+        m.basePath(),
+        new MasterReply.Entry(old.name(), old.attr()),
+        new Subtrees.Visitor() {
+          @Override
+          public boolean visit(long parent, String path, MasterReply.Entry entry)
+              throws IOException {
+            var found = new BasePaths.Found(SnapshotIds.inode(parent), entry.name(), entry.attr());
+            if (keeps(path)) {
+              return false;
+            }
+            boolean descends =
+                entry.attr().isDirectory() && versions.isImmovable(path, found.inode());
+            if (!descends) {
+              detach(path, found, true);
+            }
+            return descends;
+          }
+
+          @Override
+          public void leave(long parent, String path, MasterReply.Entry directory)
+              throws IOException {
+            tasks.drain();
+            Attr live =
+                Calls.orNull(
+                    () -> find(fs, SnapshotIds.inode(parent), directory.name()),
+                    ErrorCode.NOT_FOUND);
+            if (live != null && TreeDifferences.isSameInode(live, directory.attr())) {
+              versions.removeDirectory(SnapshotIds.inode(parent), directory.name(), live.inode());
+            }
+          }
+        });
+  }
+
+  private void detach(String path, BasePaths.Found old, boolean needed) throws IOException {
+    boolean isFile = NodeType.of(old.attr()) == NodeType.FILE;
+    boolean isHistory = isFile && !needed && versions.keepsHistoryOf(path);
+    boolean kept = needed || old.attr().isDirectory() || !mode.isLocal();
     if (kept) {
       trash.create();
     }
     tasks.run(() -> {
+      if (isFile && versions.detach(old.inode(), isHistory)) {
+        return;
+      }
       Attr live = find(fs, old.parent(), old.name());
       if (live != null && live.inode() == old.inode() && kept) {
         trash.put(old.parent(), old.name(), old.inode());
@@ -235,20 +312,27 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     return directories.getFirst();
   }
 
-  /** Returns the entry that an interrupted transfer left in the current directory, or null. */
+  /**
+   * Returns the entry that an interrupted transfer or a lock left in the current directory, or
+   * null.
+   */
   private @Nullable Attr leftover(String name) throws AshlarException {
     FileNames.check(name);
-    return mode == Mode.RESUME ? find(fs, current().inode, name) : null;
+    return mode == Mode.RESUME || versions.mayHaveLocks() ? find(fs, current().inode, name) : null;
   }
 
   private void attach(Change.Attach m) throws IOException {
     long directory = current().inode;
     BasePaths.Found old = base.entry(m.basePath());
-    if (leftover(m.name()) != null) {
+    FileNames.check(m.name());
+    if (versions.attach(old.inode(), directory, m.name()) || leftover(m.name()) != null) {
       return;
     }
     if (!old.attr().isDirectory()) {
-      tasks.run(() -> fs.link(old.inode(), directory, m.name()));
+      tasks.run(() -> {
+        versions.unlock(old.inode());
+        fs.link(old.inode(), directory, m.name());
+      });
       return;
     }
     trash.create();
@@ -279,7 +363,17 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     if (existing != null && NodeType.of(existing) != wanted.type()) {
       throw new AshlarException(ErrorCode.CONFLICT, m.name() + " was changed during the transfer");
     }
+    if (existing != null) {
+      versions.reuse(parent.inode, m.name(), existing.inode());
+    }
     boolean mayHaveXattrs = parent.inherits || existing != null;
+    var before =
+        new MetadataWriter.Before(
+            mayHaveXattrs,
+            () ->
+                Calls.orNull(
+                    () -> find(fs, SnapshotIds.of(slot, parent.inode), m.name()),
+                    ErrorCode.NOT_FOUND));
     if (wanted.type() == NodeType.DIRECTORY) {
       long inode = (existing == null ? fs.mkdir(parent.inode, m.name(), 0700) : existing).inode();
       directories.push(new Directory(inode, mayHaveXattrs, wanted));
@@ -296,16 +390,16 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
               m.name(),
               existing,
               wanted,
-              mode == Mode.RESTORE ? wanted.policy() : "",
-              existing == null ? 0 : existing.size());
-      open = new Open(content, wanted, content::finish, mayHaveXattrs, m.link());
+              mode.isLocal() ? wanted.policy() : "",
+              existing == null ? 0 : mode.isLocal() ? Long.MAX_VALUE : existing.size());
+      open = new Open(content, wanted, content::finish, before, m.link());
     } else {
       open =
           new Open(
               null,
               wanted,
               () -> existing != null ? existing : createSpecial(parent.inode, m.name(), wanted),
-              mayHaveXattrs,
+              before,
               m.link());
     }
   }
@@ -327,23 +421,53 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
       throw invalid(m.basePath() + " has another type in the base");
     }
     Attr live = fs.getattr(old.inode());
+    var before = new MetadataWriter.Before(true, old::attr);
     if (wanted.type() == NodeType.FILE) {
       volumes.checkDetached(old.parent(), old.name());
-      if (mode == Mode.RESTORE && !live.policy().equals(wanted.policy())) {
+      boolean isLocked = versions.isLocked(live.inode());
+      boolean isKept = isLocked || versions.keepsHistoryOf(m.basePath());
+      boolean differs = isKept && attributes.differs(live, wanted);
+      if (differs) {
+        live = successor(old, live, !isLocked);
+      }
+      if (mode.isLocal() && !live.policy().equals(wanted.policy())) {
         try {
           live = fs.setPolicy(live.inode(), wanted.policy());
         } catch (AshlarException e) {
-          if (e.reason() != ErrorReason.SNAPSHOT_LOCKED) { // a later lock keeps the higher parity
+          // A later lock keeps the present parity.
+          if (e.reason() != ErrorReason.SNAPSHOT_LOCKED
+              && e.reason() != ErrorReason.OBJECT_LOCKED) {
             throw e;
           }
         }
       }
-      FileEditor content = new FileEditor(fs, 0, old.name(), live, wanted, "", 0);
-      open = new Open(content, wanted, content::finish, true, 0);
+      long delivered = isLocked && !differs ? Long.MAX_VALUE : 0;
+      FileEditor content = new FileEditor(fs, 0, old.name(), live, wanted, "", delivered);
+      open = new Open(content, wanted, content::finish, before, 0);
     } else {
       Attr unchanged = live;
-      open = new Open(null, wanted, () -> unchanged, true, 0);
+      open = new Open(null, wanted, () -> unchanged, before, 0);
     }
+  }
+
+  /**
+   * Makes a file an old version, and returns a clone in its place. Returns the file if it is none.
+   */
+  private Attr successor(BasePaths.Found old, Attr live, boolean keep) throws AshlarException {
+    if (old.name().startsWith(ObjectVersion.RESERVED)
+        || versions.wasDetached(live.inode())
+        || !versions.detach(live.inode(), keep)) {
+      versions.unlock(live.inode());
+      return live;
+    }
+    Attr resumed = find(fs, old.parent(), old.name());
+    return resumed != null
+        ? resumed
+        : fs.cloneFile(
+            old.attr().inode(),
+            old.parent(),
+            old.name(),
+            StageOptions.DEFAULT.withMode(0600).withReplace(false));
   }
 
   private void closeObject() throws IOException {
@@ -355,13 +479,17 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
         throw invalid("it closes more than it opens");
       }
       directories.pop();
-      tasks.then(() -> attributes.apply(fs.getattr(directory.inode), wanted, directory.inherits));
+      tasks.then(() ->
+          attributes.apply(
+              fs.getattr(directory.inode),
+              wanted,
+              new MetadataWriter.Before(directory.inherits, () -> null)));
       return;
     }
     OrderedTasks.Step finish =
         () -> {
           Attr attr = object.object.run();
-          attributes.apply(attr, object.metadata, object.mayHaveXattrs);
+          attributes.apply(attr, object.metadata, object.before);
           if (object.link != 0 && find(fs, trash.inode(), Trash.nameOfLink(object.link)) == null) {
             fs.link(attr.inode(), trash.inode(), Trash.nameOfLink(object.link));
           }
@@ -376,9 +504,11 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
 
   private void end(Change.@Nullable Metadata wanted) throws IOException {
     beginPhase(3);
+    versions.finish();
     trash.delete(world);
     if (wanted != null) {
-      attributes.apply(fs.getattr(root), wanted, true);
+      Attr top = fs.getattr(root);
+      attributes.apply(top, wanted, new MetadataWriter.Before(true, () -> top));
     }
   }
 

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -106,7 +107,7 @@ public final class TreeReceiver implements Replica.Receiver {
     TreeReceiver receiver = null;
     try {
       receiver = new TreeReceiver(fs, world, path, header, notices, missing);
-      Restorer.requireNoObjectLock(fs, path, receiver.directory);
+      Restorer.requireLockSupport(fs, path, receiver.directory);
       receiver.prepare(force);
       return receiver;
     } catch (IOException | RuntimeException e) {
@@ -146,6 +147,38 @@ public final class TreeReceiver implements Replica.Receiver {
   /** Keeps an interrupted transfer from being resumed after its work was replaced. */
   static void forgetInterrupted(AshlarFileSystem fs, long directory) throws AshlarException {
     if (interrupted(fs.snapshots().list(directory)).isPresent()) {
+      fs.snapshots().delete(directory, MARKER);
+    }
+  }
+
+  /**
+   * Undoes an interrupted transfer for good. If others have written since, the directory keeps its
+   * present content instead.
+   */
+  public static void abandon(
+      AshlarFileSystem fs, World world, String path, Consumer<String> notices) throws IOException {
+    long directory = fs.resolve(path).attr().inode();
+    try (TreeLock lock = new TreeLock(fs, directory)) {
+      Snapshot left =
+          find(fs.snapshots().list(directory), snapshot -> snapshot.name().equals(MARKER));
+      if (left == null) {
+        return;
+      }
+      if (LateChanges.find(fs, left, 0) == LateChanges.FOREIGN) {
+        new Trash(fs, directory, left).delete(world);
+        notices.accept(
+            "It has only a part of its last round, and has changed since: compare it with its newest snapshot");
+      } else {
+        Restorer restorer = new Restorer(fs, world, lock, left);
+        Snapshot safety = restorer.takeSafety();
+        restorer.restoreAll(safety);
+        notices.accept(
+            "An unfinished round was undone; "
+                + path
+                + "@"
+                + safety.name()
+                + " has the state before");
+      }
       fs.snapshots().delete(directory, MARKER);
     }
   }
@@ -226,7 +259,7 @@ public final class TreeReceiver implements Replica.Receiver {
             lock.posix(),
             world,
             frozen.root(),
-            frozen.id(),
+            frozen,
             resumes ? TreeEditor.Mode.RESUME : TreeEditor.Mode.RECEIVE);
   }
 
@@ -251,7 +284,7 @@ public final class TreeReceiver implements Replica.Receiver {
               + base.name()
               + "', for example "
               + changed
-              + ": see 'ashlar snapshot diff', and add --force to undo the changes");
+              + ": see 'ashlar snapshot diff'. To keep the changes, run 'ashlar promote' there, and replicate in the other direction. Otherwise add --force to undo the changes");
     }
     new RemovalCheck(fs).requirePart(directory, base.root(), _ -> false);
     return true;

@@ -1,11 +1,14 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.ClusterDirectories;
+import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FileType;
@@ -18,6 +21,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +48,7 @@ final class TreeSender implements AutoCloseable {
   private @Nullable AshlarFileSystem compared;
 
   private Predicate<String> skipped = _ -> false;
+  private Consumer<String> notices = _ -> {};
   private boolean outline;
 
   /**
@@ -68,6 +73,31 @@ final class TreeSender implements AutoCloseable {
   /** Leaves out the objects at these base paths. */
   void skip(Predicate<String> paths) {
     skipped = paths;
+  }
+
+  /** Also reports what a user has named like the directory of S3's unfinished uploads. */
+  void skip(Predicate<String> paths, Consumer<String> messages) {
+    skipped = paths;
+    notices = messages;
+  }
+
+  private boolean skipsAddition(String path) {
+    if (Paths.parent(path).endsWith("/" + ClusterDirectories.UPLOADS)
+        ? !Paths.name(path).matches("\\p{XDigit}+")
+        : path.endsWith("/" + ClusterDirectories.UPLOADS)) {
+      notices.accept(
+          "Leaving out "
+              + JobRunner.printable(path)
+              + ": "
+              + ClusterDirectories.UPLOADS
+              + " is reserved for the unfinished uploads of S3");
+    }
+    return skipped.test(path);
+  }
+
+  /** Whether the receiver leaves an object of the base as it is. */
+  private boolean stays(String basePath) throws AshlarException {
+    return skipped.test(basePath) || (local != null && local.keeps(basePath));
   }
 
   /**
@@ -148,7 +178,7 @@ final class TreeSender implements AutoCloseable {
   private void detach(TreeReply.Difference entry, Locator inNew) throws IOException {
     Attr old = entry.before();
     String path = Subtrees.child(entry.oldPath(), entry.name());
-    if (old != null && !skipped.test(path)) {
+    if (old != null && !stays(path)) {
       if (local != null && old.isDirectory() && inNew.take(old) == null) {
         detachFilesBelow(path, old, inNew);
       }
@@ -164,7 +194,8 @@ final class TreeSender implements AutoCloseable {
         path,
         new MasterReply.Entry("", directory),
         (_, below, entry) -> {
-          boolean removed = inNew.take(entry.attr()) == null;
+          boolean removed =
+              !(local != null && local.keeps(below)) && inNew.take(entry.attr()) == null;
           if (removed && !entry.attr().isDirectory()) {
             emit(new Change.Detach(below, false));
           }
@@ -175,7 +206,7 @@ final class TreeSender implements AutoCloseable {
   private void attach(TreeReply.Difference entry) throws IOException {
     Attr added = entry.after();
     String path = Subtrees.child(entry.oldPath(), entry.name());
-    if (added != null && !skipped.test(path)) {
+    if (added != null && !skipsAddition(path) && (entry.before() == null || !stays(path))) {
       emit(new Change.Enter(entry.oldPath()));
       Attr old = entry.before();
       add(
@@ -211,7 +242,7 @@ final class TreeSender implements AutoCloseable {
           @Override
           public boolean visit(long parent, String path, MasterReply.Entry entry)
               throws IOException {
-            return !skipped.test(path) && addOne(entry, null);
+            return !skipsAddition(path) && addOne(entry, null);
           }
 
           @Override
@@ -230,7 +261,7 @@ final class TreeSender implements AutoCloseable {
     Attr attr = entry.attr();
     TreeReply.Located known = inBase.take(attr);
     long link = attr.isDirectory() || attr.links() < 2 ? 0 : SnapshotIds.inode(attr.inode());
-    if (known != null && !skipped.test(known.path())) {
+    if (known != null && !stays(known.path())) {
       emit(new Change.Attach(entry.name(), known.path()));
     } else if (link != 0 && !linked.add(link)) {
       emit(new Change.Link(entry.name(), link));
@@ -253,7 +284,7 @@ final class TreeSender implements AutoCloseable {
   }
 
   private void update(TreeReply.Difference inode) throws IOException {
-    if (!inode.oldPath().equals("/") && !skipped.test(inode.oldPath())) {
+    if (!inode.oldPath().equals("/") && !stays(inode.oldPath())) {
       sendObject(
           compared == null ? inode.before() : null,
           original(Objects.requireNonNull(inode.before()), ""),

@@ -9,7 +9,9 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.Subtrees;
+import dev.ashlar.replication.internal.TreeLock;
 import dev.ashlar.replication.internal.TreeRemoval;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
 
@@ -54,23 +56,30 @@ public record Trees(AshlarFileSystem fs, World world) {
       return;
     }
     requireNoSnapshots(top.inode());
-    try (OrderedTasks tasks = new OrderedTasks(world)) {
-      new TreeRemoval() {
-        @Override
-        protected Attr lookup(long directory, String entry) throws AshlarException {
-          return fs.lookup(directory, entry);
-        }
+    try (OrderedTasks tasks = new OrderedTasks(world);
+        TreeRemoval removal =
+            new TreeRemoval() {
+              @Override
+              protected Closeable lockTree(long directory) throws AshlarException {
+                return new TreeLock(fs, directory);
+              }
 
-        @Override
-        protected void unlink(long directory, String path, String entry) throws IOException {
-          tasks.run(() -> fs.unlink(directory, entry));
-        }
+              @Override
+              protected Attr lookup(long directory, String entry) throws AshlarException {
+                return fs.lookup(directory, entry);
+              }
 
-        @Override
-        protected void rmdir(long directory, String path, String entry) throws IOException {
-          tasks.then(() -> fs.rmdir(directory, entry));
-        }
-      }.run(Subtrees.committed(fs), parent, "/", new MasterReply.Entry(name, top));
+              @Override
+              protected void unlink(long directory, String path, String entry) throws IOException {
+                tasks.run(() -> fs.unlink(directory, entry));
+              }
+
+              @Override
+              protected void rmdir(long directory, String path, String entry) throws IOException {
+                tasks.then(() -> fs.rmdir(directory, entry));
+              }
+            }) {
+      removal.run(Subtrees.committed(fs), parent, "/", new MasterReply.Entry(name, top));
       tasks.drain();
     }
   }
@@ -83,7 +92,7 @@ public record Trees(AshlarFileSystem fs, World world) {
     TreeReply.Snapshot empty = fs.snapshots().create(directory, "before-clone");
     try (PosixFileSystem posix = new PosixFileSystem(fs);
         TreeEditor editor =
-            new TreeEditor(fs, posix, world, empty.root(), empty.id(), TreeEditor.Mode.RESTORE);
+            new TreeEditor(fs, posix, world, empty.root(), empty, TreeEditor.Mode.REVERT);
         TreeSender sender = new TreeSender(fs, world, editor, editor)) {
       sender.sendTree(0, source.root());
     }

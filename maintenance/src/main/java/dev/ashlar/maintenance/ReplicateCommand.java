@@ -20,6 +20,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobReporter;
 import dev.ashlar.protocol.internal.JobRunner;
@@ -32,6 +33,7 @@ import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.internal.CopySettings;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.volume.VolumeName;
@@ -47,6 +49,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar replicate}: keeps a copy of a directory or a volume in another cluster. */
 public final class ReplicateCommand extends DescribedCommand {
@@ -116,10 +119,7 @@ public final class ReplicateCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
-    int operands = in.has("volume") ? 0 : 1;
-    var _ = in.operands(operands, operands, "either DIR or --volume NAME");
-    String source =
-        checked(in, in.has("volume") ? in.text("volume", "") : in.operands().getFirst());
+    String source = operand(in);
     String target = checked(in, in.text("as", source));
     Duration every = in.duration("every", Duration.ZERO);
     if (in.has("every") && every.toSeconds() < 1) {
@@ -138,10 +138,7 @@ public final class ReplicateCommand extends DescribedCommand {
     if (lock != null && lock.isPositive() && lock.toHours() == 0) {
       say(in, "The locks last only " + lock.toSeconds() + " s: in --lock, m means minutes");
     }
-    Credentials credentials =
-        in.text("to-credentials", "").isEmpty()
-            ? null
-            : Credentials.load(Path.of(in.text("to-credentials", "")).toAbsolutePath());
+    Credentials credentials = remoteCredentials(in);
     Counters counters = new Counters();
     try (GatewayMonitor monitor = http.open(in, CredentialsOption.load(in), 0);
         Connection here = Connection.open(in);
@@ -163,6 +160,39 @@ public final class ReplicateCommand extends DescribedCommand {
       }
     }
     return ExitCode.GOOD;
+  }
+
+  /** Fails if the arguments are wrong, the source is missing, or a cluster cannot be used. */
+  public static void check(Invocation in) throws UsageException, IOException {
+    String source = operand(in);
+    var _ = jobOptions(in);
+    try (Connection here = Connection.open(in);
+        AshlarFileSystem there =
+            AshlarFileSystem.connect(remoteConfig(in), remoteCredentials(in))) {
+      var _ = here.fs().resolve(in.has("volume") ? VolumeFiles.DIRECTORY + "/" + source : source);
+      var _ = side(in, there, checked(in, in.text("as", source)), _ -> {}).replica().snapshots();
+    }
+  }
+
+  /** The first request to the other cluster, whose errors would name this one's option. */
+  private static long clusterOfCopy(AshlarFileSystem there) throws AshlarException {
+    try {
+      return there.admin().status().cluster();
+    } catch (AshlarException e) {
+      throw new AshlarException(
+          e.code(),
+          "The cluster of the copy: "
+              + String.valueOf(e.getMessage())
+                  .replace("--credentials", "--to-credentials")
+                  .replaceAll(" or (set )?ASHLAR_CREDENTIALS", ""),
+          e);
+    }
+  }
+
+  private static @Nullable Credentials remoteCredentials(Invocation in) throws AshlarException {
+    return in.text("to-credentials", "").isEmpty()
+        ? null
+        : Credentials.load(Path.of(in.text("to-credentials", "")).toAbsolutePath());
   }
 
   private static JobSettings.Options jobOptions(Invocation in) throws UsageException {
@@ -188,15 +218,16 @@ public final class ReplicateCommand extends DescribedCommand {
             : null,
         in.has("retain") ? ScheduleOptions.retention(in) : null,
         LockOptions.setting(in),
-        with || in.has("without-snapshots") ? with : null);
+        with || in.has("without-snapshots") ? with : null,
+        in.has("every") ? in.duration("every", Duration.ZERO) : null);
   }
 
-  private static void say(Invocation in, String line) {
+  static void say(Invocation in, String line) {
     in.terminal().out().println(line + ".");
     in.terminal().out().flush();
   }
 
-  private static ReplicationJob.Side side(
+  static ReplicationJob.Side side(
       Invocation in, AshlarFileSystem fs, String name, Consumer<String> notices)
       throws AshlarException {
     Replica replica =
@@ -218,6 +249,12 @@ public final class ReplicateCommand extends DescribedCommand {
                 .map(ClusterStatus.Master::clientAddress)
                 .findFirst()
                 .orElse("?"));
+  }
+
+  static String operand(Invocation in) throws UsageException {
+    int operands = in.has("volume") ? 0 : 1;
+    var _ = in.operands(operands, operands, "either DIR or --volume NAME");
+    return checked(in, in.has("volume") ? in.text("volume", "") : in.operands().getFirst());
   }
 
   private static String checked(Invocation in, String name) throws UsageException {
@@ -249,8 +286,14 @@ public final class ReplicateCommand extends DescribedCommand {
     /** Until the state of the copy is known, the lag counts from the start. */
     final AtomicLong copiedMs = new AtomicLong(System.currentTimeMillis());
 
+    final AtomicBoolean hasCopy = new AtomicBoolean();
     final AtomicLong sentBytes = new AtomicLong();
     final AtomicLong failures = new AtomicLong();
+
+    void copied(Replica.Point snapshot) {
+      copiedMs.set(snapshot.createdNs() / 1_000_000);
+      hasCopy.set(true);
+    }
   }
 
   /**
@@ -271,12 +314,14 @@ public final class ReplicateCommand extends DescribedCommand {
               "replication",
               source + " to " + in.text("to", "") + " as " + target,
               RealWorld.INSTANCE);
-      // Omit the failures: an outage of the other site must not raise a warning in this cluster.
+      // Once there is a copy, health warns when that is overdue, and not about each failure.
       try (var _ =
           new JobReporter(() ->
               here.admin()
                   .monitor(
-                      new ReportJob(runner.report().status(), List.of()),
+                      counters.hasCopy.get()
+                          ? new ReportJob(runner.report().status(), List.of())
+                          : runner.report(),
                       MasterReply.Done.class))) {
         repeat(every, runner);
       }
@@ -322,7 +367,7 @@ public final class ReplicateCommand extends DescribedCommand {
 
     ReplicationJob open(Consumer<String> notices, Consumer<Change> progress)
         throws AshlarException {
-      if (there.admin().status().cluster() == here.admin().status().cluster()
+      if (clusterOfCopy(there) == here.admin().status().cluster()
           && (contains(source, target) || contains(target, source))) {
         throw new AshlarException(
             ErrorCode.INVALID,
@@ -354,12 +399,14 @@ public final class ReplicateCommand extends DescribedCommand {
                   progress.bytes(change.dataBytes());
                   counters.sentBytes.addAndGet(change.dataBytes());
                 });
-        job.newestCommon()
-            .ifPresent(common -> counters.copiedMs.set(common.createdNs() / 1_000_000));
+        job.newestCommon().ifPresent(counters::copied);
         point = job.round(options, force, awaitWriteBack);
         bytes = progress.doneBytes();
+        if (in.has("volume")) {
+          CopySettings.copySchedule(here, source, there, target);
+        }
       }
-      counters.copiedMs.set(point.createdNs() / 1_000_000);
+      counters.copied(point);
       String sent = in.terminal().printable(source) + "@" + point.name();
       say(in, "Replicated " + sent + " (" + Sizes.human(bytes) + " of data)");
     }

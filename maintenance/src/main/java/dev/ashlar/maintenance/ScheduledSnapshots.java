@@ -65,6 +65,9 @@ public final class ScheduledSnapshots implements Job {
     Set<ScheduleDetails> schedules =
         new LinkedHashSet<>(
             anyScheduled.getAsBoolean() ? files.snapshots().scheduleDetails() : List.of());
+    if (!schedules.isEmpty()) {
+      schedules.removeIf(files.snapshots().copies()::contains);
+    }
     dueMs.keySet().retainAll(schedules);
     failures.keySet().retainAll(schedules);
     schedules.forEach(schedule -> dueMs.putIfAbsent(schedule, 0L));

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.internal.Subtrees;
 import dev.ashlar.replication.internal.TreeRemoval;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
@@ -107,6 +108,8 @@ public final class RmCommand extends FileCommand {
           files.protectVolumes(r.parent(), r.name());
           if (recursive && r.attr().isDirectory()) {
             trees.add(r.attr().inode());
+          } else if (operands.size() > 1) {
+            files.requireUnlocked(operand, r.attr().inode());
           }
         }
       }
@@ -140,7 +143,9 @@ public final class RmCommand extends FileCommand {
         }
         remove(r.parent(), r.name(), false);
       } else if (recursive) {
-        run(this::open, r.parent(), path, new MasterReply.Entry(r.name(), r.attr()));
+        try (Closeable _ = this) {
+          run(this::open, r.parent(), path, new MasterReply.Entry(r.name(), r.attr()));
+        }
       } else {
         throw new FailedException(
             path + " is a directory; use rm -r to remove it and its contents");
@@ -174,6 +179,11 @@ public final class RmCommand extends FileCommand {
     public void leave(long parent, String path, MasterReply.Entry directory) {
       tasks.guard(path, () -> super.leave(parent, path, directory));
       earlierFailures.pop();
+    }
+
+    @Override
+    protected Closeable lockTree(long directory) throws AshlarException {
+      return files.lockTree(directory);
     }
 
     @Override

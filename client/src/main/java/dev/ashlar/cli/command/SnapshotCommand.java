@@ -322,9 +322,18 @@ public final class SnapshotCommand extends ActionCommand {
 
   private static void listSchedules(Invocation in) throws UsageException, IOException {
     try (Connection connection = Connection.open(in)) {
+      Snapshots snapshots = connection.fs().snapshots();
+      List<TreeReply.ScheduleDetails> all = snapshots.scheduleDetails();
+      TreeReply.Copies copies =
+          all.isEmpty() ? new TreeReply.Copies(List.of()) : snapshots.copies();
+      if (all.stream().anyMatch(copies::contains)) {
+        in.terminal()
+            .err()
+            .println("ashlar: the schedules within a replicated copy pause until 'ashlar promote'");
+      }
       JsonOutput.printTable(
           in,
-          connection.fs().snapshots().scheduleDetails(),
+          all,
           details -> {
             TreeCommand.ConfigureSchedule s = details.settings();
             return new Scheduled(

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.BucketView;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.ProgressListener;
@@ -14,10 +15,15 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.QuotaLimits;
+import dev.ashlar.replication.internal.TreeLock;
+import java.io.Closeable;
+import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 
@@ -45,6 +51,41 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   @Override
   public Iterator<MasterReply.Entry> list(long directory) {
     return fs.list(directory);
+  }
+
+  @Override
+  public Iterator<MasterReply.Entry> listCurrent(long directory) {
+    return new BucketView(fs).list(directory);
+  }
+
+  @Override
+  public void copyXattrs(long source, long copy, int mode) throws AshlarException {
+    List<String> names = new ArrayList<>(new BucketView(fs).xattrs(source));
+    names.removeIf(
+        name -> name.startsWith("ashlar.") || name.equals(Attrs.CAPABILITY)); // it has a new owner
+    boolean isReadOnly = !names.isEmpty() && (mode & 0200) == 0;
+    if (isReadOnly) {
+      fs.setattr(copy, AttrChange.NONE.mode(mode | 0200));
+    }
+    for (String name : names.reversed()) { // an ACL sets the mode, so it comes after user.*
+      var _ =
+          Calls.attempt(
+              () -> fs.setxattr(copy, name, fs.getxattr(source, name), false, false),
+              name.startsWith("user.") ? ErrorCode.NO_ATTRIBUTE : ErrorCode.PERMISSION);
+    }
+    if (isReadOnly) {
+      fs.setattr(copy, AttrChange.NONE.mode(mode));
+    }
+  }
+
+  @Override
+  public void requireUnlocked(String path, long file) throws AshlarException {
+    new ObjectLocks(fs).requireUnlocked(path, file);
+  }
+
+  @Override
+  public Closeable lockTree(long directory) throws AshlarException {
+    return new TreeLock(fs, directory);
   }
 
   @Override

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
+import java.io.Closeable;
 import java.io.UncheckedIOException;
 import java.util.Iterator;
 import java.util.List;
@@ -26,6 +27,22 @@ public interface RemoteFiles extends RemoteNames {
 
   @Override
   Iterator<MasterReply.Entry> list(long directory);
+
+  /** Like {@link #list}, without the old versions of a bucket. */
+  default Iterator<MasterReply.Entry> listCurrent(long directory) {
+    return list(directory);
+  }
+
+  /** Gives a copy the extended attributes that its maker may set, but no settings of a bucket. */
+  default void copyXattrs(long source, long copy, int mode) throws AshlarException {}
+
+  /** Fails if a file has an object lock. */
+  default void requireUnlocked(String path, long file) throws AshlarException {}
+
+  /** Allows the removal of the old versions below a directory, until it is closed. */
+  default Closeable lockTree(long directory) throws AshlarException {
+    return () -> {};
+  }
 
   /** Like {@link #list}, but treats a concurrently removed directory as empty. */
   default Iterator<MasterReply.Entry> listPresent(long directory) {

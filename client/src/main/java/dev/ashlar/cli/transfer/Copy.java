@@ -96,7 +96,7 @@ public final class Copy {
     @Override
     public void list(BiConsumer<String, CopyForecast.Source> entries) {
       files
-          .list(attr.inode())
+          .listCurrent(attr.inode())
           .forEachRemaining(
               entry -> entries.accept(entry.name(), new Original(files, entry.attr())));
     }
@@ -133,11 +133,11 @@ public final class Copy {
     if (name.isEmpty() && into != null) {
       RemoteTree.Directory target = new RemoteTree.Directory(into.inode(), false);
       TreeWalk.walk(
-          files::list, tasks, source, target, new Cloner(source, to.directoryPath(), false));
+          files::listCurrent, tasks, source, target, new Cloner(source, to.directoryPath(), false));
     } else {
       Place place = to.forSource(files, name);
       Cloner cloner = new Cloner(source, place.path(), true);
-      TreeWalk.walk(files::list, tasks, source, cloner.open(source.attr(), place), cloner);
+      TreeWalk.walk(files::listCurrent, tasks, source, cloner.open(source.attr(), place), cloner);
     }
   }
 
@@ -190,8 +190,9 @@ public final class Copy {
                 source.mode() & 01777) // the copy has a new owner, so it loses the set-id bits
             .withReplace(replace)
             .withModified(recursive ? source.modifiedNs() : StageOptions.NOW);
-    tree.ensureModified(
-        files.cloneFile(source.inode(), place.parent(), place.name(), options), options);
+    Attr copy = files.cloneFile(source.inode(), place.parent(), place.name(), options);
+    tree.ensureModified(copy, options);
+    files.copyXattrs(source.inode(), copy.inode(), copy.mode());
   }
 
   /** Copies everything below one source directory. */
@@ -239,6 +240,9 @@ public final class Copy {
     public void leave(TreeWalk.Node directory, RemoteTree.Directory target) throws IOException {
       Attr attr = directory.attr();
       if (copyRootAttributes || attr.inode() != root.attr().inode()) {
+        if (target.created()) {
+          files.copyXattrs(attr.inode(), target.inode(), 0700);
+        }
         tree.closeDirectory(target, directory.path(), attr.mode(), attr.modifiedNs());
       }
     }

@@ -176,7 +176,7 @@ public final class Get implements AutoCloseable {
             }
           }
         };
-    TreeWalk.walk(files::list, tasks, TreeWalk.Node.root(path, attr), target, visitor);
+    TreeWalk.walk(files::listCurrent, tasks, TreeWalk.Node.root(path, attr), target, visitor);
   }
 
   private static boolean isReadOnlyCopy(Path directory, Attr source) throws IOException {

@@ -1,10 +1,13 @@
 package dev.ashlar.cli.transfer;
 
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -23,6 +26,7 @@ public final class PolicyChange {
   private static final int BATCH_FILES = 1000;
 
   private final List<TreeWalk.Node> smallFiles = new ArrayList<>();
+  private final AtomicLong locked = new AtomicLong();
   private final RemoteFiles files;
   private final Tasks tasks;
   private final Semaphore transfers;
@@ -60,6 +64,12 @@ public final class PolicyChange {
     visit(root, this::enqueue);
     startBatch();
     tasks.join();
+    if (locked.get() > 0) {
+      throw new FailedException(
+          "The policy of "
+              + Plural.of(locked.get(), "locked S3 object")
+              + " stays as it was, because a lock keeps the parity. All other files have the new one");
+    }
   }
 
   private void prepare(TreeWalk.Node node) throws IOException {
@@ -67,9 +77,7 @@ public final class PolicyChange {
     if (attr.type() == FileType.FILE) {
       progress.expect(1, attr.size());
       if (!attr.policy().equals(policy)) {
-        tasks.start(
-            node.path(),
-            () -> Calls.unlessMissing(attr.inode(), () -> files.setPolicy(attr.inode(), policy)));
+        tasks.start(node.path(), () -> setPolicy(attr.inode()));
       }
     } else if (attr.isDirectory() && !attr.policy().isEmpty() && !attr.policy().equals(policy)) {
       tasks.start(
@@ -80,9 +88,21 @@ public final class PolicyChange {
     }
   }
 
+  private void setPolicy(long file) throws AshlarException {
+    try {
+      var _ = Calls.unlessMissing(file, () -> files.setPolicy(file, policy));
+    } catch (AshlarException e) {
+      if (e.reason() != ErrorReason.OBJECT_LOCKED) {
+        throw e;
+      }
+      locked.incrementAndGet();
+    }
+  }
+
   /** Includes files that already name the policy: an interrupted run may have left old chunks. */
   private void enqueue(TreeWalk.Node node) throws IOException {
-    if (node.attr().type() != FileType.FILE) {
+    if (node.attr().type() != FileType.FILE
+        || (locked.get() > 0 && !node.attr().policy().equals(policy))) {
       return;
     }
     if (node.attr().size() > ClientConfig.PACK_BYTES) {

@@ -1,5 +1,6 @@
 package dev.ashlar.client.nio;
 
+import dev.ashlar.client.BucketView;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
@@ -23,7 +24,8 @@ final class ClusterDirectoryStream implements DirectoryStream<Path> {
   ClusterDirectoryStream(ClusterPath directory, Filter<? super Path> filter) throws IOException {
     this.directory = directory;
     this.filter = Objects.requireNonNull(filter);
-    this.entries = directory.getFileSystem().client().list(Lookup.directory(directory));
+    this.entries =
+        new BucketView(directory.getFileSystem().client()).list(Lookup.directory(directory));
   }
 
   @Override

@@ -1,6 +1,7 @@
 package dev.ashlar.client.nio;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.BucketView;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.attribute.UserDefinedFileAttributeView;
@@ -19,7 +20,7 @@ record UserView(ClusterPath path, boolean follow) implements UserDefinedFileAttr
 
   @Override
   public List<String> list() throws IOException {
-    return Errors.call(path, () -> client().listxattrs(inode())).stream()
+    return Errors.call(path, () -> new BucketView(client()).xattrs(inode())).stream()
         .filter(name -> name.startsWith(PREFIX))
         .map(name -> name.substring(PREFIX.length()))
         .toList();

@@ -4,11 +4,14 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.internal.JobNote.Job;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -56,16 +59,16 @@ final class JobHistory {
     this.from = from;
     this.to = to;
     List<Point> rounds = copy.named(prefix(to.id()));
-    Job incoming = source.note(JobNote.COPY).map(JobNote::job).orElse(null);
+    Job incoming = source.note(CopyHolds.COPY).map(JobNote::job).orElse(null);
     Optional<JobNote> reversed =
-        incoming == null ? Optional.empty() : copy.note(JobNote.SOURCE + incoming.id());
-    Optional<JobNote> own = copy.note(JobNote.COPY);
+        incoming == null ? Optional.empty() : copy.note(CopyHolds.SOURCE + incoming.id());
+    Optional<JobNote> own = copy.note(CopyHolds.COPY);
     requireOwnId(source, to);
     formerId = own.map(note -> note.job().id()).filter(id -> !id.equals(to.id())).orElse(null);
     earlier =
         own.map(JobNote::job)
             .or(() ->
-                copy.note(JobNote.SOURCE + from.id()).or(() -> reversed).map(JobNote::reverse))
+                copy.note(CopyHolds.SOURCE + from.id()).or(() -> reversed).map(JobNote::reverse))
             .map(Job::settings)
             .orElse(JobSettings.initial(rounds, copy.canProtect() && given.keep() == null));
     settings = earlier.with(given);
@@ -78,7 +81,12 @@ final class JobHistory {
     if (!settings.lock().equals(earlier.lock())) {
       copy.checkLockTerm(settings.lock());
     }
-    job = new Job(to.id(), settings);
+    Duration every =
+        own.map(JobNote::job)
+            .or(() -> reversed.map(JobNote::reverse))
+            .map(Job::every)
+            .orElse(Duration.ZERO);
+    job = new Job(to.id(), settings, Objects.requireNonNullElse(given.every(), every));
     if (incoming != null) {
       reverse = reversed.isPresent() ? incoming : null;
     } else if (base != null && base.name().startsWith(prefix(from.id())) && !rounds.isEmpty()) {
@@ -94,7 +102,7 @@ final class JobHistory {
   /** The id is a short hash of the copy's name, which two names can share. */
   private static void requireOwnId(SnapshotList source, ReplicationJob.Side to)
       throws AshlarException {
-    String other = source.note(JobNote.SOURCE + to.id()).map(JobNote::peer).orElse("");
+    String other = source.note(CopyHolds.SOURCE + to.id()).map(JobNote::peer).orElse("");
     int name = other.lastIndexOf(" at ");
     if (name > 0 && !to.title().startsWith(other.substring(0, name + " at ".length()))) {
       throw new AshlarException(
@@ -105,6 +113,11 @@ final class JobHistory {
               + to.id()
               + ": give this copy another name with --as");
     }
+  }
+
+  /** Whether a snapshot is a round of any job. */
+  static boolean isRound(Point point) {
+    return point.name().startsWith(PREFIX) && SnapshotNames.isGenerated(point.name());
   }
 
   static String prefix(String id) {
@@ -119,7 +132,7 @@ final class JobHistory {
     SnapshotList source = new SnapshotList(from.replica());
     return source.has(snapshot)
         && Calls.attempt(
-            () -> source.hold(snapshot, JobNote.SOURCE + job.id(), ""), ErrorCode.NOT_FOUND);
+            () -> source.hold(snapshot, CopyHolds.SOURCE + job.id(), ""), ErrorCode.NOT_FOUND);
   }
 
   /** Adds a snapshot that has arrived to the history of the copy. */
@@ -136,7 +149,7 @@ final class JobHistory {
     List<Point> series =
         scheduled
             ? copy.heldBy(JobNote.HISTORY)
-            : sent.name().startsWith(PREFIX) ? copy.named(prefix(job.id())) : List.of(received);
+            : isRound(sent) ? copy.named(prefix(job.id())) : List.of(received);
     if (!settings.lock().isZero()
         && series.stream()
             .noneMatch(
@@ -159,9 +172,16 @@ final class JobHistory {
     protect(copy, sent);
     Point received = Objects.requireNonNullElse(copy.find(sent), sent);
     long takenMs = sent.createdNs() / 1_000_000;
-    copy.moveHold(received, JobNote.COPY, new JobNote(job, reverse, takenMs, from.title()));
+    copy.moveHold(received, CopyHolds.COPY, new JobNote(job, reverse, takenMs, from.title()));
     new SnapshotList(from.replica())
-        .moveHold(sent, JobNote.SOURCE + job.id(), new JobNote(job, reverse, takenMs, to.title()));
+        .moveHold(
+            sent, CopyHolds.SOURCE + job.id(), new JobNote(job, reverse, takenMs, to.title()));
+  }
+
+  /** Removes the rounds that the settings no longer keep, to make room for the next one. */
+  void expire() throws IOException {
+    SnapshotList copy = new SnapshotList(to.replica());
+    remove(copy, expired(copy, job, new SnapshotList(from.replica()), 0, copy.now()));
   }
 
   /** Removes what the round that has sent {@code base} makes unnecessary. */
@@ -178,17 +198,16 @@ final class JobHistory {
       notices.accept("The new limits remove " + Plural.of(more, "snapshot") + " of the copy");
     }
     if (reverse != null) {
-      source.release(JobNote.COPY);
-      copy.release(JobNote.SOURCE + reverse.id());
+      source.release(CopyHolds.COPY);
+      copy.release(CopyHolds.SOURCE + reverse.id());
       remove(source, expired(source, reverse, copy, rounds.size(), source.now()));
     }
     remove(copy, expired);
     if (formerId != null) {
       List<Point> bases =
-          source.heldBy(JobNote.SOURCE + formerId).stream().filter(copy::has).toList();
-      source.release(JobNote.SOURCE + formerId, bases);
-      var _ =
-          source.remove(bases.stream().filter(point -> point.name().startsWith(PREFIX)).toList());
+          source.heldBy(CopyHolds.SOURCE + formerId).stream().filter(copy::has).toList();
+      source.release(CopyHolds.SOURCE + formerId, bases);
+      var _ = source.remove(bases.stream().filter(JobHistory::isRound).toList());
       notices.accept(
           "The copy was renamed. Its snapshots named "
               + prefix(formerId)
@@ -198,7 +217,7 @@ final class JobHistory {
     var _ =
         copy.remove(
             copy.where(point ->
-                point.name().startsWith(PREFIX)
+                isRound(point)
                     && !rounds.contains(point)
                     && (source.has(point)
                         || (reverse != null && point.name().startsWith(prefix(reverse.id()))))));

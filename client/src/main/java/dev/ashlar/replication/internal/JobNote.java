@@ -1,10 +1,10 @@
 package dev.ashlar.replication.internal;
 
+import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.internal.Retention;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,29 +16,31 @@ import org.jspecify.annotations.Nullable;
  * @param peer names the other side for people
  */
 public record JobNote(Job job, @Nullable Job reverse, long takenMs, String peer) {
-  /** The holder of a job's base on its copy. */
-  public static final String COPY = "replication-copy";
-
-  /** Followed by the job's id, the holder of its base on its source. */
-  public static final String SOURCE = "replication-to-";
 
   /** The holder of the scheduled snapshots that a job has sent, and so removes. */
   static final String HISTORY = "replication-history";
 
   private static final int MAX_PEER_CHARACTERS = 80;
-  private static final Pattern SYNTAX =
-      Pattern.compile("(\\S+) (\\S+) (-?\\d+) (.*)", Pattern.DOTALL);
 
-  /** A job and its settings. */
-  public record Job(String id, JobSettings settings) {
+  /**
+   * A job and its settings.
+   *
+   * @param every zero if its rounds have no interval
+   */
+  public record Job(String id, JobSettings settings, Duration every) {
+    public Job(String id, JobSettings settings) {
+      this(id, settings, Duration.ZERO);
+    }
+
     private String text() {
       return "%s/%s/%s/%s/%s"
-          .formatted(
-              id,
-              settings.keep(),
-              settings.retain(),
-              settings.lock().toSeconds(),
-              settings.withSnapshots());
+              .formatted(
+                  id,
+                  settings.keep(),
+                  settings.retain(),
+                  settings.lock().toSeconds(),
+                  settings.withSnapshots())
+          + (every.isZero() ? "" : "/" + every.toSeconds());
     }
 
     private static Job parse(String text) {
@@ -52,7 +54,8 @@ public record JobNote(Job job, @Nullable Job reverse, long takenMs, String peer)
               Integer.parseInt(fields[1]),
               Retention.parse(fields[2]),
               Duration.ofSeconds(Long.parseLong(fields[3])),
-              Boolean.parseBoolean(fields[4])));
+              Boolean.parseBoolean(fields[4])),
+          CopyHolds.interval(text));
     }
   }
 
@@ -69,7 +72,7 @@ public record JobNote(Job job, @Nullable Job reverse, long takenMs, String peer)
 
   /** Empty for any other text, which a user may have stored under the same holder. */
   public static Optional<JobNote> parse(String text) {
-    Matcher parts = SYNTAX.matcher(text);
+    Matcher parts = CopyHolds.NOTE.matcher(text);
     try {
       return parts.matches()
           ? Optional.of(

@@ -38,8 +38,17 @@ public record JobSettings(int keep, Retention retain, Duration lock, boolean wit
       @Nullable Integer keep,
       @Nullable Retention retain,
       @Nullable Duration lock,
-      @Nullable Boolean withSnapshots) {
+      @Nullable Boolean withSnapshots,
+      @Nullable Duration every) {
     public static final Options NONE = new Options(null, null, null, null);
+
+    public Options(
+        @Nullable Integer keep,
+        @Nullable Retention retain,
+        @Nullable Duration lock,
+        @Nullable Boolean withSnapshots) {
+      this(keep, retain, lock, withSnapshots, null);
+    }
   }
 
   /** Only the newest rounds, as 0.4.0 keeps them. */

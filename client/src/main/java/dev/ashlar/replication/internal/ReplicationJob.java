@@ -3,11 +3,15 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.client.DirectoryQuotas;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.ChangeSink;
+import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.Restorer;
@@ -63,25 +67,35 @@ public record ReplicationJob(
     from.replica.requireComplete();
     SnapshotList source = new SnapshotList(from.replica);
     SnapshotList copy = new SnapshotList(to.replica);
+    boolean handedBack = Promotion.requireHandedBack(source, copy);
     Point common = newestCommon(source, copy).orElse(null);
     JobHistory history = new JobHistory(from, to, source, copy, common, options, notices);
     boolean isNew = copy.points.isEmpty() && !to.replica.hasContent();
-    Point base =
-        resume(source, copy, isNew ? from.replica.sharedOrigin(to.replica) : common, force);
+    Point base;
+    try {
+      base = resume(source, copy, isNew ? from.replica.sharedOrigin(to.replica) : common, force);
+    } catch (AshlarException e) {
+      makeRoom(history, e);
+      throw e;
+    }
     // A process that was killed may have received a snapshot without holding or locking it.
     Point unsettled =
         base != null
                 && source.has(base)
                 && (!base.equals(common)
-                    || (history.settings.withSnapshots()
-                        && !base.name().startsWith(JobHistory.PREFIX)))
+                    || (history.settings.withSnapshots() && !JobHistory.isRound(base)))
             ? base
             : null;
 
     Point next = from.replica.snapshot(unusedName(JobHistory.prefix(to.id), source, copy), current);
     Point safety = null;
     Point reserved = null;
+    List<String> lacks = List.of();
     try {
+      if (secureLocked(base, next, force)) {
+        from.replica.remove(next);
+        next = from.replica.snapshot(next.name(), current);
+      }
       to.replica.checkTransfer(from.replica, base, next, force);
       if (base == null && force && to.replica.hasContent()) {
         safety = to.replica.snapshot(unusedName(Restorer.SAFETY_PREFIX, source, copy), true);
@@ -107,11 +121,19 @@ public record ReplicationJob(
           history.protect(unsettled);
           unsettled = null;
         }
+        if (point.equals(next)) {
+          lacks = onDirectories(List.of(), (here, there) -> CopyLocks.copy(here, there, point));
+        }
         history.advance(point);
         base = point;
       }
     } catch (IOException | RuntimeException e) {
       withdraw(base, safety, reserved, next, e);
+      makeRoom(history, e);
+      if (e instanceof AshlarException refusal && refusal.code() == ErrorCode.CONFLICT) {
+        var _ =
+            Promotion.requireHandedBack(source, new SnapshotList(to.replica)); // during this round
+      }
       if (!force
           && e instanceof AshlarException refusal
           && isAhead(copy, source)
@@ -124,8 +146,63 @@ public record ReplicationJob(
       }
       throw e;
     }
-    history.prune(next);
+    if (handedBack) {
+      new SnapshotList(to.replica).release(CopyHolds.PROMOTED);
+      new SnapshotList(from.replica).release(CopyHolds.PROMOTED);
+    }
+    finish(history, next, lacks);
     return next;
+  }
+
+  private void finish(JobHistory history, Point round, List<String> lockLacks) throws IOException {
+    try {
+      onDirectories(
+              List.<String>of(), (here, there) -> CopySettings.copy(here, there, round, lockLacks))
+          .forEach(lack -> notices.accept("The copy lacks " + lack));
+    } finally {
+      history.prune(round);
+    }
+  }
+
+  private interface SiteWork<T> {
+    T run(Site source, Site copy) throws IOException;
+  }
+
+  /** Returns {@code otherwise} for volumes, and for a copy that does not exist yet. */
+  private <T> T onDirectories(T otherwise, SiteWork<T> work) throws IOException {
+    return from.replica instanceof DirectoryReplica source
+            && to.replica instanceof DirectoryReplica copy
+            && Calls.attempt(() -> Site.of(copy), ErrorCode.NOT_FOUND)
+        ? work.run(Site.of(source), Site.of(copy))
+        : otherwise;
+  }
+
+  /** Returns whether the source has changed, so that the round needs another snapshot. */
+  private boolean secureLocked(@Nullable Point base, Point next, boolean force) throws IOException {
+    int added =
+        onDirectories(
+            0,
+            (here, there) ->
+                there.locks().concern(there.top()) && there.managesBuckets()
+                    ? LockedVersions.secure(here, there, base, next, force)
+                    : 0);
+    if (added > 0) {
+      notices.accept(
+          "Copied "
+              + Plural.of(added, "locked version")
+              + " that only the copy had to the source, among the old versions");
+    }
+    return added > 0;
+  }
+
+  private static void makeRoom(JobHistory history, Exception failure) {
+    try {
+      if (failure instanceof AshlarException e && e.code() == ErrorCode.NO_SPACE) {
+        history.expire();
+      }
+    } catch (IOException e) {
+      failure.addSuppressed(e);
+    }
   }
 
   /** Whether the source has lost the last round, as after a recovery from a backup. */
@@ -181,7 +258,7 @@ public record ReplicationJob(
             + copy.named(JobHistory.prefix(to.id)).size();
     List<Point> since = source.subList(source.indexOf(base) + 1, source.size());
     for (Point point : since.stream().takeWhile(point -> !point.equals(next)).toList()) {
-      if (point.name().startsWith(JobHistory.PREFIX) || point.name().startsWith("before-")) {
+      if (SnapshotNames.isGenerated(point.name())) {
         continue;
       }
       if (copy.points.stream().anyMatch(other -> other.name().equals(point.name()))) {
@@ -245,7 +322,9 @@ public record ReplicationJob(
 
   /** Whether a transfer would fail in the same way again until a user acts. */
   public static boolean isRefusal(AshlarException failure) {
-    return failure.code() == ErrorCode.NOT_EMPTY || DirectoryQuotas.isExceeded(failure);
+    return failure.code() == ErrorCode.NOT_EMPTY
+        || failure.reason() == ErrorReason.OBJECT_LOCKED
+        || DirectoryQuotas.isExceeded(failure);
   }
 
   /** Removes the snapshots of a failed round, unless the copy has them or can resume from them. */
@@ -264,7 +343,7 @@ public record ReplicationJob(
       if (reserved != null
           && interrupted.isEmpty()
           && copy.stream().noneMatch(point -> point.guid() == reserved.guid())) {
-        new SnapshotList(from.replica).release(JobNote.SOURCE + to.id, List.of(reserved));
+        new SnapshotList(from.replica).release(CopyHolds.SOURCE + to.id, List.of(reserved));
       }
       if (!interrupted.equals(OptionalLong.of(transferId(base == null ? safety : base, next)))
           && copy.stream().noneMatch(point -> point.guid() == next.guid())) {
@@ -288,7 +367,10 @@ public record ReplicationJob(
     SnapshotList copy = new SnapshotList(to.replica);
     List<Point> bases = source == null ? List.of() : source.named(JobHistory.prefix(to.id));
     List<Point> rounds = copy.named(JobHistory.prefix(to.id));
-    if (bases.isEmpty() && rounds.isEmpty() && copy.heldBy(JobNote.COPY).isEmpty()) {
+    if (bases.isEmpty()
+        && rounds.isEmpty()
+        && copy.heldBy(CopyHolds.COPY).isEmpty()
+        && copy.heldBy(CopyHolds.PROMOTED).isEmpty()) {
       throw new AshlarException(
           ErrorCode.NOT_FOUND,
           "No job writes to " + to.title + ": give the arguments with which it was started");
@@ -297,7 +379,7 @@ public record ReplicationJob(
     // A volume is complete without its unfinished transfer.
     var _ = copy.remove(List.of(new Point(TreeReceiver.MARKER, 0, 0)));
     if (source != null) {
-      source.release(JobNote.SOURCE + to.id);
+      source.release(CopyHolds.SOURCE + to.id);
       notices.accept(
           "Removed "
               + source.remove(bases)
@@ -311,9 +393,13 @@ public record ReplicationJob(
     }
     List<Point> scheduled = copy.heldBy(JobNote.HISTORY);
     copy.release(JobNote.HISTORY);
-    copy.release(JobNote.COPY);
+    if (copy.heldBy(CopyHolds.PROMOTED).isEmpty()) {
+      notices.accept("Any snapshot schedules and lifecycle rules of the copy apply from now on");
+    }
+    copy.release(CopyHolds.COPY);
+    copy.release(CopyHolds.PROMOTED);
     // Safety snapshots may hold the only copy of some writes, so only the user removes them.
-    copy.named("before-")
+    copy.where(point -> SnapshotNames.isGenerated(point.name()) && !JobHistory.isRound(point))
         .forEach(point ->
             notices.accept(
                 "The copy's safety snapshot " + point.name() + " stays until you remove it"));

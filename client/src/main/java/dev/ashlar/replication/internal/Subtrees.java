@@ -3,6 +3,8 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Entry;
@@ -46,6 +48,21 @@ public final class Subtrees {
   /** The path of a name in a directory, whose path must be normalized. */
   public static String child(String directory, String name) {
     return (directory.equals("/") ? directory : directory + "/") + name;
+  }
+
+  /** The object at a path below a directory, or null. It follows no symbolic link. */
+  public static @Nullable Attr find(AshlarFileSystem fs, long top, String path)
+      throws AshlarException {
+    Attr found = path.equals("/") ? fs.getattr(top) : null;
+    for (String name : path.equals("/") ? new String[0] : path.substring(1).split("/", -1)) {
+      long parent = found == null ? top : found.inode();
+      found =
+          Calls.orNull(() -> fs.lookup(parent, name), ErrorCode.NOT_FOUND, ErrorCode.NOT_DIRECTORY);
+      if (found == null) {
+        break;
+      }
+    }
+    return found;
   }
 
   /** Visits everything below a directory, and then leaves it. */

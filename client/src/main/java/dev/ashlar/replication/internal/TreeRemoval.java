@@ -5,18 +5,21 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply.Entry;
+import dev.ashlar.protocol.message.ObjectVersion;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes a tree from the bottom up, as the visitor of a {@link Subtrees} walk. A directory that
  * another client moves away before its turn is kept, with everything below it.
  */
-public abstract class TreeRemoval implements Subtrees.Visitor {
+public abstract class TreeRemoval implements Subtrees.Visitor, Closeable {
   /** Without a path, only the nearest ancestors are checked, which bounds the lookups. */
   private static final int MAX_CHECKED_LEVELS = 32;
 
@@ -27,6 +30,11 @@ public abstract class TreeRemoval implements Subtrees.Visitor {
 
   /** The inodes of the open directories that are no longer in the tree. */
   private final Set<Long> moved = new HashSet<>();
+
+  /** The lock of the top, once the walk has reached the old versions of a bucket. */
+  private @Nullable Closeable lock;
+
+  protected abstract Closeable lockTree(long directory) throws AshlarException;
 
   protected abstract Attr lookup(long parent, String name) throws AshlarException;
 
@@ -43,6 +51,7 @@ public abstract class TreeRemoval implements Subtrees.Visitor {
 
   public final void run(Subtrees.Lister lister, long parent, String path, Entry top)
       throws IOException {
+    open.clear();
     open.add(new Link(parent, top));
     Subtrees.walk(lister, parent, path, top, this);
   }
@@ -55,6 +64,9 @@ public abstract class TreeRemoval implements Subtrees.Visitor {
     if (!entry.attr().isDirectory()) {
       unlink(parent, path, entry.name());
       return false;
+    }
+    if (lock == null && entry.name().equals(ObjectVersion.DIRECTORY)) {
+      lock = lockTree(open.getFirst().entry.attr().inode());
     }
     Link next = new Link(parent, entry);
     Optional<Boolean> inPlace = leadsTo(path, entry.attr().inode());
@@ -74,6 +86,14 @@ public abstract class TreeRemoval implements Subtrees.Visitor {
     open.removeLast();
     if (!moved.remove(directory.attr().inode())) {
       rmdir(parent, path, directory.name());
+    }
+  }
+
+  /** Call once the removals of a run have ended. */
+  @Override
+  public void close() throws IOException {
+    try (Closeable _ = lock) {
+      lock = null;
     }
   }
 

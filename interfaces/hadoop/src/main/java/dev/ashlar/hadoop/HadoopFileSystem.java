@@ -2,6 +2,7 @@ package dev.ashlar.hadoop;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.BucketView;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Owner;
 import dev.ashlar.protocol.AshlarException;
@@ -480,7 +481,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
 
   @Override
   public List<String> listXAttrs(Path path) throws IOException {
-    return read(path, (c, p) -> c.fs.listxattrs(c.inode(p)));
+    return read(path, (c, p) -> new BucketView(c.fs).xattrs(c.inode(p)));
   }
 
   @Override

@@ -1,6 +1,7 @@
 package dev.ashlar.hadoop;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.BucketView;
 import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -114,7 +115,12 @@ final class Names {
       public boolean hasNext() throws IOException {
         while (page.isEmpty() && after != null) {
           String from = after;
-          MasterReply.Entries entries = Errors.get(path, () -> fs.readdir(top.inode(), from, PAGE));
+          MasterReply.Entries entries =
+              Errors.get(
+                  path,
+                  () ->
+                      new BucketView(fs)
+                          .page(top.inode(), from, name -> fs.readdir(top.inode(), name, PAGE)));
           for (MasterReply.Entry entry : entries.entries()) {
             Errors.run(path, () -> show(path, top.inode(), entry).ifPresent(page::add));
           }

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.s3.rules.LifecycleRule;
 import java.io.IOException;
 import java.time.Duration;
@@ -64,7 +65,12 @@ public final class LifecycleJob implements Job {
   @Override
   public void run() throws AshlarException {
     Map<Long, Bucket> listed = new TreeMap<>();
-    for (ObjectReply.Lifecycle lifecycle : fs.objects("/").versions().lifecycles()) {
+    List<ObjectReply.Lifecycle> active = fs.objects("/").versions().lifecycles();
+    if (!active.isEmpty()) { // listed second, because a copy gets its rules last
+      TreeReply.Copies copies = fs.snapshots().copies();
+      active.removeIf(lifecycle -> copies.contains(lifecycle.path()));
+    }
+    for (ObjectReply.Lifecycle lifecycle : active) {
       Bucket known = buckets.get(lifecycle.bucket());
       listed.put(
           lifecycle.bucket(),

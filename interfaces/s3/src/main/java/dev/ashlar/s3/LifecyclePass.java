@@ -1,14 +1,19 @@
 package dev.ashlar.s3;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.internal.BucketXattrs;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.replication.internal.Subtrees;
 import dev.ashlar.s3.rules.LifecycleDocument;
 import dev.ashlar.s3.rules.LifecycleRule;
 import dev.ashlar.s3.rules.LifecycleRule.Action;
@@ -61,6 +66,9 @@ final class LifecyclePass {
 
   /** The prefixes of the rules that are still to be listed. None is the start of another. */
   private final Deque<String> prefixes = new ArrayDeque<>();
+
+  /** For the directories of the current page. */
+  private final Map<String, Long> movedMs = new ConcurrentHashMap<>();
 
   private @Nullable Version last;
 
@@ -119,6 +127,7 @@ final class LifecyclePass {
               item, previous, i + 1 == items.size() || !items.get(i + 1).key().equals(item.key()));
       versions.add(previous);
     }
+    movedMs.clear();
     Storage.inParallel(versions, version -> attempt(version, nowMs));
     last = items.size() > Listings.MAX_KEYS ? previous : null;
     if (last == null) {
@@ -201,7 +210,6 @@ final class LifecyclePass {
     if (latest && version.id().deleteMarker() && !version.oldest) {
       return due; // without the marker, an old version would come back
     }
-    Map<String, String> tags = null;
     for (LifecycleRule rule : rules) {
       if (!rule.filter().matches(version.key, version.object.size())) {
         continue;
@@ -214,27 +222,59 @@ final class LifecyclePass {
       if (latest && version.id().deleteMarker() && rule.removesLoneMarkers()) {
         actions.add(new Action(0, 0, 0, 0, ""));
       }
-      if (!actions.isEmpty() && !rule.filter().tags().isEmpty()) {
-        tags = tags == null ? tags(version) : tags;
-        if (!tags.entrySet().containsAll(rule.filter().tags().entrySet())) {
-          continue;
-        }
+      if (!actions.isEmpty()) {
+        long sinceMs = underRuleSinceMs(version, rule);
+        actions.stream()
+            .filter(action -> sinceMs >= 0 && action.dueMs(sinceMs) <= nowMs)
+            .forEach(due::add);
       }
-      due.addAll(actions);
     }
     return due;
   }
 
-  private Map<String, String> tags(Version version) throws AshlarException {
-    ObjectReply.Node node =
-        storage
-            .versions()
-            .find(name, version.key, version.id().name(), List.of(Xattrs.TAGS))
-            .found()
-            .object();
-    return node == null || node.attr().inode() != version.object.attr().inode()
-        ? Map.of()
-        : Xattrs.read(node, Xattrs.TAGS);
+  /** Since when a version has the key and the tags that a rule selects; -1 if it lacks the tags. */
+  private long underRuleSinceMs(Version version, LifecycleRule rule) throws AshlarException {
+    long sinceMs = version.sinceMs();
+    if (!rule.filter().tags().isEmpty()) {
+      ObjectReply.Node node =
+          find(version.key, version.id().name(), Xattrs.TAGS, BucketXattrs.TAGGED);
+      if (node == null
+          || node.attr().inode() != version.object.attr().inode()
+          || !Xattrs.read(node, Xattrs.TAGS)
+              .entrySet()
+              .containsAll(rule.filter().tags().entrySet())) {
+        return -1;
+      }
+      sinceMs = Math.max(sinceMs, timeMs(node.xattr(BucketXattrs.TAGGED)));
+    }
+    return version.newer < 0 ? Math.max(sinceMs, movedMs(version.key)) : sinceMs;
+  }
+
+  private ObjectReply.@Nullable Node find(String key, String version, String... xattrs)
+      throws AshlarException {
+    return storage.versions().find(name, key, version, List.of(xattrs)).found().object();
+  }
+
+  /** When a directory on the way to a key was last renamed. */
+  private long movedMs(String key) throws AshlarException {
+    String directories = key.substring(0, Math.max(0, key.lastIndexOf('/', key.length() - 2)));
+    Long known = directories.isEmpty() ? Long.valueOf(0) : movedMs.get(directories);
+    if (known == null) {
+      Attr directory = Subtrees.find(storage.fs(), bucket, "/" + directories);
+      byte[] own =
+          directory == null
+              ? null
+              : Calls.orNull(
+                  () -> storage.fs().getxattr(directory.inode(), BucketXattrs.MOVED),
+                  ErrorCode.NO_ATTRIBUTE);
+      known = Math.max(timeMs(own), movedMs(directories));
+      movedMs.put(directories, known);
+    }
+    return known;
+  }
+
+  private static long timeMs(byte @Nullable [] stamp) {
+    return stamp == null ? 0 : Long.parseLong(new String(stamp, UTF_8));
   }
 
   private void abortUploads(long nowMs) throws IOException {

@@ -8,6 +8,7 @@ import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.KeyLimits;
@@ -176,8 +177,12 @@ final class Target {
 
   private void commit(CommitOptions options, Commit commit) throws IOException {
     StoredObject old = StoredObject.of(found);
+    if (isDirectory() && !lock.equals(ObjectLock.NONE)) {
+      FeatureLevel.require(
+          storage.fs().featureLevel(), FeatureLevel.BUCKET_HISTORY, "Locking a folder");
+    }
     CommitOptions all =
-        lock.equals(ObjectLock.NONE) || isDirectory()
+        lock.equals(ObjectLock.NONE)
             ? options
             : options.withXattr(ObjectLock.XATTR, lock.toBytes());
     if (isPublic) {

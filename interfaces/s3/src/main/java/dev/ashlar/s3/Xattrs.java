@@ -3,6 +3,7 @@ package dev.ashlar.s3;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.ashlar.client.CommitOptions;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.S3Exception;
@@ -16,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 final class Xattrs {
   static final String DIGEST = ObjectCommand.DIGEST;
   static final String METADATA = ObjectCommand.XATTR_PREFIX + "metadata";
-  static final String TAGS = ObjectCommand.XATTR_PREFIX + "tags";
+  static final String TAGS = BucketXattrs.TAGS;
   static final String PART_SIZES = ObjectCommand.XATTR_PREFIX + "part-sizes";
   static final String PART_CHECKSUMS = ObjectCommand.XATTR_PREFIX + "part-checksums";
-  static final String CORS = ObjectCommand.XATTR_PREFIX + "cors";
-  static final String ACL = ObjectCommand.XATTR_PREFIX + "acl";
-  static final String POLICY = ObjectCommand.XATTR_PREFIX + "policy";
+  static final String CORS = BucketXattrs.CORS;
+  static final String ACL = BucketXattrs.ACL;
+  static final String POLICY = BucketXattrs.POLICY;
   static final int MAX_BYTES = 64 << 10;
 
   private Xattrs() {}

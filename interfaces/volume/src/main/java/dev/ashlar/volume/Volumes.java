@@ -11,6 +11,7 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -334,6 +335,7 @@ public final class Volumes {
    * @param lock zero for none
    */
   public void snapshot(VolumeName snapshot, Duration lock) throws AshlarException {
+    ReceiveMarker.requireOther(snapshot.snapshot());
     fs.snapshots().checkLockTerm(lock);
     snapshot(snapshot);
     try {

@@ -1,4 +1,4 @@
-package dev.ashlar.replication;
+package dev.ashlar.replication.internal;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileLocks;
@@ -6,26 +6,29 @@ import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ReceiveMarker;
+import java.io.Closeable;
 import java.time.Duration;
 
 /**
- * Keeps two transfers from changing one directory at a time. The lock ends when its process dies.
+ * Keeps two transfers from changing one directory at a time, and allows the holder to change the
+ * old versions of buckets below it. The lock ends when its process dies.
  */
-final class TreeLock implements AutoCloseable {
+public final class TreeLock implements Closeable {
   /** Outlasts the lease of a process that was killed. */
   private static final Duration WAIT = Duration.ofSeconds(35);
-
-  /** The offset of the locked byte, chosen to avoid the ranges that users lock. */
-  private static final long START = FileLocks.END - 1;
 
   private final PosixFileSystem posix;
   private final LockOwner owner;
 
-  TreeLock(AshlarFileSystem fs, long directory) throws AshlarException {
+  public TreeLock(AshlarFileSystem fs, long directory) throws AshlarException {
     posix = new PosixFileSystem(fs);
     owner = new LockOwner(directory, LockOwner.Kind.RANGE, 1, 0);
     try {
-      if (posix.locks().tryLock(owner, START, FileLocks.END, true, WAIT).isEmpty()) {
+      if (posix
+          .locks()
+          .tryLock(owner, ReceiveMarker.TREE_LOCK_START, FileLocks.END, true, WAIT)
+          .isEmpty()) {
         throw new AshlarException(
             ErrorCode.CONFLICT,
             "Another restore, receive or replicate is changing this directory: wait for it to end");
@@ -37,12 +40,12 @@ final class TreeLock implements AutoCloseable {
     }
   }
 
-  PosixFileSystem posix() {
+  public PosixFileSystem posix() {
     return posix;
   }
 
   /** Fails if the lock is known to be lost, for example after a long pause of this process. */
-  void check() throws AshlarException {
+  public void check() throws AshlarException {
     if (!posix.locks().holds(owner)) {
       throw new AshlarException(
           ErrorCode.LEASE_LOST,

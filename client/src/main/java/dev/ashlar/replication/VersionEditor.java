@@ -1,0 +1,181 @@
+package dev.ashlar.replication;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.replication.internal.ObjectLocks;
+import dev.ashlar.replication.internal.Subtrees;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves those versions of S3 objects for a {@link TreeEditor} that file commands cannot or must not
+ * move. A locked file cannot enter the {@link Trash}, so it waits among the old versions of its
+ * key. A restore leaves there what it replaces.
+ */
+final class VersionEditor {
+  private record Entry(long directory, String name) {}
+
+  private final AshlarFileSystem fs;
+  private final ObjectLocks locks;
+  private final boolean mayHaveLocks;
+  private final @Nullable BucketPaths history;
+  private final boolean followsSource;
+
+  /** The locked files that have lost their names and got no other yet, by inode. */
+  private final Map<Long, ObjectReply.Placed> waiting = new ConcurrentHashMap<>();
+
+  private final Set<Long> detached = ConcurrentHashMap.newKeySet();
+  private final Queue<ObjectReply.Placed> vacated = new ConcurrentLinkedQueue<>();
+
+  /** The directories that could not be removed yet, innermost first. */
+  private final Set<Entry> postponed = new LinkedHashSet<>();
+
+  /**
+   * @param history null unless the versions that are replaced have to stay
+   * @param followsSource whether the source has lifted the locks of the files that it lacks
+   */
+  VersionEditor(
+      AshlarFileSystem fs, long root, @Nullable BucketPaths history, boolean followsSource)
+      throws AshlarException {
+    this.fs = fs;
+    this.history = history;
+    this.followsSource = followsSource;
+    locks = new ObjectLocks(fs);
+    mayHaveLocks = fs.featureLevel() >= FeatureLevel.BUCKET_HISTORY && locks.concern(root);
+  }
+
+  boolean mayHaveLocks() {
+    return mayHaveLocks;
+  }
+
+  boolean isLocked(long inode) throws AshlarException {
+    return mayHaveLocks && locks.isLocked(inode);
+  }
+
+  /** Whether a file has to become an old version when it is replaced or removed. */
+  boolean keepsHistoryOf(String basePath) throws AshlarException {
+    return history != null && history.isInBucket(basePath);
+  }
+
+  /** Whether an object stays as it is, because it belongs to the old versions. */
+  boolean isKept(String basePath) throws AshlarException {
+    return history != null && history.isArchived(basePath);
+  }
+
+  /** Whether a directory has to be emptied in its place. */
+  boolean isImmovable(String basePath, long directory) throws AshlarException {
+    return (history != null && history.hasHistoryBelow(basePath))
+        || (mayHaveLocks && locks.concern(directory));
+  }
+
+  /** Makes a file an old version, if it has a lock or is to be kept. Returns whether it did. */
+  boolean detach(long inode, boolean keep) throws AshlarException {
+    boolean hasLock = mayHaveLocks && locks.concern(inode);
+    ObjectReply.Placed at = keep || hasLock ? move(inode, 0) : null;
+    if (at != null && hasLock && !at.replacedTwin()) {
+      waiting.put(inode, at);
+    }
+    if (at != null) {
+      detached.add(inode);
+    }
+    return at != null;
+  }
+
+  boolean wasDetached(long inode) {
+    return detached.contains(inode);
+  }
+
+  private ObjectReply.@Nullable Placed move(long inode, long directory) throws AshlarException {
+    return Calls.orNull(
+        () -> fs.objects("/").versions().move(inode, directory),
+        ErrorCode.INVALID,
+        ErrorCode.NOT_FOUND,
+        ErrorCode.IS_DIRECTORY);
+  }
+
+  /** Gives a waiting file a name. Returns false for any other. */
+  boolean attach(long inode, long directory, String name) throws AshlarException {
+    ObjectReply.Placed at = waiting.remove(inode);
+    if (at == null) {
+      return false;
+    }
+    if (at.directory() != directory || !at.name().equals(name)) {
+      vacated.add(at);
+      at = Objects.requireNonNullElse(move(inode, directory), at);
+    }
+    if (at.directory() != directory || !at.name().equals(name)) {
+      unlock(inode);
+      fs.rename(at.directory(), at.name(), directory, name, true, false);
+    }
+    return true;
+  }
+
+  /** Notes that the new state has an entry which is there already. */
+  void reuse(long directory, String name, long inode) {
+    waiting.remove(inode);
+    postponed.remove(new Entry(directory, name));
+  }
+
+  /** Prepares a change that the source can have made only without a lock. */
+  void unlock(long inode) throws AshlarException {
+    if (mayHaveLocks && followsSource) {
+      locks.lift(inode);
+    }
+  }
+
+  void removeDirectory(long parent, String name, long inode) throws AshlarException {
+    unlock(inode);
+    if (!rmdir(parent, name)) {
+      postponed.add(new Entry(parent, name));
+    }
+  }
+
+  private boolean rmdir(long parent, String name) throws AshlarException {
+    return Calls.attempt(
+        () -> Calls.attempt(() -> fs.rmdir(parent, name), ErrorCode.NOT_FOUND),
+        ErrorCode.NOT_EMPTY);
+  }
+
+  /**
+   * Deletes the files that still wait. Those whose locks hold stay, unless the source lacks them.
+   */
+  void finish() throws AshlarException {
+    for (Map.Entry<Long, ObjectReply.Placed> file : new TreeMap<>(waiting).entrySet()) {
+      unlock(file.getKey());
+      if (history == null && !locks.isLocked(file.getKey())) {
+        fs.unlink(file.getValue().directory(), file.getValue().name());
+        vacated.add(file.getValue());
+      }
+    }
+    for (ObjectReply.Placed place : vacated) {
+      prune(place.bucket(), "/" + ObjectVersion.DIRECTORY + "/" + place.key());
+    }
+    for (Entry directory : postponed) {
+      var _ = rmdir(directory.directory, directory.name);
+    }
+  }
+
+  /** Removes the empty directories on a path, as the deletion of a version does. */
+  private void prune(long bucket, String path) throws AshlarException {
+    for (String at = path; !at.equals("/"); at = Paths.parent(at)) {
+      Attr parent = Subtrees.find(fs, bucket, Paths.parent(at));
+      if (parent != null && !rmdir(parent.inode(), Paths.name(at))) {
+        return;
+      }
+    }
+  }
+}

@@ -1,0 +1,53 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.BucketXattrs;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.RecordCodec;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * What a job knows about its copy beyond the files. Paths start at the top of the copy. Fields may
+ * only be appended.
+ *
+ * @param lockedUpTo the identity of the last round whose object locks have all been set, or 0
+ * @param quotas those of the source. They would stop rounds, so only a promotion sets them
+ * @param settings the paths with a schedule or with lifecycle rules that came from the source
+ * @param lacks for people, what could not be copied
+ */
+public record CopyNote(
+    long lockedUpTo, List<Quota> quotas, List<String> settings, List<String> lacks) {
+  static final CopyNote NONE = new CopyNote(0, List.of(), List.of(), List.of());
+  private static final int MAX_BYTES = 64 << 10;
+
+  public record Quota(String path, long maxBytes, long maxFiles) {}
+
+  static CopyNote read(AshlarFileSystem fs, long top) throws AshlarException {
+    byte[] stored =
+        Calls.orNull(() -> fs.getxattr(top, BucketXattrs.COPY_NOTE), ErrorCode.NO_ATTRIBUTE);
+    try {
+      return stored == null ? NONE : RecordCodec.decode(CopyNote.class, stored);
+    } catch (DecodeException e) {
+      return NONE; // the job's credentials can write anything here
+    }
+  }
+
+  void write(AshlarFileSystem fs, long top) throws AshlarException {
+    byte[] bytes = RecordCodec.encode(this);
+    if (bytes.length <= MAX_BYTES) {
+      fs.setxattr(top, BucketXattrs.COPY_NOTE, bytes, false, false);
+      return;
+    }
+    String lack = "some quotas, because their paths are too long together";
+    new CopyNote(
+            lockedUpTo,
+            quotas.subList(0, quotas.size() * 3 / 4),
+            settings.subList(0, settings.size() * 3 / 4),
+            Stream.concat(lacks.stream(), Stream.of(lack)).distinct().toList())
+        .write(fs, top);
+  }
+}

@@ -1,0 +1,180 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Replica.Point;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+
+/**
+ * Gives a copy the schedules and lifecycle rules of its source, which pause there, and notes the
+ * quotas. It removes only a setting that one side has once received from the other.
+ */
+public final class CopySettings {
+  private static final String SCHEDULE = "schedule ";
+  private static final String RULES = "rules ";
+
+  private final Site from;
+  private final Site to;
+  private final long tree;
+  private final Set<String> shared = new HashSet<>();
+  private final List<String> settings = new ArrayList<>();
+  private final List<String> lacks;
+
+  private CopySettings(Site from, Site to, long tree, List<String> lacks) {
+    this.from = from;
+    this.to = to;
+    this.tree = tree;
+    this.lacks = new ArrayList<>(lacks);
+  }
+
+  /**
+   * Returns all that the copy lacks, for people.
+   *
+   * @param lockLacks the result of {@link CopyLocks#copy}
+   */
+  static List<String> copy(Site from, Site to, Point round, List<String> lockLacks)
+      throws IOException {
+    if (to.fs().featureLevel() < FeatureLevel.BUCKET_HISTORY) {
+      return lockLacks;
+    }
+    CopySettings job = new CopySettings(from, to, from.root(round.guid()), lockLacks);
+    CopyNote own = CopyNote.read(from.fs(), from.top());
+    job.shared.addAll(own.settings());
+    job.shared.addAll(CopyNote.read(to.fs(), to.top()).settings());
+    job.copySchedules();
+    job.copyRules();
+    // A copy that is itself a source has not set the quotas that it was sent.
+    List<CopyNote.Quota> quotas = new ArrayList<>();
+    Map<String, TreeReply.Quota> set =
+        from.byPath(job.tree, from.fs().quotas().list(), TreeReply.Quota::directory);
+    own.quotas().stream().filter(quota -> !set.containsKey(quota.path())).forEach(quotas::add);
+    set.forEach(
+        (path, quota) -> quotas.add(new CopyNote.Quota(path, quota.maxBytes(), quota.maxFiles())));
+    new CopyNote(lockLacks.isEmpty() ? round.guid() : 0, quotas, job.settings, job.lacks)
+        .write(to.fs(), to.top());
+    return job.lacks;
+  }
+
+  /** The same for a volume, which has only a schedule. It never ends one. */
+  public static void copySchedule(
+      AshlarFileSystem from, String volume, AshlarFileSystem to, String copy)
+      throws AshlarException {
+    List<ConfigureSchedule> present = schedules(to, copy);
+    for (ConfigureSchedule schedule :
+        to.featureLevel() < FeatureLevel.BUCKET_HISTORY
+            ? List.<ConfigureSchedule>of()
+            : schedules(from, volume)) {
+      ConfigureSchedule wanted =
+          moved(schedule, to.resolve(VolumeFiles.DIRECTORY).attr().inode(), copy);
+      if (!present.contains(wanted)) {
+        to.snapshots().configure(wanted);
+      }
+    }
+  }
+
+  private static List<ConfigureSchedule> schedules(AshlarFileSystem fs, String volume)
+      throws AshlarException {
+    return fs.snapshots().scheduleDetails().stream()
+        .map(TreeReply.ScheduleDetails::settings)
+        .filter(schedule -> schedule.volume().equals(volume))
+        .toList();
+  }
+
+  private static ConfigureSchedule moved(ConfigureSchedule s, long directory, String volume) {
+    return new ConfigureSchedule(directory, volume, s.everyMs(), s.keep(), s.retain(), s.lockMs());
+  }
+
+  private void copySchedules() throws AshlarException {
+    var wanted = from.byPath(tree, schedules(from.fs(), ""), ConfigureSchedule::directory);
+    var present = to.byPath(to.top(), schedules(to.fs(), ""), ConfigureSchedule::directory);
+    for (String path : paths(SCHEDULE, wanted.keySet(), present.keySet())) {
+      long directory = Objects.requireNonNull(to.find(to.top(), path)).inode();
+      ConfigureSchedule schedule =
+          moved(
+              wanted.getOrDefault(path, new ConfigureSchedule(0, "", 0, 0, "none", 0)),
+              directory,
+              "");
+      if (!schedule.equals(present.get(path))
+          && !Calls.attempt(
+              () -> to.fs().snapshots().configure(schedule),
+              ErrorCode.INVALID,
+              ErrorCode.TOO_LARGE,
+              ErrorCode.PERMISSION)) {
+        lacks.add("the snapshot schedule of " + from.absolute(path) + ", which exceeds its limits");
+      }
+    }
+  }
+
+  private void copyRules() throws AshlarException {
+    if (!from.managesBuckets()) {
+      return;
+    }
+    var wanted = from.byPath(tree, from.versions().lifecycles(), ObjectReply.Lifecycle::bucket);
+    if (!to.managesBuckets()) {
+      lacks.addAll(
+          wanted.isEmpty()
+              ? List.of()
+              : List.of("the lifecycle rules, which need credentials without limits"));
+      return;
+    }
+    var present = to.byPath(to.top(), to.versions().lifecycles(), ObjectReply.Lifecycle::bucket);
+    for (String path : paths(RULES, wanted.keySet(), present.keySet())) {
+      ObjectReply.Lifecycle listed = wanted.get(path);
+      byte[] rules =
+          listed == null ? new byte[0] : from.versions().lifecycle(listed.bucket()).rules();
+      long bucket = Objects.requireNonNull(to.find(to.top(), path)).inode();
+      if (!Arrays.equals(rules, to.versions().lifecycle(bucket).rules())) {
+        to.versions().setLifecycle(bucket, rules);
+      }
+    }
+  }
+
+  /** The paths of the copy at which a kind of setting has to be set or removed. */
+  private Set<String> paths(String kind, Set<String> wanted, Set<String> present) {
+    Set<String> paths = new TreeSet<>(wanted);
+    wanted.forEach(path -> settings.add(kind + path));
+    present.stream().filter(path -> shared.contains(kind + path)).forEach(paths::add);
+    return paths;
+  }
+
+  /** Sets the quotas of a copy that takes over. Returns what it lacks, for people. */
+  static List<String> activate(Site copy, Point round, Consumer<String> notices)
+      throws AshlarException {
+    CopyNote note = CopyNote.read(copy.fs(), copy.top());
+    List<String> lacks = new ArrayList<>(note.lacks());
+    if (note.equals(CopyNote.NONE)) {
+      return List.of(
+          "all locks, lifecycle rules, quotas and schedules, because no round has brought them");
+    }
+    if (note.lockedUpTo() != 0 && note.lockedUpTo() != round.guid()) {
+      lacks.add("the object locks and settings of the last round, which was cut short");
+    }
+    for (CopyNote.Quota quota : note.quotas()) {
+      Attr directory = copy.find(copy.top(), quota.path());
+      if (directory != null && directory.isDirectory()) {
+        copy.fs().quotas().set(directory.inode(), quota.maxBytes(), quota.maxFiles());
+        notices.accept(copy.absolute(quota.path()) + " has the quota of its source");
+      }
+    }
+    new CopyNote(note.lockedUpTo(), List.of(), note.settings(), note.lacks())
+        .write(copy.fs(), copy.top());
+    return lacks;
+  }
+}

@@ -1,0 +1,231 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.CommitOptions;
+import dev.ashlar.client.FileReader;
+import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.Paths;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Replica.Point;
+import dev.ashlar.replication.SnapshotDiff;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the locked versions that a round would remove from its copy. A forced round, such as a
+ * failback, first adds them to the old versions of the source, so that both sides keep them.
+ */
+public final class LockedVersions {
+  private static final int BUFFER_BYTES = 1 << 20;
+
+  private final Site from;
+  private final Site to;
+  private final long next;
+  private final boolean force;
+  private final Map<String, ObjectReply.LockBucket> buckets;
+  private @Nullable TreeLock lock;
+  private int added;
+
+  private LockedVersions(Site from, Site to, long next, boolean force) throws AshlarException {
+    this.from = from;
+    this.to = to;
+    this.next = next;
+    this.force = force;
+    buckets = to.lockBuckets(to.top());
+  }
+
+  /** Fails if a file has been locked that a snapshot lacks. */
+  public static void requireNoneSince(AshlarFileSystem fs, TreeReply.Snapshot base)
+      throws IOException {
+    Site site = new Site(fs, RealWorld.INSTANCE, base.path(), base.directory());
+    forEachSince(
+        site,
+        base.root(),
+        path -> {
+          throw ObjectLocks.refusal(
+              site.absolute(path),
+              site.locks().of(Objects.requireNonNull(site.find(site.top(), path)).inode()),
+              ", so the changes cannot be undone: use 'ashlar replicate --force', which keeps it");
+        });
+  }
+
+  private static void forEachSince(Site site, long base, Snapshots.Visitor<String> locked)
+      throws IOException {
+    if (site.locks().concern(site.top())) {
+      SnapshotDiff.compare(
+          site.fs(),
+          base,
+          site.top(),
+          item -> {
+            Attr file =
+                isWritten(item, SnapshotDiff.Kind.ADDED)
+                    ? site.find(site.top(), item.path())
+                    : null;
+            if (file != null && site.locks().isLocked(file.inode())) {
+              locked.visit(item.path());
+            }
+          });
+    }
+  }
+
+  private static boolean isWritten(SnapshotDiff.Item item, SnapshotDiff.Kind how) {
+    return item.type() == NodeType.FILE
+        && (item.kind() == how || item.kind() == SnapshotDiff.Kind.CHANGED);
+  }
+
+  /**
+   * Returns the number of versions that were added to the source. Fails if there is one to add, but
+   * no force.
+   */
+  static int secure(Site from, Site to, @Nullable Point base, Point snapshot, boolean force)
+      throws IOException {
+    LockedVersions versions = new LockedVersions(from, to, from.root(snapshot.guid()), force);
+    try {
+      if (!versions.buckets.isEmpty()) {
+        versions.search(base);
+      }
+      return versions.added;
+    } finally {
+      if (versions.lock != null) {
+        versions.lock.close();
+      }
+    }
+  }
+
+  private void search(@Nullable Point base) throws IOException {
+    if (base == null) {
+      for (String bucket : force ? buckets.keySet() : Set.<String>of()) {
+        to.forEachBelow(to.top(), bucket, this::keep);
+      }
+      return;
+    }
+    long common = to.root(base.guid());
+    SnapshotDiff.compare(
+        from.fs(),
+        from.root(base.guid()),
+        next,
+        item -> {
+          if (isWritten(item, SnapshotDiff.Kind.REMOVED)
+              && Site.bucketOf(item.path(), buckets.keySet()) != null) {
+            keepIfBound(to.find(common, item.path()));
+          }
+        });
+    if (force) {
+      forEachSince(to, common, this::keep);
+    }
+  }
+
+  /** The source may lift a lock, unless that is in compliance mode or has never reached it. */
+  private void keepIfBound(@Nullable Attr frozen) throws IOException {
+    long inode = frozen == null ? 0 : SnapshotIds.inode(frozen.inode());
+    ObjectLock now = frozen == null ? ObjectLock.NONE : to.locks().inForce(inode);
+    if (frozen != null
+        && (now.mode() == ObjectLock.Mode.COMPLIANCE
+            || (force && !now.equals(to.locks().inForce(frozen.inode()))))) {
+      for (TreeReply.Located place : to.fs().snapshots().locate(to.top(), inode).values()) {
+        keep(place.path());
+      }
+    }
+  }
+
+  private void keep(String path) throws IOException {
+    String bucket = Site.bucketOf(path, buckets.keySet());
+    Attr file = to.find(to.top(), path);
+    if (bucket == null
+        || file == null
+        || file.isDirectory()
+        || !to.locks().isLocked(file.inode())) {
+      return;
+    }
+    long id = id(to, file);
+    String archive = Subtrees.child(bucket, ObjectVersion.DIRECTORY);
+    String key =
+        path.startsWith(archive + "/")
+            ? Paths.parent(path).substring(archive.length())
+            : path.substring(bucket.equals("/") ? 0 : bucket.length());
+    String old = archive + key + "/" + ObjectVersion.RESERVED + "-" + ObjectVersion.format(id);
+    Attr current = from.find(next, Paths.normalize(bucket + key));
+    if ((current != null && id(from, current) == id)
+        || from.find(from.top(), old) != null
+        || from.find(next, old) != null) {
+      return;
+    }
+    ObjectLock held = to.locks().inForce(file.inode());
+    if (!force) {
+      throw ObjectLocks.refusal(
+          to.absolute(path),
+          held,
+          " at the copy, but the source has deleted it: wait until then, or add --force, which copies it back");
+    }
+    if (lock == null) {
+      lock = new TreeLock(from.fs(), from.top());
+    }
+    long home = from.fs().mkdirs(Paths.normalize(from.path() + bucket), 0755).inode();
+    if (!from.locks().concern(home)) {
+      from.versions().setVersioning(home, true);
+      from.versions().setBucketLock(home, Objects.requireNonNull(buckets.get(bucket)).retention());
+    }
+    long copy = copy(file, makeArchive(home, key), Paths.name(old));
+    CopyLocks.set(from, copy, held, ObjectLock.NONE);
+    added++;
+  }
+
+  private static long id(Site site, Attr file) throws AshlarException {
+    return ObjectVersion.parse(
+            Calls.orNull(
+                () -> site.fs().getxattr(file.inode(), ObjectVersion.XATTR),
+                ErrorCode.NO_ATTRIBUTE))
+        .id();
+  }
+
+  private long makeArchive(long bucket, String key) throws AshlarException {
+    long directory = bucket;
+    for (String name : (ObjectVersion.DIRECTORY + key).split("/", -1)) {
+      Attr found = from.find(directory, "/" + name);
+      directory =
+          (found != null
+                  ? found
+                  : from.fs().mkdir(directory, name, directory == bucket ? 0700 : 0755))
+              .inode();
+      from.fs().setxattr(directory, ObjectCommand.IMPLICIT, new byte[0], false, false);
+    }
+    return directory;
+  }
+
+  private long copy(Attr file, long directory, String name) throws IOException {
+    CommitOptions options = CommitOptions.DEFAULT;
+    for (String xattr : to.fs().listxattrs(file.inode())) {
+      options = options.withXattr(xattr, to.fs().getxattr(file.inode(), xattr));
+    }
+    try (FileReader reader = to.fs().reader(file.inode());
+        FileWriter writer =
+            from.fs()
+                .stage(directory, name, StageOptions.DEFAULT.withModified(file.modifiedNs()))) {
+      ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
+      while (writer.size() < file.size()) {
+        var _ = reader.read(writer.size(), buffer.clear());
+        writer.write(buffer.flip());
+      }
+      AttrChange rest = AttrChange.NONE.uid(file.uid()).gid(file.gid()).mode(file.mode() & 07777);
+      return from.fs().setattr(writer.commit(options).inode(), rest).inode();
+    }
+  }
+}

@@ -1,0 +1,106 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ObjectVersions;
+import dev.ashlar.client.Paths;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.replication.DirectoryReplica;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/** The directory of one side of a job, with its buckets that have object lock. */
+record Site(AshlarFileSystem fs, World world, String path, long top) {
+  static Site of(DirectoryReplica side) throws AshlarException {
+    return new Site(
+        side.fs(), side.world(), side.path(), side.fs().resolve(side.path()).attr().inode());
+  }
+
+  ObjectVersions versions() {
+    return fs.objects("/").versions();
+  }
+
+  ObjectLocks locks() {
+    return new ObjectLocks(fs);
+  }
+
+  /** Whether its level and the job's credentials allow the commands of S3. */
+  boolean managesBuckets() throws AshlarException {
+    Credentials credentials = fs.credentials();
+    return fs.featureLevel() >= FeatureLevel.BUCKET_HISTORY
+        && (credentials == null || !Caller.of(credentials.identity()).isRestricted());
+  }
+
+  /** The top of the snapshot with an identity, or 0. */
+  long root(long guid) throws AshlarException {
+    return fs.snapshots().list(top).stream()
+        .filter(snapshot -> snapshot.guid() == guid)
+        .mapToLong(TreeReply.Snapshot::root)
+        .findAny()
+        .orElse(0);
+  }
+
+  @Nullable Attr find(long tree, String below) throws AshlarException {
+    return Subtrees.find(fs, tree, below);
+  }
+
+  String absolute(String below) {
+    return JobRunner.printable(Paths.normalize(path + below));
+  }
+
+  /** Those of some directories that a state of the tree has, by their paths in it. */
+  <T> Map<String, T> byPath(long tree, List<T> settings, ToLongFunction<T> directory)
+      throws AshlarException {
+    Map<Long, TreeReply.Located> found =
+        fs.snapshots().locate(tree, settings.stream().mapToLong(directory).toArray());
+    Map<String, T> byPath = new TreeMap<>();
+    for (T setting : settings) {
+      TreeReply.Located place = found.get(directory.applyAsLong(setting));
+      if (place != null) {
+        byPath.put(place.path(), setting);
+      }
+    }
+    return byPath;
+  }
+
+  Map<String, ObjectReply.LockBucket> lockBuckets(long tree) throws AshlarException {
+    return byPath(tree, versions().lockBuckets(top), ObjectReply.LockBucket::inode);
+  }
+
+  /** The one of some buckets that a path lies in, or null. */
+  static @Nullable String bucketOf(String below, Set<String> buckets) {
+    String at = below;
+    while (!buckets.contains(at) && !at.equals("/")) {
+      at = Paths.parent(at);
+    }
+    return buckets.contains(at) ? at : null;
+  }
+
+  void forEachBelow(long tree, String bucket, Snapshots.Visitor<String> visitor)
+      throws IOException {
+    Subtrees.walk(
+        Subtrees.committed(fs),
+        0,
+        bucket,
+        new MasterReply.Entry("", Objects.requireNonNull(find(tree, bucket))),
+        (_, below, entry) -> {
+          visitor.visit(below);
+          return entry.attr().isDirectory();
+        });
+  }
+}
