@@ -18,10 +18,12 @@ import dev.ashlar.host.setup.InviteCommand;
 import dev.ashlar.host.setup.JoinCommand;
 import dev.ashlar.host.setup.LeaveCommand;
 import dev.ashlar.host.setup.ReaddressCommand;
+import dev.ashlar.host.setup.ReplicationCommand;
 import dev.ashlar.launcher.demo.DemoCommand;
 import dev.ashlar.launcher.local.DownCommand;
 import dev.ashlar.launcher.local.LocalRecovery;
 import dev.ashlar.launcher.local.UpCommand;
+import dev.ashlar.maintenance.PromoteCommand;
 import dev.ashlar.maintenance.ReplicateCommand;
 import dev.ashlar.monitor.console.ConsoleCommand;
 import dev.ashlar.mount.cli.MountCommand;
@@ -51,6 +53,8 @@ final class Commands {
             new UpCommand(),
             new DownCommand(),
             new ReplicateCommand(HttpOption.INSTANCE),
+            new ReplicationCommand(Host.LOCAL, new ReplicateCommand(HttpOption.INSTANCE)),
+            new PromoteCommand(),
             new ConsoleCommand(),
             new MountCommand(HttpOption.INSTANCE),
             new UmountCommand(),
@@ -85,7 +89,9 @@ final class Commands {
             all.take(
                 "Work with files", "put get cat ls stat du mkdir cp mv rm chmod chown lock watch"),
             all.take("Serve data to programs", "mount umount volume nbd s3 csi"),
-            all.take("Protect data", "snapshot policy quota replicate send receive metadata"),
+            all.take(
+                "Protect data",
+                "snapshot policy quota replicate replication promote send receive metadata"),
             all.take(
                 "Check a cluster",
                 "health status acknowledge events notify jobs df console risk fsck scrub journal wait-healthy"),

@@ -245,8 +245,12 @@ public final class LeaveCommand extends DescribedCommand {
           for (IdentityRole role : IdentityRole.values()) {
             host.machine.delete(directory.resolve("credentials").resolve(role.label()));
           }
+          if (Files.isDirectory(directory.resolve("replication"))) {
+            host.run("systemctl", "disable", "ashlar-replicate@.service");
+          }
           for (String name :
-              List.of("environment", "ca", "pending", HostDefaults.FILE, Host.MARKER)) {
+              List.of(
+                  "environment", "ca", "pending", "replication", HostDefaults.FILE, Host.MARKER)) {
             host.machine.delete(directory.resolve(name));
           }
         });

@@ -1,0 +1,221 @@
+package dev.ashlar.host.setup;
+
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.config.ConfigFile;
+import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.cli.internal.config.ValueSyntax;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.maintenance.ReplicateCommand;
+import dev.ashlar.replication.internal.Promotion;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.apache.commons.cli.Options;
+
+/** {@code ashlar replication}: runs {@code replicate} as a service of this host. */
+public final class ReplicationCommand extends DescribedCommand {
+  /** The options of {@code replicate} that a job stores. */
+  private static final List<String> STORED =
+      List.of("volume", "as", "every", "keep", "retain", "lock", "with-snapshots", "http");
+
+  private static final String DIRECTORY = "directory";
+  private static final String TO = "to";
+
+  private final Host host;
+  private final ReplicateCommand replicate;
+
+  public ReplicationCommand(Host host, ReplicateCommand replicate) {
+    super(
+        """
+        replication add NAME DIR|--volume VOLUME [--every TIME] [--retain PERIODS] [--lock TIME]
+        replication back NAME
+        replication sync|rm NAME [--force]\
+        """,
+        "keep a copy in another cluster, as a service",
+        """
+        'add' reads an invitation of the other cluster for a client, and starts the service ashlar-replicate@NAME, with a
+        round every five minutes by default. Repeat it to change the options or to renew the credentials.
+        'sync' runs one round. 'back' stops the service, and runs one round from the copy to the source; a snapshot keeps
+        what that replaces. 'rm' ends the job on both sides, and removes the service.
+        """,
+        "ssh site2 ashlar invite site1 --client | ashlar replication add buckets /buckets --lock 7d",
+        "ashlar replication back buckets");
+    this.host = host;
+    this.replicate = replicate;
+  }
+
+  private static String unit(String name) {
+    return "ashlar-replicate@" + name + ".service";
+  }
+
+  @Override
+  public Options options() {
+    Options options = new Options();
+    STORED.forEach(name -> options.addOption(replicate.options().getOption(name)));
+    return options.addOption(
+        CommandOptions.flag(
+            "force", "sync: replace the changes of the copy; rm: remove only the service"));
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    List<String> words = in.operands(2, 3, "add, sync, back or rm, and the NAME of the job");
+    String action = words.getFirst();
+    String name = words.get(1);
+    if (!name.matches("\\w[\\w.-]{0,63}")) {
+      throw new UsageException(
+          "The NAME of a job has up to 64 letters, digits and the characters . _ -");
+    }
+    Path home = host.etc.resolve("replication").resolve(name);
+    if (action.equals("add")) {
+      add(in, name, home, words.subList(2, words.size()));
+      return ExitCode.GOOD;
+    }
+    if (words.size() > 2 || STORED.stream().anyMatch(in::has)) {
+      throw new UsageException("Only 'replication add' takes a directory and options");
+    }
+    Map<String, String> job = read(in, home);
+    switch (action) {
+      case "run" -> { // the service
+        try {
+          return run(in, job, home);
+        } catch (Promotion.JobStopped e) {
+          in.terminal().err().println("ashlar replication: " + e.getMessage());
+          return ExitCode.GOOD;
+        }
+      }
+      case "sync" -> {
+        job.keySet().removeAll(List.of("every", "http"));
+        job.putAll(in.has("force") ? Map.of("force", "") : Map.of());
+      }
+      case "back" -> {
+        host.run("systemctl", "stop", unit(name));
+        return replicate.run(invocation(in, reverse(in, job, home)));
+      }
+      case "rm" -> {
+        host.run("systemctl", "disable", "--now", unit(name));
+        job.keySet().retainAll(List.of(DIRECTORY, "volume", "as", TO));
+        job.put("end", "");
+        int result = in.has("force") ? ExitCode.GOOD : run(in, job, home);
+        host.machine.delete(home);
+        return result;
+      }
+      default -> throw new UsageException("'" + action + "' is not add, sync, back or rm");
+    }
+    return run(in, job, home);
+  }
+
+  private void add(Invocation in, String name, Path home, List<String> directory)
+      throws UsageException, IOException {
+    Invitation invitation = Invitation.read(in.terminal().in());
+    if (invitation.isForServer()) {
+      throw new UsageException("This invitation is for a server: make one with --client");
+    }
+    Map<String, String> job =
+        new TreeMap<>(Map.of(TO, String.join(",", invitation.masters()), "every", "5m"));
+    directory.forEach(path -> job.put(DIRECTORY, path));
+    STORED.stream().filter(in::has).forEach(option -> job.put(option, in.text(option, "")));
+    if (job.values().stream().anyMatch(value -> value.chars().anyMatch(Character::isISOControl))) {
+      throw new UsageException("A job cannot store a name with control characters");
+    }
+    Path temporary = host.temporaryDirectory();
+    try (Closeable _ = host.lock()) {
+      invitation.unpack(host, temporary);
+      ReplicateCommand.check(invocation(in, forward(job, temporary)));
+      Host.makeDirectory(home, 0755);
+      invitation.unpack(host, home.resolve("credentials"));
+      host.giveToService(home.resolve("credentials"));
+      host.write(
+          home.resolve("job.conf"),
+          job.entrySet().stream()
+              .map(line -> line.getKey() + "=" + ValueSyntax.quote(line.getValue()) + "\n")
+              .collect(Collectors.joining()));
+      host.run("systemctl", "enable", unit(name));
+      host.run("systemctl", "restart", unit(name));
+    } finally {
+      LocalFiles.delete(temporary);
+    }
+    in.terminal()
+        .out()
+        .println(
+            unit(name) + " runs. 'ashlar jobs' shows it, and health warns if the copy is overdue.");
+  }
+
+  private static Map<String, String> read(Invocation in, Path home)
+      throws UsageException, IOException {
+    Path file = home.resolve("job.conf");
+    if (!Files.exists(file)) {
+      throw new FailedException("This host has no such job: see " + home.getParent());
+    }
+    Set<String> keys = new HashSet<>(STORED);
+    keys.addAll(List.of(DIRECTORY, TO));
+    Map<String, String> job = new TreeMap<>();
+    for (ConfigFile.Entry line : ConfigFile.read(file, keys).entries()) {
+      job.put(
+          line.key(),
+          ValueSyntax.parse(line, false, in.terminal()::variable).stream()
+              .map(Setting::text)
+              .collect(Collectors.joining()));
+    }
+    return job;
+  }
+
+  private int run(Invocation in, Map<String, String> job, Path home)
+      throws UsageException, IOException, InterruptedException {
+    return replicate.run(invocation(in, forward(job, home.resolve("credentials"))));
+  }
+
+  private static Map<String, String> forward(Map<String, String> job, Path credentials) {
+    Map<String, String> all = new TreeMap<>(job);
+    all.put("to-credentials", credentials.toString());
+    return all;
+  }
+
+  private static Map<String, String> reverse(Invocation in, Map<String, String> job, Path home)
+      throws UsageException {
+    String kind = job.containsKey("volume") ? "volume" : DIRECTORY;
+    String source = job.getOrDefault(kind, "");
+    return Map.of(
+        kind,
+        job.getOrDefault("as", source),
+        "as",
+        source,
+        "cluster",
+        job.getOrDefault(TO, ""),
+        "credentials",
+        home.resolve("credentials").toString(),
+        TO,
+        String.join(",", Connection.config(in).masters()),
+        "to-credentials",
+        Objects.toString(CredentialsOption.directory(in), ""),
+        "force",
+        "");
+  }
+
+  private Invocation invocation(Invocation in, Map<String, String> options) throws UsageException {
+    List<String> line = new ArrayList<>();
+    options.forEach((key, value) ->
+        line.add(
+            key.equals(DIRECTORY)
+                ? "/" + value
+                : "--" + key + (replicate.options().getOption(key).hasArg() ? "=" + value : "")));
+    return new Invocation(Program.parse(replicate, line), in.terminal());
+  }
+}
