@@ -117,6 +117,33 @@ class S3LifecycleTest extends S3Fixture {
   }
 
   @Test
+  void ageCountsFromTheMoveOfADirectoryButNotFromTagging() throws IOException {
+    String large = "x".repeat(200_000);
+    put("work/a/b/moved", large);
+    put("trash/tagged", large);
+    Instant written = Instant.EPOCH.plusNanos(attr("trash/tagged").changedNs());
+    InProcessCluster.await("a later time", () -> Instant.now().isAfter(written.plusMillis(5)));
+    fs.rename(attr("work").inode(), "a", attr("trash").inode(), "a", true, false);
+    s3.putObjectTagging(b ->
+        b.bucket(bucket)
+            .key("trash/tagged")
+            .tagging(t -> t.tagSet(Tag.builder().key("k").value("v").build())));
+
+    rule(r ->
+        r.filter(f -> f.tag(t -> t.key("k").value("v")))
+            .transitions(t -> t.days(0).storageClass("STANDARD_IA")));
+    pass(() -> written);
+    assertEquals("rs-2-1", attr("trash/tagged").policy());
+    rule(r ->
+        r.filter(f -> f.prefix("trash/")).transitions(t -> t.days(0).storageClass("STANDARD_IA")));
+    pass(() -> written);
+    assertEquals("mirror-3", attr("trash/tagged").policy());
+    assertEquals("rs-2-1", attr("trash/a/b/moved").policy());
+    after(1);
+    assertEquals("mirror-3", attr("trash/a/b/moved").policy());
+  }
+
+  @Test
   void versionsExpireAndThenTheirMarker() throws IOException {
     versioning("Enabled");
     put("k", "1");

@@ -7,6 +7,7 @@ import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
@@ -77,7 +78,7 @@ class S3LocksTest extends S3Fixture {
               () -> fs.link(file, top, "link"),
               () -> fs.open(file, OpenMode.WRITE),
               () -> fs.truncate(file, 0),
-              () -> fs.setPolicy(file, "mirror-3"),
+              () -> fs.setPolicy(file, "mirror-1"),
               () -> fs.setattr(file, AttrChange.NONE.mode(0)),
               () -> fs.setxattr(file, "user.s3.metadata", new byte[0], false, false),
               () -> fs.removexattr(file, "user.s3.version"),
@@ -90,10 +91,12 @@ class S3LocksTest extends S3Fixture {
                       StageOptions.DEFAULT.withReplace(true)),
               () -> fs.objects("/buckets").remove(directory, name, null));
       for (int i = 0; i < changes.size(); i++) {
-        assertEquals(
-            ErrorReason.OBJECT_LOCKED,
-            assertThrows(AshlarException.class, changes.get(i), "change " + i).reason(),
-            "change " + i);
+        AshlarException refusal =
+            assertThrows(AshlarException.class, changes.get(i), "change " + i);
+        assertEquals(ErrorCode.PERMISSION, refusal.code(), "change " + i);
+        if (!refusal.getMessage().contains("old versions")) {
+          assertEquals(ErrorReason.OBJECT_LOCKED, refusal.reason(), "change " + i);
+        }
       }
       assertEquals(
           List.of("user.s3.digest", "user.s3.metadata", "user.s3.version"), fs.listxattrs(file));
@@ -127,14 +130,27 @@ class S3LocksTest extends S3Fixture {
   }
 
   @Test
-  void restoreIsRefusedBeforeItChangesAnything() throws IOException {
+  void restoreKeepsALockedObjectAsAnOldVersion() throws IOException {
     var snapshot = fs.snapshots().create(attr("").inode(), "s");
+    String id = putLocked("d/k", "COMPLIANCE", tomorrow);
+    Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
+    fails("NoSuchKey", () -> get("d/k", null));
+    assertEquals("locked", get("d/k", id));
+    fails("AccessDenied", () -> delete("d/k", id));
+  }
+
+  @Test
+  void restoreThatWouldRenameADirectoryIsRefusedBeforeItChangesAnything() throws IOException {
+    long top = fs.resolve("/buckets").attr().inode();
+    fs.mkdir(top, "beside", 0755);
+    var snapshot = fs.snapshots().create(top, bucket);
+    fs.rename(top, "beside", attr("").inode(), "d", true, false);
     put("a", "unlocked");
-    putLocked("k", "COMPLIANCE", tomorrow);
     assertThrows(
         AshlarException.class,
         () -> Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {}));
     assertEquals("unlocked", get("a", null));
+    fs.snapshots().delete(top, bucket);
   }
 
   @Test

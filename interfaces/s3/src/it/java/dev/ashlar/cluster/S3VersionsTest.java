@@ -2,7 +2,6 @@ package dev.ashlar.cluster;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AttrChange;
@@ -199,10 +198,10 @@ class S3VersionsTest extends S3Fixture {
     String second = put("k", "second");
     var snapshot = fs.snapshots().create(attr("").inode(), "s");
     delete("k", first);
-    put("k", "third");
+    String third = put("k", "third");
     Restorer.restore(fs, RealWorld.INSTANCE, snapshot, List.of(), _ -> {});
     assertEquals(
-        List.of(second, first),
+        List.of("null", third, second, first),
         s3.listObjectVersions(b -> b.bucket(bucket)).versions().stream()
             .map(v -> v.versionId())
             .toList());
@@ -235,7 +234,7 @@ class S3VersionsTest extends S3Fixture {
   }
 
   @Test
-  void streamsCarryVersionsButNoLocks() throws IOException {
+  void copyHasTheVersionsAndTheirLocks() throws IOException {
     s3.createBucket(b -> b.bucket(bucket).objectLockEnabledForBucket(true));
     String source = "/buckets/" + bucket;
     String first =
@@ -259,9 +258,10 @@ class S3VersionsTest extends S3Fixture {
     assertEquals(expected.versions(), copied.versions());
     assertEquals(expected.deleteMarkers(), copied.deleteMarkers());
     assertEquals(List.of("1", "2"), List.of(get("d/k", first), get("d/k", second)));
-    assertNull(
+    assertEquals(
+        "ON",
         s3.headObject(b -> b.bucket(bucket).key("d/k").versionId(first))
-            .objectLockLegalHoldStatus());
+            .objectLockLegalHoldStatusAsString());
   }
 
   @Test

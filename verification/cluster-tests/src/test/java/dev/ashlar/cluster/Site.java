@@ -19,13 +19,15 @@ final class Site implements AutoCloseable {
   final InProcessCluster cluster;
   final AshlarFileSystem fs;
   final Volumes volumes;
-  private final Path credentials;
+  final Path credentials;
+  private final Path adminCredentials;
 
   Site(Path dir) throws IOException {
     cluster = new InProcessCluster(dir, 1, 3).empty(); // tests count all snapshots of a volume
     cluster.secure();
     cluster.start();
     credentials = cluster.issueDirectory(PeerIdentity.of("client", IdentityRole.CLIENT));
+    adminCredentials = cluster.issueDirectory(PeerIdentity.of("operator", IdentityRole.ADMIN));
     fs = cluster.connect(Credentials.load(credentials));
     volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
   }
@@ -47,6 +49,11 @@ final class Site implements AutoCloseable {
     CommandRun result = attempt(line, input);
     assertEquals(0, result.exit(), result::err);
     return result;
+  }
+
+  /** Runs a command line as an admin, and returns its output. */
+  String administer(String line) {
+    return run(line + " --credentials " + adminCredentials).text();
   }
 
   /** Runs a command that must fail, and returns its error message. */

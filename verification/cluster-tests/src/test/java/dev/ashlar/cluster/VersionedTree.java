@@ -183,7 +183,6 @@ final class VersionedTree {
     all.add(operation(Kind.RENAME, SPARE, path));
     all.add(operation(Kind.CLONE, SPARE, path));
     all.add(operation(Kind.RENAME, TreeModel.parent(path), "/home/moved"));
-    all.add(operation(Kind.RESTORE, TreeModel.HOME, "s"));
     return all;
   }
 
@@ -197,7 +196,7 @@ final class VersionedTree {
         Map<String, String> expected = new TreeMap<>();
         files()
             .forEach((path, version) -> {
-              if (!(reader.driver() instanceof S3Driver && path.startsWith("/.s3-versions/"))) {
+              if (reader.driver() instanceof CommandDriver || !path.startsWith("/.s3-versions/")) {
                 expected.put(path, TreeDriver.describe(version.content.length, version.content));
               }
             });

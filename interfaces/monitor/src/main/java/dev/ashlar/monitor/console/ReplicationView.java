@@ -2,6 +2,7 @@ package dev.ashlar.monitor.console;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.JobNote;
 import dev.ashlar.replication.internal.JobSettings;
@@ -41,8 +42,8 @@ record ReplicationView(
       String volume = base.name().substring(0, Math.max(0, base.name().indexOf('@')));
       String path = volume.isEmpty() ? paths.getOrDefault(base.directory(), "") : "";
       for (TreeReply.Hold hold : base.holds()) {
-        boolean incoming = hold.holder().equals(JobNote.COPY);
-        if (incoming || hold.holder().startsWith(JobNote.SOURCE)) {
+        boolean incoming = hold.holder().equals(CopyHolds.COPY);
+        if (incoming || hold.holder().startsWith(CopyHolds.SOURCE)) {
           JobNote.parse(hold.note())
               .ifPresent(note -> jobs.add(of(path, volume, incoming, note, nowMs)));
         }

@@ -61,7 +61,7 @@ class GetPowerCutTest {
                       arguments[0].equals("/d")
                           ? new MasterReply.Resolved(DIRECTORY, Attr.ROOT, "d")
                           : new MasterReply.Resolved(FILE, DIRECTORY.inode(), "f");
-                  case "list" -> List.of(new MasterReply.Entry("f", FILE)).iterator();
+                  case "listCurrent" -> List.of(new MasterReply.Entry("f", FILE)).iterator();
                   case "reader" -> new OneByte();
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
