@@ -6,18 +6,24 @@ import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Parses and formats durations such as 500ms, 90s, 10min, 1h30m, 1.5h and 2w. */
+/** Parses and formats durations such as 500ms, 90s, 10min, 1h30m, 1.5h, 2w, 6mo and 1y. */
 public final class Durations {
   private static final Pattern PART = Pattern.compile("(\\d{1,9}(?:\\.\\d{1,6})?)\\s*([a-z]+)\\s*");
+
+  private static final Pattern AMBIGUOUS = Pattern.compile("\\d\\s*M(?![A-Za-z])");
 
   private Durations() {}
 
   /**
-   * Parses a duration.
+   * Parses a duration. A month has 30 days, and a year 365.
    *
    * @throws IllegalArgumentException with a message that describes the accepted syntax
    */
   public static Duration parse(String text) {
+    if (AMBIGUOUS.matcher(text).find()) {
+      throw new IllegalArgumentException(
+          "'" + text + "' is ambiguous: write min for minutes, or mo for months");
+    }
     String parts = text.strip().toLowerCase(Locale.ROOT);
     Matcher part = PART.matcher(parts);
     BigDecimal ms = BigDecimal.ZERO;
@@ -28,7 +34,7 @@ public final class Durations {
         throw new IllegalArgumentException(
             "'"
                 + text
-                + "' is not a duration: write a number and a unit (ms, s, m, h, d, w), as in 500ms, 90s or 1h30m");
+                + "' is not a duration: write a number and a unit (ms, s, min, h, d, w, mo, y), as in 500ms, 90s or 1h30m");
       }
       ms = ms.add(new BigDecimal(part.group(1)).multiply(BigDecimal.valueOf(unitMs)));
       previousUnitMs = unitMs;
@@ -50,6 +56,8 @@ public final class Durations {
       case "h", "hr", "hrs", "hour", "hours" -> 3_600_000;
       case "d", "day", "days" -> 86_400_000;
       case "w", "week", "weeks" -> 604_800_000;
+      case "mo", "month", "months" -> 30 * 86_400_000L;
+      case "y", "year", "years" -> 365 * 86_400_000L;
       default -> 0;
     };
   }

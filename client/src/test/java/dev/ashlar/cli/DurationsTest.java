@@ -17,6 +17,10 @@ class DurationsTest {
     "2m,120000",
     "1.5h,5400000",
     "14d,1209600000",
+    "6mo,15552000000",
+    "1 year,31536000000",
+    "2MIN,120000",
+    "5MS,5",
     "0s,0",
     "' 3 S ',3000"
   })
@@ -25,7 +29,7 @@ class DurationsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "5", "s", "-1s", "1 year", "1e3s", "99999999999s"})
+  @ValueSource(strings = {"", "5", "s", "-1s", "6M", "1H30M", "1 M 5s", "1e3s", "99999999999s"})
   void rejectsInvalidText(String text) {
     assertThrows(IllegalArgumentException.class, () -> Durations.parse(text));
   }

@@ -134,10 +134,6 @@ public final class ReplicateCommand extends DescribedCommand {
       return ExitCode.GOOD;
     }
     ClientConfig remote = remoteConfig(in);
-    Duration lock = options.lock();
-    if (lock != null && lock.isPositive() && lock.toHours() == 0) {
-      say(in, "The locks last only " + lock.toSeconds() + " s: in --lock, m means minutes");
-    }
     Credentials credentials = remoteCredentials(in);
     Counters counters = new Counters();
     try (GatewayMonitor monitor = http.open(in, CredentialsOption.load(in), 0);

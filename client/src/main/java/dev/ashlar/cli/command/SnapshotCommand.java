@@ -140,12 +140,24 @@ public final class SnapshotCommand extends ActionCommand {
 
   private static void create(Invocation in) throws UsageException, IOException {
     Duration lock = LockOptions.lock(in);
-    onSnapshot(in, (snapshots, directory, name) -> snapshots.create(directory, name, lock));
+    onSnapshot(
+        in,
+        (snapshots, directory, name) -> {
+          var _ = snapshots.create(directory, name, lock);
+          if (lock.isPositive()) {
+            LockOptions.printEnd(in, snapshots.protections(directory).get(name));
+          }
+        });
   }
 
   private static void lock(Invocation in) throws UsageException, IOException {
     Duration term = LockOptions.term(in);
-    onSnapshot(in, (snapshots, directory, name) -> snapshots.lock(directory, name, term));
+    onSnapshot(
+        in,
+        (snapshots, directory, name) -> {
+          snapshots.lock(directory, name, term);
+          LockOptions.printEnd(in, snapshots.protections(directory).get(name));
+        });
   }
 
   private static void hold(Invocation in) throws UsageException, IOException {

@@ -5,26 +5,29 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.protocol.message.TreeReply.Protection;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeParseException;
 import java.util.List;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
-/** The options and the output of snapshot locks, for directories and volumes. */
+/** The options and the output of snapshot locks, and the terms of locks and keys. */
 public final class LockOptions {
   private LockOptions() {}
 
   public static Option lockOption() {
     return CommandOptions.value(
-        "lock", "TIME", "let nobody remove a new snapshot for this long, such as 30d");
+        "lock", "TIME", "let nobody remove a new snapshot for this long, such as 30d or 6mo");
   }
 
   public static Option forOption() {
-    return CommandOptions.value("for", "TIME", "the term of the lock, from now");
+    return CommandOptions.value(
+        "for", "TIME", "the term of the lock from now, or its end, such as 2030-01-31");
   }
 
   /** The term of --lock; zero without that option. */
   public static Duration lock(Invocation in) throws UsageException {
-    return in.has("lock") ? term(in, "lock") : Duration.ZERO;
+    return in.has("lock") ? termOrDate(in, "lock") : Duration.ZERO;
   }
 
   /** The value of --lock for a stored setting: null if absent, and zero for {@code none}. */
@@ -39,7 +42,27 @@ public final class LockOptions {
     if (!in.has("for")) {
       throw new UsageException("Give the term of the lock, such as --for 30d");
     }
-    return term(in, "for");
+    return termOrDate(in, "for");
+  }
+
+  /** A duration, or the time until a date. A date without a time means its start in UTC. */
+  public static Duration termOrDate(Invocation in, String option) throws UsageException {
+    String text = in.text(option, "").strip();
+    if (!text.matches("\\d{4}-.*")) {
+      return term(in, option);
+    }
+    try {
+      Instant end = OffsetDateTime.parse(text.contains("T") ? text : text + "T00:00Z").toInstant();
+      Duration term = Duration.between(Instant.now(), end);
+      if (term.toSeconds() < 1) {
+        throw new UsageException("--" + option + ": " + text + " is not in the future");
+      }
+      return term.plusMillis(1); // a term is cut to milliseconds, and must not end before its date
+    } catch (DateTimeParseException e) {
+      throw new UsageException(
+          "--" + option + ": '" + text + "' is not a date such as 2030-01-31 or 2030-01-31T12:00Z",
+          e);
+    }
   }
 
   private static Duration term(Invocation in, String option) throws UsageException {
@@ -47,7 +70,23 @@ public final class LockOptions {
     if (term.toSeconds() < 1) {
       throw new UsageException("--" + option + " must be 1s or longer");
     }
+    if (in.text(option, "").strip().matches("[\\d.]+\\s*m")) {
+      in.terminal()
+          .err()
+          .println(
+              "Warning: in --"
+                  + option
+                  + ", m means minutes. Write mo for months, or min to avoid this warning.");
+    }
     return term;
+  }
+
+  /** Tells when the lock that a command has set ends. */
+  public static void printEnd(Invocation in, @Nullable Protection protection) {
+    String end = lockedUntil(protection);
+    if (end != null) {
+      in.terminal().out().println("The snapshot is locked until " + end + ".");
+    }
   }
 
   /** ISO 8601, or null for a snapshot without a lock. */

@@ -28,6 +28,13 @@ final class LockActions {
   private static void lock(VolumeCall call) throws UsageException, IOException {
     Duration term = LockOptions.term(call.invocation());
     call.volumes().lock(call.snapshot(0), term);
+    printEnd(call);
+  }
+
+  static void printEnd(VolumeCall call) throws UsageException, IOException {
+    VolumeName name = call.snapshot(0);
+    LockOptions.printEnd(
+        call.invocation(), call.volumes().protections(name.withoutSnapshot()).get(name.snapshot()));
   }
 
   private static void release(VolumeCall call) throws UsageException, IOException {

@@ -46,6 +46,9 @@ public final class VolumeCommand extends CompoundCommand {
               call -> {
                 Duration lock = LockOptions.lock(call.invocation());
                 call.volumes().snapshot(call.snapshot(0), lock);
+                if (lock.isPositive()) {
+                  LockActions.printEnd(call);
+                }
               },
               LockOptions.lockOption()),
           VolumeAction.of(
