@@ -64,6 +64,8 @@ public final class ChunkServer implements AutoCloseable {
   private final Set<BlockReads.DiskBlock> suspects = ConcurrentHashMap.newKeySet();
   private final TokenVerifier gate;
   private final RevocationFeed revocations;
+  private final StoredRevocations storedRevocations;
+  private final Set<Long> savingRevocations = ConcurrentHashMap.newKeySet();
   private final HeartbeatOutbox outbox = new HeartbeatOutbox(this::requestHeartbeat);
   private final InetSocketAddress address;
   private final DiskSet disks;
@@ -137,6 +139,7 @@ public final class ChunkServer implements AutoCloseable {
     boot = world.secure().nextLong() >>> 1;
     startedMs = world.wallMs();
     gate = new TokenVerifier(world::wallMs);
+    storedRevocations = new StoredRevocations(environment.credentials());
     boolean started = false;
     try {
       // Bind the port first, so that a second server with the same settings fails before it touches
@@ -159,7 +162,7 @@ public final class ChunkServer implements AutoCloseable {
               config.name(),
               config.disks(),
               environment::inspect,
-              DiskSet.Opener.of(environment),
+              DiskSet.Opener.of(environment, storedRevocations::load),
               world);
       openDisks = disks;
       ClientLoad load = new ClientLoad(world::nanoTime);
@@ -415,6 +418,9 @@ public final class ChunkServer implements AutoCloseable {
       d.hang().judged(Arrays.stream(orders.hung()).anyMatch(id -> id == d.id()));
       if (d.isUnbound()) {
         submitOnce(adoptingDisks, d.id(), d.id(), d::adopt);
+      }
+      if (!d.isForeign() && storedRevocations.isOutdated(d.path())) {
+        submitOnce(savingRevocations, d.id(), d.id(), () -> storedRevocations.save(d.path()));
       }
       // A stamp that the leader has not seen yet must not be overwritten.
       boolean seen = reported.stream().anyMatch(r -> r.disk() == d.id() && r.history() != null);

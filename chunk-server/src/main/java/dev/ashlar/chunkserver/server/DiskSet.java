@@ -105,15 +105,18 @@ final class DiskSet implements AutoCloseable {
       throw new IOException(dir.path() + " cannot be opened for reading only");
     }
 
-    static Opener of(ChunkServerEnvironment environment) {
+    /** Runs {@code before} on the thread that opens a directory. */
+    static Opener of(ChunkServerEnvironment environment, Consumer<Path> before) {
       return new Opener() {
         @Override
         public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
+          before.accept(dir.path());
           return environment.open(dir, known);
         }
 
         @Override
         public BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+          before.accept(dir.path());
           return environment.openReadOnly(dir, known);
         }
       };

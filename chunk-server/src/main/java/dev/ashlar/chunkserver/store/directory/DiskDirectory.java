@@ -43,6 +43,7 @@ import org.slf4j.LoggerFactory;
  * masters.stamp   text: the masters' stamp in hex, a space, CRC32C of that hex text
  * metadata.manifest where the backups of the metadata are; see RecordFile
  * metadata.notes  what has changed since those backups
+ * revocations     see StoredRevocations
  * lock            locked while in use
  * write.test      exists while the disk is tested
  * log/            segment files

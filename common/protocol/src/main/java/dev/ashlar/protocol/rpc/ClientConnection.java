@@ -283,7 +283,10 @@ final class ClientConnection extends FrameReader implements TlsGate.Listener {
               slot + " refused the connection for a reason that cannot be read: " + e.getMessage(),
               e);
     }
-    close(cause.code() == ErrorCode.PERMISSION ? TlsFailure.refusal(cause.getMessage()) : cause);
+    close(
+        cause.code() == ErrorCode.PERMISSION
+            ? TlsFailure.refusal(slot + " refused the connection: " + cause.getMessage())
+            : cause);
   }
 
   @Override

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.InstantSource;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -48,6 +49,11 @@ public final class AuthenticatedPeers {
   public void revoke(Map<String, Long> issuedUntilMs) {
     issuedUntilMs.forEach((name, time) -> revocations.merge(name, time, Math::max));
     recheck();
+  }
+
+  /** A view of all revocations, in the form that {@link #revoke} takes. */
+  public Map<String, Long> revocations() {
+    return Collections.unmodifiableMap(revocations);
   }
 
   public boolean isRevoked(PeerIdentity peer) {
