@@ -43,11 +43,15 @@ public final class AccessKeys {
   /** Limits need feature level 5. */
   public Created create(String name, List<String> buckets, boolean readOnly, KeyLimits limits)
       throws AshlarException {
-    requireSupport();
     AccessKey key =
         new AccessKey(
             "AK" + random(ID_CHARACTERS, 18), name, buckets, readOnly, services.world().wallMs());
-    String secret = random(SECRET_CHARACTERS, 40);
+    return add(key, random(SECRET_CHARACTERS, 40), limits);
+  }
+
+  /** Creates a key with a given id and secret. Fails with EXISTS if its name or id is taken. */
+  public Created add(AccessKey key, String secret, KeyLimits limits) throws AshlarException {
+    requireSupport();
     ObjectCommand.CreateAccessKey create = new ObjectCommand.CreateAccessKey(key, secret);
     services
         .masters()

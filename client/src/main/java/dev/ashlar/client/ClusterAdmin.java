@@ -238,6 +238,14 @@ public final class ClusterAdmin {
     return entries;
   }
 
+  /** Lists the credentials that the masters have seen, by name. Needs admin credentials. */
+  public List<SecurityReply.SeenCredential> seenCredentials() throws AshlarException {
+    services.level().require(FeatureLevel.TENANT_GUARDS, "Listing the credentials");
+    return masters
+        .query(new SecurityRequest.ListCredentials(), SecurityReply.SeenCredentials.class)
+        .entries();
+  }
+
   /** Replaces all token signing keys. Readers continue; writes in progress may fail. */
   public void rotateKeys() throws AshlarException {
     masters.confirm(new SecurityRequest.RotateKeys());

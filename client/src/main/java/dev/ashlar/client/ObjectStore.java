@@ -56,6 +56,11 @@ public final class ObjectStore {
     return new ObjectVersions(services, this, root);
   }
 
+  /** Creates a bucket and gives it its owner in one step. */
+  public Attr createBucket(long parent, String name, int uid, int gid) throws AshlarException {
+    return services.masters().change(new Command.Mkdir(parent, name, 0755, uid, gid));
+  }
+
   /** Looks up an object with up to eight extended attributes. The empty key is the bucket's own. */
   public ObjectReply.Found find(String bucket, String key, List<String> xattrs)
       throws AshlarException {

@@ -7,12 +7,15 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.protocol.message.SecurityRequest;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -26,11 +29,48 @@ public final class ObjectVersions {
   private final ClientServices services;
   private final ObjectStore store;
   private final String root;
+  private final @Nullable Sender sender;
+
+  private record Sender(String key, String bucket) {}
 
   ObjectVersions(ClientServices services, ObjectStore store, String root) {
+    this(services, store, root, null);
+  }
+
+  private ObjectVersions(
+      ClientServices services, ObjectStore store, String root, @Nullable Sender sender) {
+    this.sender = sender;
     this.services = services;
     this.store = store;
     this.root = root;
+  }
+
+  /** A view whose changes the audit log and the history attribute to an access key. */
+  public ObjectVersions forKey(String keyName, String bucket) {
+    return new ObjectVersions(services, store, root, new Sender(keyName, bucket));
+  }
+
+  private <T extends MasterReply> T submit(Command command, Class<T> reply) throws AshlarException {
+    return sender != null && services.level().recentlyAtLeast(FeatureLevel.TENANT_GUARDS)
+        ? services.masters().submitForKey(sender.key, sender.bucket, command, reply)
+        : services.masters().submit(command, reply);
+  }
+
+  /** Sets an extended attribute of a bucket or an object, or removes it if the value is null. */
+  public void setXattr(long inode, String name, byte @Nullable [] value) throws AshlarException {
+    var _ =
+        submit(
+            value == null
+                ? new Command.RemoveXattr(inode, name)
+                : new Command.SetXattr(inode, name, value, false, false),
+            MasterReply.Done.class);
+  }
+
+  /** Fails with INVALID if keys with limits may not lock for so long. It binds from level 6. */
+  public void checkLimitedTerm(long termMs) throws AshlarException {
+    if (services.level().recentlyAtLeast(FeatureLevel.TENANT_GUARDS)) {
+      services.masters().confirm(new SecurityRequest.CheckLimitedLockTerm(termMs));
+    }
   }
 
   private boolean isSupported() throws AshlarException {
@@ -133,18 +173,16 @@ public final class ObjectVersions {
       boolean onlyOld,
       boolean bypass)
       throws AshlarException {
-    return services
-        .masters()
-        .submit(
-            new ObjectCommand.Delete(
-                bucket,
-                key,
-                version,
-                ObjectStore.condition(expected),
-                onlyOld,
-                bypass,
-                ClockReading.NONE),
-            ObjectReply.Deleted.class);
+    return submit(
+        new ObjectCommand.Delete(
+            bucket,
+            key,
+            version,
+            ObjectStore.condition(expected),
+            onlyOld,
+            bypass,
+            ClockReading.NONE),
+        ObjectReply.Deleted.class);
   }
 
   /** See {@link ObjectCommand.SetLifecycle}. */
@@ -231,6 +269,6 @@ public final class ObjectVersions {
 
   private void run(ObjectCommand command) throws AshlarException {
     requireSupport();
-    services.masters().run(command);
+    var _ = submit(command, MasterReply.Done.class);
   }
 }

@@ -20,6 +20,7 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -71,6 +72,13 @@ public final class Exchange implements Body, AutoCloseable {
   /** The head of the request, which may be malformed; see its decoder result. */
   public HttpRequest request() {
     return request;
+  }
+
+  /** The IP address of the client, or a dash if it is not known. */
+  public String clientAddress() {
+    return channel.remoteAddress() instanceof InetSocketAddress client
+        ? client.getHostString()
+        : "-";
   }
 
   /** Null on a plain connection. */

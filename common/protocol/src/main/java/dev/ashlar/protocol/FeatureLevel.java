@@ -126,6 +126,9 @@ public final class FeatureLevel {
   /** Chunk servers copy the data of a journal's fold, instead of the leader. */
   public static final int FOLDS_ON_SERVERS = 6;
 
+  /** The masters know the S3 key behind a command, and who has set a schedule. */
+  public static final int TENANT_GUARDS = 6;
+
   /** The masters keep each disk's drives, and count its errors and repairs. */
   public static final int DISK_LEDGER = 6;
 

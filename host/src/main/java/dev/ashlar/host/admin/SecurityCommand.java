@@ -5,17 +5,23 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.TextTable;
 import dev.ashlar.cli.internal.Action;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.VolumeName;
+import java.io.Console;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +29,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +51,7 @@ public final class SecurityCommand extends CompoundCommand {
         "ashlar security issue ca --role client --name alice --uid 1000 --gid 1000 --path /home/alice --out alice",
         "ashlar security renew ca m1 alice",
         "ashlar security show alice",
+        "ashlar security list",
         "ashlar security revoke alice",
         "ashlar security revoked",
         "ashlar security rotate-keys");
@@ -88,9 +97,15 @@ public final class SecurityCommand extends CompoundCommand {
             "describe credentials or a CA; exit with 1 if they have expired",
             SecurityCommand::show),
         Action.of(
+            "list",
+            "list the credentials that the cluster has seen or revoked",
+            SecurityCommand::list,
+            CommandOptions.flag("json", "print a JSON array")),
+        Action.of(
             "revoke NAME",
             "disconnect and refuse all certificates issued for NAME so far",
-            SecurityCommand::revoke),
+            SecurityCommand::revoke,
+            CommandOptions.flag("yes", "do not ask about a name that the cluster has never seen")),
         Action.of(
             "revoked",
             "list the revoked names",
@@ -250,9 +265,92 @@ public final class SecurityCommand extends CompoundCommand {
       throw new UsageException(String.valueOf(e.getMessage()), e);
     }
     try (Connection connection = Connection.open(in)) {
-      Instant until = Instant.ofEpochMilli(connection.fs().admin().revoke(name).issuedUntilMs());
+      ClusterAdmin admin = connection.fs().admin();
+      if (!in.has("yes") && connection.fs().credentials() != null && isUnknown(admin, name)) {
+        question(
+            in,
+            "cluster has never seen credentials named '"
+                + name
+                + "' (see 'ashlar security list').");
+      }
+      Instant until = Instant.ofEpochMilli(admin.revoke(name).issuedUntilMs());
       print(in, "Revoked all certificates issued for '" + name + "' until " + until + ".");
       print(in, "Credentials that are issued or renewed for this name later will be valid.");
+    }
+  }
+
+  private static boolean isUnknown(ClusterAdmin admin, String name) throws AshlarException {
+    return Calls.orElse(
+        () -> !listed(admin).containsKey(name),
+        false,
+        ErrorCode.UNSUPPORTED_VERSION,
+        ErrorCode.PERMISSION);
+  }
+
+  /** Only a person can cancel. A script gets a warning, and goes on. */
+  private static void question(Invocation in, String doubt) throws FailedException {
+    Console console = in.terminal().errIsTerminal() ? System.console() : null;
+    if (console == null) {
+      in.terminal().err().println("Warning: the " + doubt);
+    } else if (!String.valueOf(console.readLine("The %s Revoke the name? [y/N] ", doubt))
+        .matches("(?i)\\s*y(es)?\\s*")) {
+      throw new FailedException("Nothing was revoked");
+    }
+  }
+
+  /** The fields that only a request shows are empty for a name that is only revoked. */
+  private record Listed(
+      String name, String role, String state, String expires, String lastSeen, String limits) {}
+
+  private static Map<String, Listed> listed(ClusterAdmin admin) throws AshlarException {
+    Map<String, Long> revokedMs = new TreeMap<>();
+    Map<String, Listed> all = new TreeMap<>();
+    for (SecurityReply.Revocation entry : admin.revocations()) {
+      revokedMs.put(entry.name(), entry.issuedUntilMs());
+      all.put(entry.name(), new Listed(entry.name(), "", "revoked", "", "", ""));
+    }
+    for (SecurityReply.SeenCredential seen : admin.seenCredentials()) {
+      String state =
+          seen.issuedMs() <= revokedMs.getOrDefault(seen.name(), Long.MIN_VALUE)
+              ? "revoked"
+              : seen.expiresMs() < System.currentTimeMillis() ? "expired" : "valid";
+      all.put(
+          seen.name(),
+          new Listed(
+              seen.name(),
+              seen.role(),
+              state,
+              time(seen.expiresMs()),
+              time(seen.seenMs()),
+              seen.limits()));
+    }
+    return all;
+  }
+
+  private static String time(long ms) {
+    return Instant.ofEpochSecond(ms / 1_000).toString();
+  }
+
+  private static void list(Invocation in) throws UsageException, IOException {
+    try (Connection connection = Connection.open(in)) {
+      List<Listed> all = List.copyOf(listed(connection.fs().admin()).values());
+      if (in.has("json")) {
+        Json.printPretty(all, in.terminal().out());
+      } else {
+        TextTable.print(
+            in.terminal().out(),
+            List.of("NAME", "ROLE", "STATE", "EXPIRES", "LAST SEEN", "LIMITS"),
+            all.stream()
+                .map(c ->
+                    List.of(
+                        c.name,
+                        c.role,
+                        c.state,
+                        c.expires,
+                        c.lastSeen,
+                        Terminal.harmless(c.limits)))
+                .toList());
+      }
     }
   }
 

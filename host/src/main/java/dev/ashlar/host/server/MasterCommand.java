@@ -101,7 +101,7 @@ public final class MasterCommand extends DescribedCommand {
         CommandOptions.value(
             "max-limited-lock",
             "TIME",
-            "longest term of a lock by limited credentials (default 31d)"),
+            "longest term of a lock by limited credentials or S3 keys (default 31d)"),
         CommandOptions.value(
             "balance",
             "STRATEGY",

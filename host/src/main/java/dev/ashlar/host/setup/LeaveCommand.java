@@ -149,7 +149,7 @@ public final class LeaveCommand extends DescribedCommand {
       plan.add(
           "Revoke the credentials of " + name,
           () -> {
-            cluster.run(new SecurityCommand(), "revoke", name);
+            cluster.run(new SecurityCommand(), "revoke", name, "--yes");
             host.edit(leaving, isNote);
           });
     }

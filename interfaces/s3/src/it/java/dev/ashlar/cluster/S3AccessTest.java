@@ -2,8 +2,13 @@ package dev.ashlar.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.KeyLimits;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -11,6 +16,7 @@ import java.net.Proxy;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.security.GeneralSecurityException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
@@ -19,6 +25,7 @@ import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.S3Exception;
 
 @SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class S3AccessTest extends S3Fixture {
@@ -179,5 +186,292 @@ class S3AccessTest extends S3Fixture {
         query.replaceFirst(
             "[^=]*$", URLEncoder.encode(Base64.getEncoder().encodeToString(signature), UTF_8));
     assertEquals(200, status("GET", query));
+  }
+
+  private List<String> eventsOfKey() throws AshlarException {
+    return fs
+        .admin()
+        .monitor(new AlertRequest.ListEvents(0, Long.MAX_VALUE, 100), AlertReply.Events.class)
+        .events()
+        .reversed()
+        .stream()
+        .filter(event -> event.actor().startsWith("S3 key '" + bucket + "'"))
+        .map(event -> event.message().split(" ", 2)[0])
+        .toList();
+  }
+
+  private void enableLock() {
+    versioning("Enabled");
+    s3.putObjectLockConfiguration(
+        b -> b.bucket(bucket).objectLockConfiguration(c -> c.objectLockEnabled("Enabled")));
+  }
+
+  @Test
+  void keyThatCannotDeleteAddsMarkersOnlyWhileVersioningIsEnabled() throws IOException {
+    put("folder/", "");
+    put("k", "null version");
+    try (S3Client limited = connect(new KeyLimits("", true, 0, ""))) {
+      versioning("Suspended");
+      fails("AccessDenied", () -> limited.deleteObject(b -> b.bucket(bucket).key("k")));
+      versioning("Enabled");
+      fails("AccessDenied", () -> limited.deleteObject(b -> b.bucket(bucket).key("folder/")));
+      assertTrue(limited.deleteObject(b -> b.bucket(bucket).key("k")).deleteMarker());
+      var both =
+          limited.deleteObjects(b ->
+              b.bucket(bucket)
+                  .delete(d -> d.objects(o -> o.key("k"), o -> o.key("k").versionId("null"))));
+      assertEquals(List.of(1, 1), List.of(both.deleted().size(), both.errors().size()));
+    }
+    assertEquals("null version", get("k", "null"));
+  }
+
+  @Test
+  void keyWithLimitsExtendsLocksUpToTheLowerMaximum() throws IOException {
+    enableLock();
+    Instant month = Instant.now().plus(Duration.ofDays(30));
+    Instant later = month.plus(Duration.ofDays(2));
+    var created =
+        fs.accessKeys()
+            .add(
+                new AccessKey("given-id", bucket, List.of(bucket), false, 0),
+                "given/secret",
+                KeyLimits.NONE);
+    try (S3Client limited = S3GatewayTest.connect(endpoint, created)) {
+      limited.putObject(b -> b.bucket(bucket).key("k"), TEXT);
+      limited.putObjectRetention(b ->
+          b.bucket(bucket).key("k").retention(r -> r.mode("COMPLIANCE").retainUntilDate(month)));
+      fails(
+          "InvalidRequest",
+          () ->
+              limited.putObjectRetention(b ->
+                  b.bucket(bucket)
+                      .key("k")
+                      .retention(r -> r.mode("COMPLIANCE").retainUntilDate(later))));
+      fails(
+          "InvalidRequest",
+          () ->
+              limited.putObject(
+                  b ->
+                      b.bucket(bucket)
+                          .key("k")
+                          .objectLockMode("COMPLIANCE")
+                          .objectLockRetainUntilDate(later),
+                  TEXT));
+      fails(
+          "InvalidRequest",
+          () ->
+              limited.createMultipartUpload(b ->
+                  b.bucket(bucket)
+                      .key("k")
+                      .objectLockMode("COMPLIANCE")
+                      .objectLockRetainUntilDate(later)));
+      fails(
+          "InvalidRequest",
+          () ->
+              limited.putObjectLockConfiguration(b ->
+                  b.bucket(bucket)
+                      .objectLockConfiguration(c ->
+                          c.objectLockEnabled("Enabled")
+                              .rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(32))))));
+    }
+    s3.putObjectRetention(
+        b -> b.bucket(bucket).key("k").retention(r -> r.mode("COMPLIANCE").retainUntilDate(later)));
+  }
+
+  @Test
+  void oldVersionsFillTheQuotaOfTheirBucketForGood() throws IOException {
+    versioning("Enabled");
+    fs.quotas().set(attr("").inode(), 6, 0);
+    put("k", "text");
+    delete("k", null);
+    var refusal = assertThrows(S3Exception.class, () -> put("k", "text"));
+    assertEquals("QuotaExceeded", refusal.awsErrorDetails().errorCode());
+    assertTrue(refusal.getMessage().contains("old S3 versions"), refusal.getMessage());
+    fails("AccessDenied", () -> s3.deleteBucket(b -> b.bucket(bucket)));
+  }
+
+  @Test
+  void historyNamesTheKeyAndCountsRepetitions() throws IOException {
+    enableLock();
+    List<String> versions = List.of(put("k", "1"), put("k", "2"), put("k", "3"));
+    s3.putObjectLegalHold(b -> b.bucket(bucket).key("k").legalHold(h -> h.status("ON")));
+    try (S3Client other = connect(KeyLimits.NONE)) {
+      fails(
+          "AccessDenied",
+          () -> other.deleteObject(b -> b.bucket(bucket).key("k").versionId(versions.getLast())));
+      other.putObjectLegalHold(b -> b.bucket(bucket).key("k").legalHold(h -> h.status("OFF")));
+      versions.forEach(id -> other.deleteObject(b -> b.bucket(bucket).key("k").versionId(id)));
+      other.putBucketAcl(b -> b.bucket(bucket).acl("public-read"));
+      other.deleteBucketLifecycle(b -> b.bucket(bucket));
+    }
+    assertEquals(List.of("was", "lifted", "deleted", "set", "changed"), eventsOfKey());
+  }
+
+  @Test
+  void accessLogEscapesWhatUsersSend() throws IOException {
+    versioning("Enabled");
+    String version = put("a b\n", "text");
+    assertEquals(403, status("GET", "/-?X-Amz-Signature=secret"));
+    InProcessCluster.await(
+        "both lines",
+        () ->
+            accessLog.stream().filter(line -> line.contains("Object " + bucket + " ")).count()
+                == 2);
+    for (String end :
+        List.of(
+            " 127.0.0.1 all PutObject " + bucket + " a%20b%0A " + version + " 200 4",
+            " 127.0.0.1 - GetObject " + bucket + " %2D - 403 0")) {
+      assertTrue(accessLog.stream().anyMatch(line -> line.endsWith(end)), end);
+    }
+  }
+
+  @Test
+  void unknownParameterIsIgnoredUnlessItNamesAnOperation() throws IOException {
+    s3.putObject(
+        b ->
+            b.bucket(bucket)
+                .key("k")
+                .acl("public-read")
+                .overrideConfiguration(c -> c.putRawQueryParameter("any", "1")),
+        TEXT);
+    assertEquals(200, status("GET", "/k?download&session=1"));
+    assertEquals(501, status("GET", "/k?torrent"));
+    fails("NotImplemented", () -> s3.deleteBucketWebsite(b -> b.bucket(bucket)));
+    fails(
+        "NotImplemented", () -> s3.deleteBucketMetricsConfiguration(b -> b.bucket(bucket).id("i")));
+    fails(
+        "NotImplemented",
+        () ->
+            s3.putObject(
+                b ->
+                    b.bucket(bucket)
+                        .key("k")
+                        .overrideConfiguration(c -> c.putRawQueryParameter("partNumber", "2")),
+                TEXT));
+    fails(
+        "NotImplemented",
+        () ->
+            s3.deleteObject(b ->
+                b.bucket(bucket)
+                    .key("k")
+                    .overrideConfiguration(c -> c.putHeader("x-minio-force-delete", "true"))));
+  }
+
+  @Test
+  void publicAccessBlockRefusesAndOverridesPoliciesAndAcls() throws IOException {
+    String statement =
+        "'Effect': 'Allow', 'Principal': '*', 'Action': 's3:GetObject', 'Resource': 'ARN/policy'";
+    fails(
+        "NoSuchPublicAccessBlockConfiguration",
+        () -> s3.getPublicAccessBlock(b -> b.bucket(bucket)));
+    put("policy", "text");
+    put("acl", "text");
+    policy(statement);
+    s3.putBucketAcl(b -> b.bucket(bucket).acl("public-read"));
+    var grants = s3.getBucketAcl(b -> b.bucket(bucket)).grants();
+    s3.putObjectAcl(b -> b.bucket(bucket).key("acl").accessControlPolicy(p -> p.grants(grants)));
+
+    s3.putPublicAccessBlock(b ->
+        b.bucket(bucket)
+            .publicAccessBlockConfiguration(
+                c -> c.blockPublicAcls(true).restrictPublicBuckets(true)));
+    assertEquals(
+        List.of(403, 200, 200),
+        List.of(status("GET", "/policy"), status("GET", "/acl"), status("GET", "")));
+    fails(
+        "AccessDenied",
+        () -> s3.putObject(b -> b.bucket(bucket).key("k").acl("public-read"), TEXT));
+    fails(
+        "AccessDenied",
+        () ->
+            s3.putObjectAcl(
+                b -> b.bucket(bucket).key("policy").accessControlPolicy(p -> p.grants(grants))));
+
+    s3.putPublicAccessBlock(b ->
+        b.bucket(bucket)
+            .publicAccessBlockConfiguration(c -> c.ignorePublicAcls(true).blockPublicPolicy(true)));
+    assertEquals(
+        List.of(200, 403, 403),
+        List.of(status("GET", "/policy"), status("GET", "/acl"), status("GET", "")));
+    fails("AccessDenied", () -> policy(statement));
+    assertTrue(
+        s3.getPublicAccessBlock(b -> b.bucket(bucket))
+            .publicAccessBlockConfiguration()
+            .ignorePublicAcls());
+    s3.deletePublicAccessBlock(b -> b.bucket(bucket));
+    assertEquals(200, status("GET", "/acl"));
+  }
+
+  @Test
+  void storedPolicyWithAStatementWithoutEffectStillApplies() throws IOException {
+    put("k", "text");
+    String start =
+        "'Effect': 'Allow', 'Principal': '*', 'Action': 's3:GetObject', 'Resource': 'arn:aws:s3:::"
+            + bucket;
+    fails("MalformedPolicy", () -> policy(start + "'"));
+    String old = "{'Statement': [{" + start + "'}, {" + start + "/*'}]}";
+    fs.setxattr(
+        attr("").inode(), "user.s3.policy", old.replace('\'', '"').getBytes(UTF_8), false, false);
+    assertEquals(200, status("GET", "/k"));
+  }
+
+  @Test
+  void repeatedCreationCompletesOnlyAnEmptyBucket() throws IOException {
+    put("k", "text");
+    s3.createBucket(b -> b.bucket(bucket).acl("public-read"));
+    assertEquals(403, status("GET", ""));
+    delete("k", null);
+    s3.createBucket(b -> b.bucket(bucket).acl("public-read"));
+    assertEquals(200, status("GET", ""));
+    bucket += "-owned";
+    try (S3Client owner = connect(new KeyLimits("", false, 0, "1000:1001"))) {
+      owner.createBucket(b -> b.bucket(bucket));
+    }
+    assertEquals(List.of(1000, 1001), List.of(attr("").uid(), attr("").gid()));
+  }
+
+  @Test
+  void deleteMarkersAnswerAsOnS3() {
+    versioning("Enabled");
+    put("k", "text");
+    String marker = delete("k", null);
+    fails("PreconditionFailed", () -> s3.deleteObject(b -> b.bucket(bucket).key("k").ifMatch("*")));
+    fails(
+        "InvalidArgument",
+        () -> s3.listObjectVersions(b -> b.bucket(bucket).versionIdMarker(marker)));
+    var refusal =
+        assertThrows(
+            S3Exception.class,
+            () -> s3.headObject(b -> b.bucket(bucket).key("k").versionId(marker)));
+    assertTrue(
+        refusal
+            .awsErrorDetails()
+            .sdkHttpResponse()
+            .firstMatchingHeader("Last-Modified")
+            .isPresent());
+  }
+
+  @Test
+  void expirationNamesTheEarliestRule() {
+    put("kept", "text");
+    Instant date = Instant.parse("2200-01-01T00:00:00Z");
+    s3.putBucketLifecycleConfiguration(b ->
+        b.bucket(bucket)
+            .lifecycleConfiguration(c ->
+                c.rules(
+                    r ->
+                        r.id("a b")
+                            .status("Enabled")
+                            .filter(f -> f.prefix("tmp"))
+                            .expiration(e -> e.date(date)),
+                    r ->
+                        r.id("late")
+                            .status("Enabled")
+                            .filter(f -> f.prefix("t"))
+                            .expiration(e -> e.days(100_000)))));
+    String expected = "expiry-date=\"Wed, 01 Jan 2200 00:00:00 GMT\", rule-id=\"a%20b\"";
+    assertEquals(expected, s3.putObject(b -> b.bucket(bucket).key("tmp"), TEXT).expiration());
+    assertEquals(expected, s3.headObject(b -> b.bucket(bucket).key("tmp")).expiration());
+    assertEquals(null, s3.headObject(b -> b.bucket(bucket).key("kept")).expiration());
   }
 }

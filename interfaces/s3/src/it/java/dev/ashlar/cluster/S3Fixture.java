@@ -18,7 +18,9 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -34,6 +36,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("extended")
 abstract class S3Fixture {
+  final Queue<String> accessLog = new ConcurrentLinkedQueue<>();
   InProcessCluster cluster;
   private S3Gateway gateway;
   private int tests;
@@ -70,7 +73,8 @@ abstract class S3Fixture {
                             "WIDE",
                             "rs-6-3")))),
             InstantSource.system(),
-            (_, _, _, _) -> {});
+            (_, _, _, _) -> {},
+            accessLog::add);
     endpoint = "127.0.0.1:" + gateway.port();
     key = fs.accessKeys().create("all", List.of(), false);
     s3 = S3GatewayTest.connect(endpoint, key);

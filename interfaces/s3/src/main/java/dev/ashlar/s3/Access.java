@@ -47,9 +47,6 @@ record Access(AccessKey key, KeyLimits limits, boolean needsPublicAcl, boolean s
     } else if (writes && !operation.equals("CreateBucket") && !operation.equals("DeleteObjects")) {
       requireWholeBucket();
     }
-    if (operation.equals("DeleteObject") || operation.equals("DeleteObjects")) {
-      requireDelete();
-    }
   }
 
   void requireBucket(String bucket, boolean writes) throws S3Exception {
@@ -84,6 +81,11 @@ record Access(AccessKey key, KeyLimits limits, boolean needsPublicAcl, boolean s
     if (limits.noDelete()) {
       throw denied("cannot delete or overwrite objects, or weaken their locks");
     }
+  }
+
+  /** Whether the key is limited to buckets or a prefix. */
+  boolean isLimited() {
+    return !key.buckets().isEmpty() || !limits.prefix().isEmpty();
   }
 
   private S3Exception denied(String reason) {

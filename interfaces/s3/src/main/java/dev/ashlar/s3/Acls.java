@@ -4,15 +4,20 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Request;
+import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.XmlElement;
 import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** The canned ACLs "private" and "public-read" of buckets and objects. */
 record Acls(Storage storage) {
   static final byte[] PUBLIC = "public-read".getBytes(US_ASCII);
+  private static final String ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers";
 
   static boolean isPublic(Request request) {
     return "public-read".equalsIgnoreCase(request.header("x-amz-acl"));
@@ -26,11 +31,7 @@ record Acls(Storage storage) {
     XmlWriter xml =
         Call.addOwner(new XmlWriter("AccessControlPolicy"), "Owner").start("AccessControlList");
     if (isPublic(storage.require(call, List.of(Xattrs.ACL)).node())) {
-      startGrant(xml, "Group")
-          .add("URI", "http://acs.amazonaws.com/groups/global/AllUsers")
-          .end()
-          .add("Permission", "READ")
-          .end();
+      startGrant(xml, "Group").add("URI", ALL_USERS).end().add("Permission", "READ").end();
     }
     call.response()
         .send(
@@ -52,13 +53,40 @@ record Acls(Storage storage) {
   /** PutObjectAcl and PutBucketAcl. {@link Routes} has checked the value of x-amz-acl. */
   void put(Call call) throws IOException {
     StoredObject target = storage.require(call, List.of(Xattrs.ACL));
-    if (call.request().header("x-amz-acl") == null
-        || call.body(Call.SMALL_DOCUMENT_BYTES).length > 0) {
-      throw Routes.unsupported("An ACL other than the canned ones 'private' and 'public-read'");
+    byte[] body = call.body(Call.SMALL_DOCUMENT_BYTES);
+    if ((call.request().header("x-amz-acl") == null) == (body.length == 0)) {
+      throw otherAcl();
     }
-    if (isPublic(call.request()) != isPublic(target.node())) {
-      storage.setXattr(target.attr().inode(), Xattrs.ACL, isPublic(call.request()) ? PUBLIC : null);
+    boolean wanted = body.length == 0 ? isPublic(call.request()) : grantsPublicRead(body);
+    if (wanted) {
+      new PublicAccess(storage).requireAllowed(call, PublicAccessBlock.BLOCK_ACLS);
+    }
+    if (wanted != isPublic(target.node())) {
+      storage.setXattr(call, target.attr().inode(), Xattrs.ACL, wanted ? PUBLIC : null);
     }
     call.response().send(200);
+  }
+
+  /** Accepts the grants that {@link #get} returns. */
+  private static boolean grantsPublicRead(byte[] body) throws S3Exception {
+    Set<String> grants = new HashSet<>();
+    for (XmlElement list : XmlElement.parse(body, "AccessControlPolicy").all("AccessControlList")) {
+      for (XmlElement grant : list.children()) {
+        var _ = grant.required("Grantee");
+        XmlElement grantee = grant.all("Grantee").getFirst();
+        String uri = grantee.optional("URI");
+        grants.add(
+            (uri == null ? grantee.optional("ID") : uri) + " " + grant.required("Permission"));
+      }
+    }
+    boolean isPublic = grants.remove(ALL_USERS + " READ");
+    if (!grants.equals(Set.of(Call.OWNER + " FULL_CONTROL"))) {
+      throw otherAcl();
+    }
+    return isPublic;
+  }
+
+  private static S3Exception otherAcl() {
+    return Routes.unsupported("An ACL other than 'private' and 'public-read'");
   }
 }

@@ -1,6 +1,5 @@
 package dev.ashlar.s3;
 
-import dev.ashlar.client.AttrChange;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.BucketSettings;
@@ -76,7 +75,10 @@ record Buckets(Storage storage) {
     return found;
   }
 
-  /** As in the region us-east-1, creating a bucket again succeeds and changes nothing. */
+  /**
+   * As in the region us-east-1, creating a bucket again succeeds. An empty bucket then gets the
+   * requested settings, because it may be that of an earlier attempt, which failed half way.
+   */
   void create(Call call) throws IOException {
     String name = call.request().bucket();
     if (!S3Names.isNewBucket(name) && storage.objects().find(name, "", List.of()).bucket() == 0) {
@@ -101,22 +103,18 @@ record Buckets(Storage storage) {
       storage.versions().requireSupport();
     }
     try {
-      long bucket =
-          storage.fs().mkdir(storage.fs().mkdirs(storage.root(), 0755).inode(), name, 0755).inode();
+      long root = storage.fs().mkdirs(storage.root(), 0755).inode();
       Matcher owner = KeyLimits.OWNER.matcher(call.access().limits().owner());
-      if (owner.matches()) {
-        var _ =
-            storage
-                .fs()
-                .setattr(
-                    bucket,
-                    AttrChange.NONE
-                        .uid(Integer.parseInt(owner.group(1)))
-                        .gid(Integer.parseInt(owner.group(2))));
-      }
-      if (Acls.isPublic(call.request())) {
-        storage.setXattr(bucket, Xattrs.ACL, Acls.PUBLIC);
-      }
+      var _ =
+          owner.matches()
+              ? storage
+                  .objects()
+                  .createBucket(
+                      root,
+                      name,
+                      Integer.parseInt(owner.group(1)),
+                      Integer.parseInt(owner.group(2)))
+              : storage.fs().mkdir(root, name, 0755);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.EXISTS) {
         throw e;
@@ -127,21 +125,23 @@ record Buckets(Storage storage) {
       }
     }
     if (locks && storage.settings(name).lock() == null) {
-      enableLock(storage.bucket(name));
+      enableLock(call, storage.bucket(name));
+    }
+    if (Acls.isPublic(call.request()) && storage.fs().getattr(storage.bucket(name)).size() == 0) {
+      storage.setXattr(call, storage.bucket(name), Xattrs.ACL, Acls.PUBLIC);
     }
     call.response().headers().set("Location", "/" + Uris.encode(name));
     call.response().send(200);
   }
 
-  /** An empty bucket may be that of an earlier attempt, which failed half way. */
-  private void enableLock(long bucket) throws IOException {
+  private void enableLock(Call call, long bucket) throws IOException {
     if (storage.fs().getattr(bucket).size() > 0) {
       throw S3Error.BUCKET_ALREADY_EXISTS.because(
           "The bucket exists without object lock: use PutObjectLockConfiguration");
     }
     Versioning.configure(() -> {
-      storage.versions().setVersioning(bucket, true);
-      storage.versions().setBucketLock(bucket, BucketSettings.DefaultRetention.NONE);
+      storage.versions(call).setVersioning(bucket, true);
+      storage.versions(call).setBucketLock(bucket, BucketSettings.DefaultRetention.NONE);
     });
   }
 

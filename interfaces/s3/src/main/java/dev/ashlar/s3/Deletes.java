@@ -3,6 +3,7 @@ package dev.ashlar.s3;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -37,6 +38,9 @@ record Deletes(Storage storage) {
         || request.headers().contains("if-unmodified-since")) {
       throw Routes.unsupported("A deletion with If-None-Match or If-Unmodified-Since");
     }
+    if ("true".equalsIgnoreCase(request.header("x-minio-force-delete"))) {
+      throw Routes.unsupported("MinIO's forced deletion of all versions");
+    }
     ObjectReply.Deleted deleted =
         delete(
             call,
@@ -59,10 +63,13 @@ record Deletes(Storage storage) {
   /** A key without an object counts as deleted, unless the request expects one. */
   private ObjectReply.Deleted delete(
       Call call, long bucket, String key, String version, Expected expected) throws IOException {
+    if (call.access().limits().noDelete() && !addsOnlyMarker(call, key, version)) {
+      call.access().requireDelete();
+    }
     Attr object = expected.isAnything() ? null : findExpected(call, key, version, expected);
     try {
       ObjectReply.Deleted deleted =
-          storage.versions().delete(bucket, key, version, object, Locks.bypasses(call));
+          storage.versions(call).delete(bucket, key, version, object, Locks.bypasses(call));
       // At feature level 5, the leader may have deleted the version under another of its names.
       return version.isEmpty() ? deleted : new ObjectReply.Deleted(version, deleted.deleteMarker());
     } catch (AshlarException e) {
@@ -74,14 +81,22 @@ record Deletes(Storage storage) {
     }
   }
 
+  /** A folder has no versions, and suspended versioning deletes the version "null". */
+  private boolean addsOnlyMarker(Call call, String key, String version) throws IOException {
+    return version.isEmpty()
+        && !key.endsWith("/")
+        && storage.settings(call.request().bucket()).versioning()
+            == BucketSettings.Versioning.ENABLED;
+  }
+
   private Attr findExpected(Call call, String key, String version, Expected expected)
       throws IOException {
-    StoredObject object =
-        Versioning.require(
-            storage
-                .resolve(call.request().bucket(), key, version, StoredObject.DIGEST_ONLY)
-                .found(),
-            version);
+    ObjectReply.Found found =
+        storage.resolve(call.request().bucket(), key, version, StoredObject.DIGEST_ONLY).found();
+    if (found.object() != null && StoredObject.of(found) == null) {
+      throw Preconditions.failed(); // a delete marker
+    }
+    StoredObject object = Versioning.require(found, version);
     if (!expected.isMetBy(object)) {
       throw Preconditions.failed();
     }

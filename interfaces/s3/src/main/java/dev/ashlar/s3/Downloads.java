@@ -2,7 +2,9 @@ package dev.ashlar.s3;
 
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.ObjectStore;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.s3.auth.Authenticator;
+import dev.ashlar.s3.rules.LifecycleRule;
 import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Checksum;
 import dev.ashlar.s3.wire.Request;
@@ -20,7 +22,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** GetObject, HeadObject and GetObjectAttributes. */
-record Downloads(Storage storage) {
+record Downloads(Storage storage, Expirations expirations) {
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d*)-(\\d*)");
 
   /** Up to this size, a body is read before the response starts. */
@@ -50,6 +52,15 @@ record Downloads(Storage storage) {
 
       HttpHeaders headers = response.headers();
       describe(request, object, headers);
+      List<LifecycleRule> rules = expirations.rules(opened.found().bucket());
+      if (!rules.isEmpty() && version.isEmpty() && !SnapshotIds.isFrozen(object.attr().inode())) {
+        Expirations.describe(
+            call,
+            rules,
+            object.size(),
+            Metadata.of(object.node()).tags(),
+            object.attr().changedNs() / 1_000_000);
+      }
       if (!new Preconditions(request).allowsRead(object)) {
         response.send(304);
         return;

@@ -23,11 +23,12 @@ import java.util.TreeMap;
 final class FormUpload {
   private FormUpload() {}
 
-  static boolean matches(Request request) {
+  static boolean matches(Request request, Routes routes) {
     return request.method().equals("POST")
         && !request.bucket().isEmpty()
         && request.key().isEmpty()
-        && request.query().isEmpty();
+        && request.query().keySet().stream()
+            .noneMatch(name -> routes.selectsOperation(request, name));
   }
 
   static void run(
@@ -42,6 +43,7 @@ final class FormUpload {
     Map<String, String> form = readFields(reader, head.bucket());
     PostPolicy policy = authenticator.authenticate(form);
     Request request = toPut(head.bucket(), form);
+    response.attribute(request, policy.key().signer().key().name());
     try (Call call =
         new Call(
             request,

@@ -5,7 +5,7 @@ import dev.ashlar.s3.wire.S3Error;
 import java.io.IOException;
 
 /** Stores and returns the lifecycle rules of buckets, which the {@link LifecycleJob} applies. */
-record Lifecycles(Storage storage) {
+record Lifecycles(Storage storage, Expirations expirations) {
   void get(Call call) throws IOException {
     byte[] rules = storage.versions().lifecycle(storage.bucket(call.request().bucket())).rules();
     if (rules.length == 0) {
@@ -22,7 +22,7 @@ record Lifecycles(Storage storage) {
             call.document(LifecycleDocument.ROOT, Call.SMALL_DOCUMENT_BYTES),
             call.request().header(LifecycleDocument.MIN_SIZE_HEADER),
             storage.classes());
-    storage.versions().setLifecycle(bucket, document.toStored());
+    store(call, bucket, document.toStored());
     describe(document, call).send(200);
   }
 
@@ -34,7 +34,12 @@ record Lifecycles(Storage storage) {
   }
 
   void delete(Call call) throws IOException {
-    storage.versions().setLifecycle(storage.bucket(call.request().bucket()), new byte[0]);
+    store(call, storage.bucket(call.request().bucket()), new byte[0]);
     call.response().send(204);
+  }
+
+  private void store(Call call, long bucket, byte[] rules) throws IOException {
+    storage.versions(call).setLifecycle(bucket, rules);
+    expirations.forget(bucket);
   }
 }

@@ -95,6 +95,9 @@ record Listings(Storage storage) {
 
   private long markerId(Request request, String key) throws IOException {
     String marker = request.parameter("version-id-marker");
+    if (key.isEmpty() && !marker.isEmpty()) {
+      throw S3Error.INVALID_ARGUMENT.because("version-id-marker needs a key-marker");
+    }
     if (!marker.equals(ObjectVersion.NULL)) {
       return marker.isEmpty() ? Long.MAX_VALUE : ObjectVersion.parseId(Versioning.id(marker));
     }

@@ -53,7 +53,8 @@ record Locks(Storage storage) {
     DefaultRetention retention =
         rules.isEmpty() ? DefaultRetention.NONE : parseRule(rules.getFirst());
     long bucket = storage.bucket(call.request().bucket());
-    Versioning.configure(() -> storage.versions().setBucketLock(bucket, retention));
+    requireAllowed(call, retention.mode(), retention.termMs());
+    Versioning.configure(() -> storage.versions(call).setBucketLock(bucket, retention));
     call.response().send(200);
   }
 
@@ -92,10 +93,14 @@ record Locks(Storage storage) {
     ObjectLock lock =
         retention(
             document.optional("Mode"), document.optional("RetainUntilDate"), S3Error.MALFORMED_XML);
+    requireAllowed(call, lock.mode(), lock.untilMs() - storage.clock().millis());
     change(
         call,
         inode,
-        () -> storage.versions().setRetention(inode, lock.mode(), lock.untilMs(), bypasses(call)));
+        () ->
+            storage
+                .versions(call)
+                .setRetention(inode, lock.mode(), lock.untilMs(), bypasses(call)));
   }
 
   void getLegalHold(Call call) throws IOException {
@@ -111,7 +116,7 @@ record Locks(Storage storage) {
     if (!on) {
       call.access().requireDelete();
     }
-    change(call, inode, () -> storage.versions().setLegalHold(inode, on));
+    change(call, inode, () -> storage.versions(call).setLegalHold(inode, on));
   }
 
   private static void change(Call call, long inode, Calls.Action<AshlarException> change)
@@ -148,7 +153,8 @@ record Locks(Storage storage) {
   }
 
   /** The lock that the headers of a request want for a new object, if its bucket allows it. */
-  ObjectLock requested(Request request, ObjectReply.ResolvedObject target) throws S3Exception {
+  ObjectLock requested(Call call, ObjectReply.ResolvedObject target) throws IOException {
+    Request request = call.request();
     ObjectLock retention =
         retention(request.header(MODE), request.header(UNTIL), S3Error.INVALID_ARGUMENT);
     boolean held = isOn(request.headers().get(LEGAL_HOLD, "OFF"), S3Error.INVALID_ARGUMENT);
@@ -162,7 +168,15 @@ record Locks(Storage storage) {
               + Duration.ofMillis(target.maxComplianceMs()).toDays()
               + " days at most; the masters' setting is --max-lock");
     }
+    requireAllowed(call, retention.mode(), retention.untilMs() - storage.clock().millis());
     return new ObjectLock(retention.mode(), retention.untilMs(), held);
+  }
+
+  /** Applies --max-limited-lock. The masters apply --max-lock to all keys themselves. */
+  private void requireAllowed(Call call, Mode mode, long termMs) throws AshlarException {
+    if (mode == Mode.COMPLIANCE && call.access().isLimited()) {
+      storage.versions().checkLimitedTerm(termMs);
+    }
   }
 
   static void describe(ObjectLock lock, HttpHeaders headers) {

@@ -39,7 +39,7 @@ record Multipart(Storage storage) {
     boolean composite = isComposite(algorithm, request.header(Checksum.TYPE_HEADER));
     Metadata metadata = Metadata.of(request);
     ObjectReply.ResolvedObject target = Target.findFree(storage, request, List.of());
-    ObjectLock lock = new Locks(storage).requested(request, target);
+    ObjectLock lock = new Locks(storage).requested(call, target);
     String id =
         new Uploads(storage)
             .create(

@@ -6,7 +6,6 @@ import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.rules.BucketPolicy;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
-import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
 import java.util.List;
 
@@ -14,10 +13,17 @@ import java.util.List;
 record PublicAccess(Storage storage) {
   private static final int MAX_POLICY_BYTES = 20 << 10;
 
-  static void requireAllowed(Storage storage) throws S3Exception {
+  /** Refuses to make anything public if the gateway, or this setting of the block, forbids it. */
+  void requireAllowed(Call call, String setting) throws IOException {
     if (!storage.allowsPublic()) {
       throw S3Error.ACCESS_DENIED.because(
           "This gateway makes nothing public: start it with --allow-public");
+    }
+    String bucket = call.request().bucket();
+    if (PublicAccessBlock.has(
+        storage.objects().find(bucket, "", List.of(Xattrs.PUBLIC_ACCESS_BLOCK)).object(),
+        setting)) {
+      throw S3Error.ACCESS_DENIED.because("The public access block of the bucket has " + setting);
     }
   }
 
@@ -35,18 +41,28 @@ record PublicAccess(Storage storage) {
       throw Authenticator.anonymous();
     }
     ObjectReply.Node bucket =
-        storage.find(request.bucket(), "", List.of(Xattrs.POLICY, Xattrs.ACL)).object();
+        storage
+            .find(
+                request.bucket(),
+                "",
+                List.of(Xattrs.POLICY, Xattrs.ACL, Xattrs.PUBLIC_ACCESS_BLOCK))
+            .object();
+    boolean usesPolicy = !PublicAccessBlock.has(bucket, PublicAccessBlock.RESTRICT_BUCKETS);
+    boolean usesAcls = !PublicAccessBlock.has(bucket, PublicAccessBlock.IGNORE_ACLS);
+    boolean listable = usesAcls && Acls.isPublic(bucket);
     BucketPolicy policy =
-        BucketPolicy.stored(bucket == null ? null : bucket.xattr(Xattrs.POLICY), request.bucket());
+        BucketPolicy.stored(
+            bucket != null && usesPolicy ? bucket.xattr(Xattrs.POLICY) : null, request.bucket());
     switch (operation) {
       case "GetObject", "HeadObject" -> {
-        return Access.anonymous(
-            request.bucket(),
-            !policy.allowsRead(request.key()),
-            Acls.isPublic(bucket) || policy.allowsListing(request.key()));
+        boolean readable = policy.allowsRead(request.key());
+        if (readable || usesAcls) {
+          return Access.anonymous(
+              request.bucket(), !readable, listable || policy.allowsListing(request.key()));
+        }
       }
       case "ListObjects", "ListObjectsV2", "HeadBucket", "GetBucketLocation" -> {
-        if (Acls.isPublic(bucket)
+        if (listable
             || policy.allowsListing(request.parameter("prefix"))
             || (policy.showsLocation() && operation.equals("GetBucketLocation"))) {
           return Access.anonymous(request.bucket(), true, true);
@@ -71,13 +87,13 @@ record PublicAccess(Storage storage) {
     var _ = call.payload().withChecksum(null);
     byte[] policy = call.body(MAX_POLICY_BYTES);
     var _ = BucketPolicy.parse(policy, call.request().bucket());
-    requireAllowed(storage);
-    storage.setXattr(bucket, Xattrs.POLICY, policy);
+    requireAllowed(call, PublicAccessBlock.BLOCK_POLICY);
+    storage.setXattr(call, bucket, Xattrs.POLICY, policy);
     call.response().send(204);
   }
 
   void delete(Call call) throws IOException {
-    storage.setXattr(storage.bucket(call.request().bucket()), Xattrs.POLICY, null);
+    storage.setXattr(call, storage.bucket(call.request().bucket()), Xattrs.POLICY, null);
     call.response().send(204);
   }
 }

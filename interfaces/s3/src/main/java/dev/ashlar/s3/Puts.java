@@ -3,6 +3,7 @@ package dev.ashlar.s3;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.http.Exchange;
 import dev.ashlar.s3.auth.Payload;
+import dev.ashlar.s3.rules.LifecycleRule;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
@@ -10,10 +11,11 @@ import dev.ashlar.s3.wire.S3Exception;
 import io.netty.handler.codec.http.HttpHeaders;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** PutObject. */
-record Puts(Storage storage) {
+record Puts(Storage storage, Expirations expirations) {
   /** The largest upload in one request, as in S3. */
   static final long MAX_BYTES = 5L << 30;
 
@@ -23,7 +25,11 @@ record Puts(Storage storage) {
     Request request = call.request();
     prepare(call, null);
     Metadata metadata = Metadata.of(request);
-    new Target(storage, call).put(call, metadata).addTo(call.response().headers());
+    Target target = new Target(storage, call);
+    List<LifecycleRule> rules = expirations.rules(target.bucket()); // cannot fail a stored object
+    target.put(call, metadata).addTo(call.response().headers());
+    Expirations.describe(
+        call, rules, call.response().objectBytes(), metadata.tags(), storage.clock().millis());
     call.response().send(200);
   }
 

@@ -4,6 +4,7 @@ import dev.ashlar.http.Exchange;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.access.AuditLog;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.auth.Signature;
@@ -12,6 +13,8 @@ import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,12 +26,19 @@ final class RequestHandler implements HttpServer.Handler {
   private final Authenticator authenticator;
   private final String domain;
   private final OperationObserver observer;
+  private final @Nullable Consumer<String> accessLog;
+  private final AuditLog audit = new AuditLog(System::nanoTime);
   private final Routes routes;
   private final Cors cors;
   private final Call.Memory memory = new Call.Memory(8);
 
   RequestHandler(
-      Storage storage, Authenticator authenticator, String domain, OperationObserver observer) {
+      Storage storage,
+      Authenticator authenticator,
+      String domain,
+      OperationObserver observer,
+      @Nullable Consumer<String> accessLog) {
+    this.accessLog = accessLog;
     this.storage = storage;
     this.authenticator = authenticator;
     this.domain = domain;
@@ -45,13 +55,14 @@ final class RequestHandler implements HttpServer.Handler {
     String error = "";
     try {
       Request request = Request.parse(exchange.request(), domain);
+      response.attribute(request, "");
       if (request.method().equals("OPTIONS")) {
         operation = "Preflight";
         cors.preflight(request, response);
         return;
       }
       cors.annotate(request, response);
-      if (FormUpload.matches(request)) {
+      if (FormUpload.matches(request, routes)) {
         operation = "PostObject";
         FormUpload.run(storage, routes, authenticator, request, response, memory);
         return;
@@ -60,6 +71,8 @@ final class RequestHandler implements HttpServer.Handler {
       if (signature == null && (!storage.allowsPublic() || !PublicAccess.isRead(request))) {
         throw Authenticator.anonymous();
       }
+      response.attribute(
+          request, signature == null ? "" : signature.signer().signer().key().name());
       Routes.Route route = routes.find(request);
       operation = route.name();
       Access access =
@@ -74,12 +87,21 @@ final class RequestHandler implements HttpServer.Handler {
       S3Exception failure = translate(e);
       error = failure.error().code();
       log(operation, failure);
+      if (failure.error() == S3Error.ACCESS_DENIED && !response.keyName().isEmpty()) {
+        audit.denial(
+            "S3 key '" + response.keyName() + "'",
+            exchange.clientAddress(),
+            response.subject(operation) + ": " + failure.getMessage());
+      }
       if (exchange.hasResponded()) {
         throw failure; // the client sees a body that is too short
       }
       response.fail(failure);
     } finally {
       observer.completed(operation, System.nanoTime() - startNs, response.objectBytes(), error);
+      if (accessLog != null) {
+        accessLog.accept(response.logLine(storage.clock().instant(), operation));
+      }
     }
   }
 

@@ -1,7 +1,10 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.http.Exchange;
+import dev.ashlar.protocol.message.ObjectRequest;
+import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Exception;
+import dev.ashlar.s3.wire.Uris;
 import dev.ashlar.s3.wire.XmlWriter;
 import io.netty.handler.codec.DateFormatter;
 import io.netty.handler.codec.http.DefaultHttpHeaders;
@@ -9,9 +12,13 @@ import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.io.IOException;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Date;
 import java.util.HexFormat;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The answer to one request. */
 final class Response {
@@ -23,6 +30,9 @@ final class Response {
   private final HttpHeaders common = new DefaultHttpHeaders();
   private final HttpHeaders headers = new DefaultHttpHeaders();
   private long objectBytes;
+  private int status;
+  private @Nullable Request request;
+  private String keyName = "";
 
   Response(Exchange exchange, Instant now) {
     this.exchange = exchange;
@@ -56,11 +66,53 @@ final class Response {
     objectBytes += bytes;
   }
 
+  /** Notes, for the logs, what is known of the request so far. */
+  void attribute(Request request, String keyName) {
+    this.request = request;
+    this.keyName = keyName;
+  }
+
+  /** Empty unless the request has a valid signature. */
+  String keyName() {
+    return keyName;
+  }
+
+  /** The operation, bucket, key and version, as fields of a log. */
+  String subject(String operation) {
+    if (request == null) {
+      return fields(operation, "", "", "");
+    }
+    String version = headers.get(Versioning.ID_HEADER, request.parameter("versionId"));
+    return fields(operation, request.bucket(), request.key(), version);
+  }
+
+  /** The line of the access log. */
+  String logLine(Instant time, String operation) {
+    return String.join(
+        " ",
+        time.truncatedTo(ChronoUnit.MILLIS).toString(),
+        exchange.clientAddress(),
+        fields(keyName),
+        subject(operation),
+        status + " " + objectBytes);
+  }
+
+  /** Encodes each text as in a URL, up to a bounded length. A dash stands for an empty one. */
+  private static String fields(String... texts) {
+    return Stream.of(texts)
+        .map(text ->
+            Uris.encodePath(
+                text.substring(0, Math.min(text.length(), ObjectRequest.MAX_KEY_BYTES))))
+        .map(text -> text.isEmpty() ? "-" : text.equals("-") ? "%2D" : text)
+        .collect(Collectors.joining(" "));
+  }
+
   void send(int status) throws IOException {
     send(status, EMPTY);
   }
 
   void send(int status, byte[] body) throws IOException {
+    this.status = status;
     exchange.respond(HttpResponseStatus.valueOf(status), headers.setAll(common), body);
   }
 
@@ -75,6 +127,7 @@ final class Response {
 
   /** The body follows through the exchange. */
   void begin(int status) {
+    this.status = status;
     exchange.begin(HttpResponseStatus.valueOf(status), headers.setAll(common));
   }
 

@@ -1,7 +1,6 @@
 package dev.ashlar.s3;
 
 import dev.ashlar.s3.auth.Authenticator;
-import dev.ashlar.s3.auth.SignatureV2;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -12,9 +11,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** Finds the operation of a request, and refuses what the gateway does not implement. */
 final class Routes {
@@ -35,38 +31,35 @@ final class Routes {
           "x-amz-bucket-object-lock-enabled", Set.of("false", "true"),
           "x-amz-object-ownership", Set.of("bucketownerenforced"));
 
-  /** A word without a value. Object reads ignore other unknown parameters, for browsers. */
-  private static final Pattern SUBRESOURCE = Pattern.compile("(?!response-)[a-z][a-zA-Z-]{2,}");
-
-  /** Parameters that any operation may have. */
-  private static final Set<String> IGNORED = Set.of("x-id", "versionId");
+  /** The query parameters that select an operation of S3 or MinIO which the gateway lacks. */
+  private static final Set<String> UNIMPLEMENTED =
+      Set.of(
+          """
+          abac accelerate analytics append events intelligent-tiering inventory logging
+          metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable metrics
+          notification ownershipControls policyStatus renameObject replication replication-check
+          replication-metrics replication-reset replication-reset-status requestPayment restore
+          select session torrent website
+          """
+              .split("\\s+"));
 
   @FunctionalInterface
   interface Operation {
     void run(Call call) throws IOException;
   }
 
-  /**
-   * @param parameters the known ones; null to allow any
-   */
-  record Route(String name, Operation operation, @Nullable Set<String> parameters) {
+  record Route(String name, Operation operation) {
     void run(Routes routes, Call call) throws IOException {
       Request request = call.request();
       call.access().require(name, request);
-
-      for (String name : request.query().keySet()) {
-        boolean looksLikeSubresource =
-            request.parameter(name).isEmpty() && SUBRESOURCE.matcher(name).matches();
-        if ((parameters == null ? looksLikeSubresource : !parameters.contains(name))
-            && !routes.subresources.contains(name)
-            && !IGNORED.contains(name)
-            && !(SignatureV2.PARAMETERS.contains(name)
-                && request.query().containsKey("AWSAccessKeyId"))
-            && !(Authenticator.isAmzName(name) && !request.headers().contains("authorization"))) {
-          throw unsupported("The parameter '" + name + "'");
+      // If these were ignored, a write would lose its lock, or a part would replace the object.
+      for (String parameter : request.query().keySet()) {
+        if (!PublicAccess.isRead(request)
+            && ((Authenticator.isAmzName(parameter) && request.headers().contains("authorization"))
+                || (parameter.equals("partNumber") && !name.startsWith("UploadPart")))) {
+          throw unsupported("The parameter '" + parameter + "'");
         }
       }
-
       routes.requireSupported(call);
       operation.run(call);
     }
@@ -74,8 +67,8 @@ final class Routes {
 
   private final Map<String, Route> table = new HashMap<>();
 
-  /** The query parameters that select an operation: those of the table, and unimplemented ones. */
-  private final Set<String> subresources = new HashSet<>(Set.of("restore", "select", "torrent"));
+  /** The query parameters that select an operation of the table. */
+  private final Set<String> subresources = new HashSet<>();
 
   private final Storage storage;
   private final Encryption encryption;
@@ -84,14 +77,7 @@ final class Routes {
     this.storage = storage;
     encryption = new Encryption(storage);
     Buckets buckets = new Buckets(storage);
-    add(
-        "GET /",
-        "ListBuckets",
-        buckets::list,
-        "max-buckets",
-        "continuation-token",
-        "prefix",
-        "bucket-region");
+    add("GET /", "ListBuckets", buckets::list);
     add("PUT /bucket", "CreateBucket", buckets::create);
     add("HEAD /bucket", "HeadBucket", buckets::head);
     add("DELETE /bucket", "DeleteBucket", buckets::delete);
@@ -106,7 +92,12 @@ final class Routes {
     add("GET /bucket?policy", "GetBucketPolicy", policies::get);
     add("PUT /bucket?policy", "PutBucketPolicy", policies::put);
     add("DELETE /bucket?policy", "DeleteBucketPolicy", policies::delete);
-    Lifecycles lifecycles = new Lifecycles(storage);
+    PublicAccessBlock block = new PublicAccessBlock(storage);
+    add("GET /bucket?publicAccessBlock", "GetPublicAccessBlock", block::get);
+    add("PUT /bucket?publicAccessBlock", "PutPublicAccessBlock", block::put);
+    add("DELETE /bucket?publicAccessBlock", "DeletePublicAccessBlock", block::delete);
+    Expirations expirations = new Expirations(storage);
+    Lifecycles lifecycles = new Lifecycles(storage, expirations);
     add("GET /bucket?lifecycle", "GetBucketLifecycleConfiguration", lifecycles::get);
     add("PUT /bucket?lifecycle", "PutBucketLifecycleConfiguration", lifecycles::put);
     add("DELETE /bucket?lifecycle", "DeleteBucketLifecycle", lifecycles::delete);
@@ -122,23 +113,9 @@ final class Routes {
     add("PUT /bucket/key?legal-hold", "PutObjectLegalHold", locks::putLegalHold);
 
     Listings listings = new Listings(storage);
-    addListing("GET /bucket", "ListObjects", listings::listV1, "max-keys", "marker");
-    addListing(
-        "GET /bucket?list-type",
-        "ListObjectsV2",
-        listings::listV2,
-        "max-keys",
-        "continuation-token",
-        "start-after",
-        "fetch-owner",
-        "metadata");
-    addListing(
-        "GET /bucket?versions",
-        "ListObjectVersions",
-        listings::listVersions,
-        "max-keys",
-        "key-marker",
-        "version-id-marker");
+    add("GET /bucket", "ListObjects", listings::listV1);
+    add("GET /bucket?list-type", "ListObjectsV2", listings::listV2);
+    add("GET /bucket?versions", "ListObjectVersions", listings::listVersions);
 
     Cors cors = new Cors(storage);
     add("GET /bucket?cors", "GetBucketCors", cors::get);
@@ -156,48 +133,30 @@ final class Routes {
           add("PUT " + path + "?acl", "Put" + noun + "Acl", acls::put);
         });
 
-    Downloads downloads = new Downloads(storage);
-    table.put("GET /bucket/key", new Route("GetObject", downloads::get, null));
-    table.put("HEAD /bucket/key", new Route("HeadObject", downloads::get, null));
+    Downloads downloads = new Downloads(storage, expirations);
+    add("GET /bucket/key", "GetObject", downloads::get);
+    add("HEAD /bucket/key", "HeadObject", downloads::get);
     add("GET /bucket/key?attributes", "GetObjectAttributes", downloads::attributes);
-    add("PUT /bucket/key", "PutObject", new Puts(storage)::put);
+    add("PUT /bucket/key", "PutObject", new Puts(storage, expirations)::put);
     add("COPY /bucket/key", "CopyObject", new Copies(storage)::copyObject);
     add("DELETE /bucket/key", "DeleteObject", new Deletes(storage)::deleteOne);
     add("POST /bucket?delete", "DeleteObjects", new Deletes(storage)::deleteMany);
 
     Multipart multipart = new Multipart(storage);
     add("POST /bucket/key?uploads", "CreateMultipartUpload", multipart::create);
-    add("PUT /bucket/key?uploadId", "UploadPart", multipart::uploadPart, "partNumber");
-    add("COPY /bucket/key?uploadId", "UploadPartCopy", new Copies(storage)::copyPart, "partNumber");
+    add("PUT /bucket/key?uploadId", "UploadPart", multipart::uploadPart);
+    add("COPY /bucket/key?uploadId", "UploadPartCopy", new Copies(storage)::copyPart);
     add("POST /bucket/key?uploadId", "CompleteMultipartUpload", new Completion(storage)::complete);
     add("DELETE /bucket/key?uploadId", "AbortMultipartUpload", multipart::abort);
-    add(
-        "GET /bucket/key?uploadId",
-        "ListParts",
-        multipart::listParts,
-        "max-parts",
-        "part-number-marker",
-        "encoding-type");
-    addListing(
-        "GET /bucket?uploads",
-        "ListMultipartUploads",
-        multipart::listUploads,
-        "max-uploads",
-        "key-marker",
-        "upload-id-marker");
+    add("GET /bucket/key?uploadId", "ListParts", multipart::listParts);
+    add("GET /bucket?uploads", "ListMultipartUploads", multipart::listUploads);
   }
 
-  private void add(String pattern, String name, Operation operation, String... parameters) {
-    table.put(pattern, new Route(name, operation, Set.of(parameters)));
+  private void add(String pattern, String name, Operation operation) {
+    table.put(pattern, new Route(name, operation));
     if (pattern.contains("?")) {
       subresources.add(pattern.substring(pattern.indexOf('?') + 1));
     }
-  }
-
-  /** Adds a listing of keys, with the parameters that all of them have. */
-  private void addListing(String pattern, String name, Operation operation, String... own) {
-    Stream<String> common = Stream.of("prefix", "delimiter", "encoding-type");
-    add(pattern, name, operation, Stream.concat(common, Stream.of(own)).toArray(String[]::new));
   }
 
   Route find(Request request) throws S3Exception {
@@ -209,7 +168,7 @@ final class Routes {
                     ? " /bucket/key"
                     : request.bucket().isEmpty() ? " /" : " /bucket");
     request.query().keySet().stream()
-        .filter(subresources::contains)
+        .filter(name -> selectsOperation(request, name))
         .forEach(name -> pattern.append('?').append(name));
     Route route = table.get(pattern.toString());
     if (route == null) {
@@ -218,10 +177,17 @@ final class Routes {
     return route;
   }
 
+  /** As on S3, other parameters are ignored. Links to objects may have any with a value. */
+  boolean selectsOperation(Request request, String name) {
+    boolean isLink = PublicAccess.isRead(request) && !request.key().isEmpty();
+    return subresources.contains(name)
+        || (UNIMPLEMENTED.contains(name) && (!isLink || request.parameter(name).isEmpty()));
+  }
+
   void requireSupported(Call call) throws IOException {
     encryption.negotiate(call);
     if (Acls.isPublic(call.request())) {
-      PublicAccess.requireAllowed(storage);
+      new PublicAccess(storage).requireAllowed(call, PublicAccessBlock.BLOCK_ACLS);
     }
     for (Map.Entry<String, String> header : call.request().headers()) {
       String name = header.getKey().toLowerCase(Locale.ROOT);

@@ -22,6 +22,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -62,6 +63,19 @@ public final class S3Gateway implements AutoCloseable {
   public S3Gateway(
       AshlarFileSystem fs, Settings settings, InstantSource clock, OperationObserver observer)
       throws IOException {
+    this(fs, settings, clock, observer, null);
+  }
+
+  /**
+   * @param accessLog gets a line for each request, and must not block; null for none
+   */
+  public S3Gateway(
+      AshlarFileSystem fs,
+      Settings settings,
+      InstantSource clock,
+      OperationObserver observer,
+      @Nullable Consumer<String> accessLog)
+      throws IOException {
     fs.limitOutageWait(MAX_OUTAGE_WAIT);
     Storage storage = new Storage(fs, settings.root, clock, settings.allowPublic, settings.classes);
     Supplier<SslContext> tls = settings.tls;
@@ -72,7 +86,7 @@ public final class S3Gateway implements AutoCloseable {
             settings.address,
             tls == null ? null : buffers -> tls.get().newHandler(buffers),
             settings.limits,
-            new RequestHandler(storage, authenticator, settings.domain, observer));
+            new RequestHandler(storage, authenticator, settings.domain, observer, accessLog));
     JobRunner runner =
         new JobRunner(
             "upload-expiry",

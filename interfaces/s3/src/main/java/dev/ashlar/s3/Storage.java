@@ -52,6 +52,11 @@ record Storage(
     return objects().versions();
   }
 
+  /** For the changes of a request, which the masters attribute to its key. */
+  ObjectVersions versions(Call call) {
+    return versions().forKey(call.access().key().name(), call.request().bucket());
+  }
+
   /** Like {@link #find}, for a version or, with the empty text, the latest. */
   ObjectReply.ResolvedObject resolve(String bucket, String key, String version, List<String> xattrs)
       throws IOException {
@@ -88,12 +93,20 @@ record Storage(
 
   /** Sets an extended attribute, or removes it if the value is null. */
   void setXattr(long inode, String name, byte @Nullable [] value) throws AshlarException {
+    setXattr(versions(), inode, name, value);
+  }
+
+  /** The same for a setting of which the masters record who has changed it. */
+  void setXattr(Call call, long inode, String name, byte @Nullable [] value)
+      throws AshlarException {
+    setXattr(versions(call), inode, name, value);
+  }
+
+  private static void setXattr(
+      ObjectVersions sender, long inode, String name, byte @Nullable [] value)
+      throws AshlarException {
     try {
-      if (value == null) {
-        fs.removexattr(inode, name);
-      } else {
-        fs.setxattr(inode, name, value, false, false);
-      }
+      sender.setXattr(inode, name, value);
     } catch (AshlarException e) {
       // A concurrent delete is treated as if it came after this change.
       if (e.code() != ErrorCode.NO_ATTRIBUTE && !e.isMissing(inode)) {

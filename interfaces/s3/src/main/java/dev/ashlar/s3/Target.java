@@ -69,7 +69,7 @@ final class Target {
     ObjectReply.ResolvedObject resolved = check();
     found = resolved.found();
     versioned = resolved.settings().versioning() == BucketSettings.Versioning.ENABLED;
-    lock = upload == null ? new Locks(storage).requested(request, resolved) : upload.lock();
+    lock = upload == null ? new Locks(storage).requested(call, resolved) : upload.lock();
     policy =
         upload == null
             ? storage.classes().policy(request.header(StorageClasses.HEADER))
@@ -106,6 +106,10 @@ final class Target {
           "Objects are files, so a key such as 'a' cannot exist beside 'a/b' or the directory 'a/': delete one, or choose another key");
     }
     return now;
+  }
+
+  long bucket() {
+    return found.bucket();
   }
 
   Instant modified() {

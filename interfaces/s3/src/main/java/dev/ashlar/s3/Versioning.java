@@ -34,12 +34,16 @@ record Versioning(Storage storage) {
     if ("Enabled".equals(document.optional("MfaDelete"))) {
       throw Routes.unsupported("MfaDelete");
     }
+    if (!document.all("ExcludedPrefixes").isEmpty()
+        || "true".equals(document.optional("ExcludeFolders"))) {
+      throw Routes.unsupported("Excluding objects from versioning");
+    }
     String status = document.required("Status");
     if (!status.equals("Enabled") && !status.equals("Suspended")) {
       throw S3Error.MALFORMED_XML.because("Status must be Enabled or Suspended");
     }
     long bucket = storage.bucket(call.request().bucket());
-    configure(() -> storage.versions().setVersioning(bucket, status.equals("Enabled")));
+    configure(() -> storage.versions(call).setVersioning(bucket, status.equals("Enabled")));
     call.response().send(200);
   }
 
@@ -79,7 +83,8 @@ record Versioning(Storage storage) {
       headers.set(MARKER_HEADER, marker);
     }
     String id = id(call.request());
-    if (marker && !id.isEmpty()) {
+    if (node != null && marker && !id.isEmpty()) {
+      headers.set("Last-Modified", Response.date(new StoredObject(node).modified()));
       throw S3Error.METHOD_NOT_ALLOWED.because("The version is a delete marker");
     }
     return require(found, id);

@@ -23,6 +23,7 @@ final class Xattrs {
   static final String CORS = BucketXattrs.CORS;
   static final String ACL = BucketXattrs.ACL;
   static final String POLICY = BucketXattrs.POLICY;
+  static final String PUBLIC_ACCESS_BLOCK = BucketXattrs.PUBLIC_ACCESS_BLOCK;
   static final int MAX_BYTES = 64 << 10;
 
   private Xattrs() {}

@@ -343,7 +343,9 @@ public final class Volumes {
         lock(snapshot, lock);
       }
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.PERMISSION || e.code() == ErrorCode.TOO_LARGE) {
+      if (e.code() == ErrorCode.PERMISSION
+          || e.code() == ErrorCode.TOO_LARGE
+          || e.code() == ErrorCode.INVALID) {
         remove(snapshot); // a refused command leaves nothing behind
       }
       throw e;

@@ -31,6 +31,7 @@ public final class JobBoard {
 
   private static final int MAX_SENDERS = 64;
   private static final int MAX_JOBS_PER_SENDER = 16;
+  private static final int MAX_LIMITED_JOBS = 128;
   private static final int MAX_COUNTS = 8;
   private static final int MAX_NAME_LENGTH = 200;
   private static final int MAX_MESSAGE_LENGTH = 3_000;
@@ -48,6 +49,7 @@ public final class JobBoard {
   private final Map<String, JobRunner> duties = new ConcurrentSkipListMap<>();
   private final SequencedMap<String, Received> workers = new LinkedHashMap<>();
   private final SequencedMap<String, Received> gateways = new LinkedHashMap<>();
+  private final Map<String, Received> limited = new LinkedHashMap<>();
   private String primary;
   private boolean primaryFails;
   private long primaryStateSinceNs;
@@ -76,6 +78,36 @@ public final class JobBoard {
   public synchronized void report(ReportJob job) {
     ReportJob bounded = bounded(job);
     store(gateways, bounded.status().name() + " " + bounded.status().runner(), List.of(bounded), 0);
+  }
+
+  /**
+   * Lists a job of limited credentials. It can neither raise a warning, nor pose as another job or
+   * displace one.
+   */
+  public synchronized void reportLimited(String credentials, JobStatus s) {
+    String prefix = "client '" + credentials + "'";
+    ReportJob job =
+        bounded(
+            new ReportJob(
+                new JobStatus(
+                    s.name(),
+                    prefix + ": " + s.runner(),
+                    s.running(),
+                    s.failing(),
+                    s.rounds(),
+                    s.progress(),
+                    s.lastSuccessMs(),
+                    s.lastErrorMs(),
+                    s.lastError()),
+                List.of()));
+    String sender = job.status().runner() + " " + job.status().name();
+    expire();
+    if (limited.containsKey(sender)
+        || (limited.size() < MAX_LIMITED_JOBS
+            && limited.keySet().stream().filter(other -> other.startsWith(prefix)).count()
+                < MAX_JOBS_PER_SENDER)) {
+      limited.put(sender, new Received(world.nanoTime(), List.of(job), 0));
+    }
   }
 
   /** From now on health warns if no maintenance process checks in. */
@@ -172,7 +204,8 @@ public final class JobBoard {
     expire();
     Stream<Received> processes =
         workers.isEmpty() ? Stream.of(new Received(0, primaryJobs, 0)) : workers.values().stream();
-    return Stream.concat(processes, gateways.values().stream())
+    return Stream.concat(
+            processes, Stream.concat(gateways.values().stream(), limited.values().stream()))
         .flatMap(received -> received.jobs.stream())
         .sorted(
             Comparator.comparing((ReportJob job) -> job.status().name())
@@ -195,9 +228,10 @@ public final class JobBoard {
     long nowNs = world.nanoTime();
     workers.values().removeIf(r -> nowNs - r.atNs > CheckIn.TIMEOUT.toNanos());
     gateways.values().removeIf(r -> nowNs - r.atNs > GATEWAY_LIFETIME.toNanos());
+    limited.values().removeIf(r -> nowNs - r.atNs > GATEWAY_LIFETIME.toNanos());
   }
 
-  /** Truncates and sanitizes a report, because any unrestricted client can send one. */
+  /** Truncates and sanitizes a report, because any client can send one. */
   private static ReportJob bounded(ReportJob job) {
     JobStatus s = job.status();
     List<JobStatus.Count> progress =

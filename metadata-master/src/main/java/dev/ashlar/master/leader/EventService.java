@@ -1,6 +1,7 @@
 package dev.ashlar.master.leader;
 
 import dev.ashlar.master.alert.ProblemTracker;
+import dev.ashlar.master.alert.RepeatedActions;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AlertCommand;
@@ -19,6 +20,7 @@ public final class EventService {
 
   private final Metadata metadata;
   private final ProblemTracker problems;
+  private final RepeatedActions repeated = new RepeatedActions();
   private final BlockingQueue<Event> queued = new ArrayBlockingQueue<>(MAX_QUEUED);
 
   EventService(Metadata metadata) {
@@ -40,7 +42,13 @@ public final class EventService {
     }
   }
 
+  /** Counts an action for a later summary. Returns false for the first of its series. */
+  public boolean absorb(RepeatedActions.Series series) {
+    return repeated.absorb(series, metadata.world().nanoTime());
+  }
+
   void flush() {
+    repeated.drain(metadata.world().nanoTime(), metadata.world().wallMs(), queued::offer);
     List<Event> events = new ArrayList<>();
     if (queued.drainTo(events, AlertCommand.AppendEvents.MAX_EVENTS) > 0) {
       var _ = metadata.propose(new AlertCommand.AppendEvents(events));

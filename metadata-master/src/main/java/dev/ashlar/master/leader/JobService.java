@@ -5,12 +5,14 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.tree.Schedules;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.Assignment;
 import dev.ashlar.protocol.message.MonitorRequest;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Answers the requests about background jobs. */
 public record JobService(Metadata metadata, Leader leader) {
@@ -29,8 +31,12 @@ public record JobService(Metadata metadata, Leader leader) {
             leader.content().compactionRequests()));
   }
 
-  public MasterReply.Done report(MonitorRequest.ReportJob job) {
-    leader.jobs().report(job);
+  public MasterReply.Done report(MonitorRequest.ReportJob job, @Nullable Caller restricted) {
+    if (restricted == null) {
+      leader.jobs().report(job);
+    } else {
+      leader.jobs().reportLimited(restricted.name(), job.status());
+    }
     return new MasterReply.Done();
   }
 

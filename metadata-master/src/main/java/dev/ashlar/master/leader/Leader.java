@@ -74,6 +74,7 @@ public final class Leader {
   private final RecoveryNotesService notes;
   private final Runnable wakeUp;
   private final LockService locks;
+  private final CredentialRegister credentials;
   private final DiskAdmission admission;
   private final DiskLedgerService ledger;
   private final ScrubCoordinator scrubs;
@@ -188,6 +189,7 @@ public final class Leader {
     health.register(_ -> backups.healthReasons());
     notes = new RecoveryNotesService(metadata, liveness, toServers, rollback::state);
     this.wakeUp = wakeUp;
+    credentials = new CredentialRegister(metadata);
     locks =
         new LockService(
             metadata,
@@ -361,6 +363,10 @@ public final class Leader {
 
   public LockService locks() {
     return locks;
+  }
+
+  public CredentialRegister credentials() {
+    return credentials;
   }
 
   public RecoveryNotesService notes() {

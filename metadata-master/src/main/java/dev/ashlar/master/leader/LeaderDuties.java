@@ -75,7 +75,12 @@ record LeaderDuties(
     jobs.runDuty("backup-pins", () -> leader.backups().run(() -> isShortOfSpace(topology)));
     jobs.runDuty("snapshot-locks", leader.locks()::run);
     jobs.runDuty("journals", () -> leader.journals().run(topology));
-    jobs.runDuty("housekeeping", () -> housekeeping.run(topology, leader.liveness().snapshot()));
+    jobs.runDuty(
+        "housekeeping",
+        () -> {
+          housekeeping.run(topology, leader.liveness().snapshot());
+          leader.credentials().run();
+        });
     jobs.runDuty("drains", () -> leader.lifecycle().run(topology));
     jobs.runDuty("digest-audit", () -> digestAudit.run(topology));
     jobs.runDuty(

@@ -10,10 +10,12 @@ import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.LockTerm;
+import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -65,7 +67,7 @@ public final class LockService {
           "The term of a lock must be between 1s and "
               + (max.toSeconds() % 86_400 == 0 ? max.toDays() + "d" : max.toSeconds() + "s")
               + (lower
-                  ? " for limited credentials; the masters' setting is --max-limited-lock"
+                  ? " for limited credentials and keys; the masters' setting is --max-limited-lock"
                   : "; the masters' setting is --max-lock"));
     }
   }
@@ -96,7 +98,7 @@ public final class LockService {
         yield m;
       }
       case ObjectCommand.SetRetention m -> {
-        requireAllowed(m.mode(), m.untilMs() - metadata.world().wallMs());
+        requireAllowed(m.mode(), m.untilMs() - metadata.world().wallMs(), false);
         clocks.read().ifPresent(this::refreshClock);
         yield new ObjectCommand.SetRetention(
             m.inode(),
@@ -111,7 +113,7 @@ public final class LockService {
         yield m;
       }
       case ObjectCommand.SetBucketLock m -> {
-        requireAllowed(m.retention().mode(), m.retention().termMs());
+        requireAllowed(m.retention().mode(), m.retention().termMs(), false);
         refreshClock(requireReading()); // for the commits that pass before this one is applied
         yield m;
       }
@@ -143,12 +145,24 @@ public final class LockService {
         .forEach(this::admit);
     if (commit.files().stream().anyMatch(file -> file.name() != null) && anyBucketHasLock()) {
       clocks.read().ifPresent(this::refreshClock);
+      refreshMaximum();
+    }
+  }
+
+  /** Puts --max-lock into the log ahead of a commit, unless it is stored already. */
+  private void refreshMaximum() {
+    if (metadata.read(
+            t -> t.level() >= FeatureLevel.TENANT_GUARDS && MaxLock.of(t).termMs() != maxTermMs())
+        && metadata
+            .propose(new ContentLogCommand.SetMaxLock(maxTermMs()))
+            .isCompletedExceptionally()) {
+      throw new Refusal(ErrorCode.RETRY, "The leader cannot store the longest term of locks");
     }
   }
 
   private void admit(CommitFiles.Name name) {
     ObjectLock lock = ObjectWrite.requestedLock(name);
-    requireAllowed(lock.mode(), lock.untilMs() - metadata.world().wallMs() - CLOCK_SKEW_MS);
+    requireAllowed(lock.mode(), lock.untilMs() - metadata.world().wallMs() - CLOCK_SKEW_MS, false);
   }
 
   /**
@@ -165,9 +179,10 @@ public final class LockService {
     }
   }
 
-  private void requireAllowed(ObjectLock.Mode mode, long termMs) {
+  /** Refuses the term of an object lock. Governance mode has no maximum. */
+  public void requireAllowed(ObjectLock.Mode mode, long termMs, boolean restricted) {
     if (mode == ObjectLock.Mode.COMPLIANCE) {
-      requireAllowed(Math.max(termMs, MIN_TERM_MS), false);
+      requireAllowed(Math.max(termMs, MIN_TERM_MS), restricted);
     }
   }
 

@@ -18,6 +18,12 @@ public record SpacePressure(Topology topology, ClusterView view) {
     return space.usableFreeBytes() < space.usableBytes() / 20;
   }
 
+  /** Whether less than a fifth of the space for files is free. */
+  public boolean isNearlyFull() {
+    MasterReply.Space space = topology.space(this::assumePresent);
+    return space.usableFreeBytes() < space.usableBytes() / 5;
+  }
+
   /** Whether full disks are the reason why a write has found no space. */
   public boolean explainsRefusal() {
     return topology.disks().keySet().stream().anyMatch(disk -> view.disk(disk).health().isAbsent())

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.master.state.tree.QuotaUse;
 import dev.ashlar.master.state.tree.Upload;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
@@ -16,9 +17,10 @@ import java.util.stream.Stream;
 
 /** Explains, for the error of a full cluster, what uses the space and how to free it. */
 public final class SpaceHolders {
-  /** The number of entries of the root directory that are searched for S3 uploads. */
+  /** The number of entries of a directory that are searched for S3 uploads and buckets. */
   private static final int EXAMINED_ENTRIES = 256;
 
+  private static final int EXAMINED_BUCKETS = 4_096;
   private static final int EXAMINED_LOCKS = 16_384;
 
   private final List<String> holders = new ArrayList<>();
@@ -31,15 +33,20 @@ public final class SpaceHolders {
       return "";
     }
     long named = allocated(t, Attr.ROOT);
-    byte[] entries = Table.ENTRIES.key(Attr.ROOT);
-    List<EntryRow> top = t.rows(EntryRow.class, entries, entries, EXAMINED_ENTRIES);
+    List<EntryRow> top = entries(t, Attr.ROOT);
     long uploads =
         Stream.concat(Stream.of(Attr.ROOT), top.stream().map(EntryRow::inode))
             .mapToLong(root -> allocated(t, Upload.area(t, root)))
             .sum();
 
+    long versions =
+        Stream.concat(top.stream(), top.stream().flatMap(root -> entries(t, root.inode()).stream()))
+            .limit(EXAMINED_BUCKETS)
+            .mapToLong(bucket -> QuotaUse.oldVersionBytes(t, bucket.inode()))
+            .sum();
     SpaceHolders all = new SpaceHolders();
-    all.add(named - uploads, "files, volumes and volume snapshots (delete some)");
+    all.add(named - uploads - versions, "files, volumes and volume snapshots (delete some)");
+    all.add(versions, "old S3 versions (delete some by their ids, or with a lifecycle rule)");
     all.add(
         t.cluster().dataBytes() - named,
         "open files without a name (end the programs that have them open)");
@@ -55,6 +62,11 @@ public final class SpaceHolders {
     return all.holders.isEmpty()
         ? ". Writes in progress hold the space, until they end"
         : ". Besides writes in progress, and before encoding, " + String.join("; ", all.holders);
+  }
+
+  private static List<EntryRow> entries(Tables t, long directory) {
+    byte[] all = Table.ENTRIES.key(directory);
+    return t.rows(EntryRow.class, all, all, EXAMINED_ENTRIES);
   }
 
   private static long lockedBytes(Tables t) {

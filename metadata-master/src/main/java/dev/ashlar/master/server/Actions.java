@@ -4,6 +4,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.AlertRequest;
@@ -20,16 +21,25 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.TreeCommand;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Describes requests in plain words, for the history and the audit log. */
 record Actions(Metadata metadata) {
+  private static final String BYPASSING = " with the bypass of governance mode";
+  private static final Map<String, String> SETTINGS =
+      Map.of(
+          ObjectCommand.XATTR_PREFIX + "policy", "bucket policy",
+          ObjectCommand.XATTR_PREFIX + "acl", "public S3 ACL",
+          ObjectCommand.XATTR_PREFIX + "public-access-block", "public access block");
+
   /** What the sender has done, or null for a request that the history leaves out. */
   @Nullable String describe(Message request) {
     return switch (request) {
       case MasterRequest.Submit m -> describeCommand(m.command());
+      case MasterRequest.SubmitForKey m -> describe(m.submit());
       case MasterRequest.Administer m -> "ran '" + commandLine(m) + "'";
       case FeatureRequest.Upgrade _ -> "ran 'upgrade'";
       case ScrubRequest.Start _ -> "started a scrub";
@@ -77,6 +87,21 @@ record Actions(Metadata metadata) {
           (m.enabled() ? "enabled" : "suspended") + " the versioning of " + path(m.bucket());
       case ObjectCommand.SetBucketLock m -> "configured the object lock of " + path(m.bucket());
       case ObjectCommand.SetLifecycle m -> "changed the lifecycle rules of " + path(m.bucket());
+      case ObjectCommand.Delete m when !m.version().isEmpty() ->
+          "deleted the version "
+              + m.version()
+              + " of "
+              + path(m.bucket())
+              + "/"
+              + m.key()
+              + (m.bypassGovernance() ? BYPASSING : "");
+      case ObjectCommand.SetLegalHold m when !m.on() ->
+          "lifted the legal hold of " + path(m.inode());
+      // Nothing else can weaken a retention.
+      case ObjectCommand.SetRetention m when m.bypassGovernance() ->
+          "changed the retention of " + path(m.inode()) + BYPASSING;
+      case Command.SetXattr m -> setting("set", m.inode(), m.name());
+      case Command.RemoveXattr m -> setting("removed", m.inode(), m.name());
       case Command.Unlink m -> volume("removed", m.parent(), m.name());
       case Command.Rename m -> renameOfVolume(m);
       case CommitFiles m when !m.isPack() -> {
@@ -113,6 +138,29 @@ record Actions(Metadata metadata) {
             || name.startsWith(VolumeFiles.TEMPORARY_PREFIX)
         ? null
         : verb + (name.contains("@") ? " the snapshot " : " the volume ") + name;
+  }
+
+  /** For a described command that may come in masses: the format of their count. Else null. */
+  @Nullable String summary(Command command) {
+    return switch (command) {
+      case ObjectCommand.Delete m ->
+          "deleted further versions (%d)" + (m.bypassGovernance() ? BYPASSING : "");
+      case ObjectCommand.SetLegalHold _ -> "lifted further legal holds (%d)";
+      case ObjectCommand.SetRetention _ -> "changed further retentions (%d)" + BYPASSING;
+      case Command.SetXattr m when isFile(m.inode()) -> "set further S3 ACLs (%d)";
+      case Command.RemoveXattr m when isFile(m.inode()) -> "removed further S3 ACLs (%d)";
+      default -> null;
+    };
+  }
+
+  private boolean isFile(long inode) {
+    InodeRow row = metadata.read(t -> t.inode(inode));
+    return row == null || !row.attr().isDirectory();
+  }
+
+  private @Nullable String setting(String verb, long inode, String xattr) {
+    String name = SETTINGS.get(xattr);
+    return name == null ? null : verb + " the " + name + " of " + path(inode);
   }
 
   private static String commandLine(MasterRequest.Administer request) {

@@ -3,12 +3,16 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.leader.LockService;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.tree.Schedules;
+import dev.ashlar.master.state.tree.SnapshotSpace;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -16,6 +20,8 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.rpc.RpcRequest;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
 
 /**
  * Applies the rules for a client's command that only the leader can apply, because they depend on
@@ -76,11 +82,16 @@ record CommandPreparer(
     return switch (command) {
       case TreeCommand.LockSnapshot m ->
           new TreeCommand.LockSnapshot(
-              m.directory(), m.name(), m.termMs(), locks.start(m.termMs(), restricted));
+              m.directory(),
+              m.name(),
+              m.termMs(),
+              startLock(m.directory(), m.name(), m.termMs(), restricted));
       case TreeCommand.CreateLockedSnapshot m ->
           new TreeCommand.CreateLockedSnapshot(
-              m.snapshot(), m.termMs(), locks.start(m.termMs(), restricted));
-      // The schedule will take its snapshots with a master's rights, so the limit applies now.
+              m.snapshot(),
+              m.termMs(),
+              startLock(m.directory(), m.snapshot().name(), m.termMs(), restricted));
+      // The schedule will take its snapshots with a master's rights, so it is refused now.
       case TreeCommand.ConfigureSchedule m when m.lockMs() != 0 -> {
         locks.requireAllowed(m.lockMs(), restricted);
         yield m;
@@ -96,6 +107,33 @@ record CommandPreparer(
       case ObjectCommand m when !restricted -> locks.prepare(m);
       default -> command;
     };
+  }
+
+  /** Checks the lock of a snapshot. A master locks for a schedule, within its author's limits. */
+  private ClockReading startLock(long directory, String name, long termMs, boolean restricted) {
+    PeerIdentity peer = request.identity();
+    boolean limited =
+        restricted
+            || (peer != null
+                && peer.role() == IdentityRole.MASTER
+                && metadata.read(t -> Schedules.isLimited(t, directory, name)));
+    ClockReading now = leader.locks().start(termMs, limited);
+    if (limited && !Authorizer.isDecided(submit, metadata)) {
+      if (new SpacePressure(metadata.topology(), leader.view()).isNearlyFull()) {
+        throw new Refusal(
+            ErrorCode.TOO_LARGE,
+            "The cluster is nearly full, so limited credentials cannot lock snapshots: ask an administrator for space");
+      }
+      metadata.inspect(t -> new SnapshotSpace(t).requireWithinQuotas(directory));
+    }
+    return now;
+  }
+
+  /** Whether {@link #prepare} may read too many rows for a network thread. */
+  boolean isSlow() {
+    return request.identity() != null
+        && (submit.command() instanceof TreeCommand.LockSnapshot
+            || submit.command() instanceof TreeCommand.CreateLockedSnapshot);
   }
 
   /**

@@ -114,7 +114,7 @@ final class MasterRequestHandler implements RpcHandler {
           ErrorCode.NOT_LEADER,
           ""); // still starting: the client should try another master instead of waiting
     } else {
-      route(r, request, node);
+      route(r, request instanceof MasterRequest.SubmitForKey m ? m.submit() : request, node);
     }
   }
 
@@ -144,6 +144,10 @@ final class MasterRequestHandler implements RpcHandler {
       notLeader(r, node);
       return;
     }
+    PeerIdentity sender = r.identity();
+    if (sender != null) {
+      leader.credentials().note(sender);
+    }
     Authorizer.checkSession(r, request, node.metadata());
     switch (request) {
       case MasterRequest.Submit s -> submit(r, s, node, leader);
@@ -162,7 +166,9 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeats().handle(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
       case MonitorRequest.ReportJob job ->
-          pooled(r, () -> new JobService(node.metadata(), leader).report(job));
+          pooled(
+              r,
+              () -> new JobService(node.metadata(), leader).report(job, Authorizer.restricted(r)));
       case MonitorRequest.ReportVolumes v -> pooled(r, () -> leader.health().reportVolumes(v));
       case MonitorRequest.ReportClient m -> {
         PeerIdentity peer = Authorizer.restricted(r) == null ? null : r.identity();
@@ -312,7 +318,20 @@ final class MasterRequestHandler implements RpcHandler {
       r.fail(ErrorCode.PERMISSION, readOnly);
       return;
     }
-    Command command = new CommandPreparer(r, s, node.metadata(), leader).prepare();
+    CommandPreparer preparer = new CommandPreparer(r, s, node.metadata(), leader);
+    if (preparer.isSlow()) {
+      run(
+          r,
+          () -> {
+            try {
+              propose(r, s, preparer.prepare(), node, leader);
+            } catch (Refusal refusal) {
+              fail(r, refusal.exception());
+            }
+          });
+      return;
+    }
+    Command command = preparer.prepare();
     if (!Allocator.needsPlacement(command)) {
       propose(r, s, command, node, leader);
       return;

@@ -1,12 +1,16 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.alert.RepeatedActions;
 import dev.ashlar.master.leader.Leader;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.AuditLog;
 import dev.ashlar.protocol.access.Privilege;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.internal.Event;
+import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.Failure;
@@ -17,6 +21,7 @@ import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -58,28 +63,86 @@ final class RequestAudit {
     return node == null ? null : new Actions(node.metadata()).describe(r.message());
   }
 
-  /** Adds an action to the history, if this master leads. Completes when that has ended. */
+  /**
+   * Adds an action to the history, if this master leads, and that of a user to the audit log.
+   * Completes when that has ended.
+   */
   CompletableFuture<Boolean> record(RpcRequest r) {
-    String text = describe(r);
     MasterNode node = nodes.get();
-    Leader leader = text == null || node == null ? null : node.leadership().leader();
-    PeerIdentity peer = r.identity();
-    if (text == null || leader == null || (peer != null && peer.role() == IdentityRole.MASTER)) {
+    String text = isFromMaster(r) ? null : describe(r);
+    if (text == null || node == null) {
       return CompletableFuture.completedFuture(false);
     }
-    String host = r.peer().replaceAll("^.*/|:\\d+$", "");
-    return leader
-        .events()
-        .record(
-            isForAdmins(r) ? Event.Kind.ADMIN : Event.Kind.USER,
-            (peer == null ? "a client" : peer) + " at " + host,
-            text);
+    if (!isForAdmins(r) && (r.identity() != null || forKey(r) != null)) {
+      log.action(actor(r), r.peer(), text);
+    }
+    Message sent = r.message() instanceof MasterRequest.SubmitForKey m ? m.submit() : r.message();
+    return addEvent(
+        r,
+        text,
+        sent instanceof MasterRequest.Submit s
+            ? new Actions(node.metadata()).summary(s.command())
+            : null);
   }
 
-  /** Logs the denials in a reply. */
+  /**
+   * @param summary null unless repetitions are only counted; see {@link RepeatedActions}
+   */
+  private CompletableFuture<Boolean> addEvent(RpcRequest r, String text, @Nullable String summary) {
+    MasterNode node = nodes.get();
+    Leader leader = node == null ? null : node.leadership().leader();
+    String actor = actor(r) + " at " + r.peer().replaceAll("^.*/|:\\d+$", "");
+    MasterRequest.SubmitForKey s3 = forKey(r);
+    if (leader == null
+        || (summary != null
+            && leader
+                .events()
+                .absorb(
+                    new RepeatedActions.Series(
+                        actor, summary, s3 == null ? "" : "the bucket " + bounded(s3.bucket()))))) {
+      return CompletableFuture.completedFuture(false);
+    }
+    return leader.events().record(isForAdmins(r) ? Event.Kind.ADMIN : Event.Kind.USER, actor, text);
+  }
+
+  private static boolean isFromMaster(RpcRequest r) {
+    PeerIdentity peer = r.identity();
+    return peer != null && peer.role() == IdentityRole.MASTER;
+  }
+
+  /** Only a sender that could be a gateway may name a key. */
+  private static MasterRequest.@Nullable SubmitForKey forKey(RpcRequest r) {
+    PeerIdentity peer = r.identity();
+    return r.message() instanceof MasterRequest.SubmitForKey m
+            && (peer == null || Privilege.WRITE_ALL.isGrantedTo(peer))
+        ? m
+        : null;
+  }
+
+  private static String actor(RpcRequest r) {
+    MasterRequest.SubmitForKey s3 = forKey(r);
+    return (s3 == null ? "" : "S3 key '" + bounded(s3.key()) + "' through ")
+        + Objects.toString(r.identity(), "a client");
+  }
+
+  private static String bounded(String name) {
+    return JobRunner.printable(name, Keys.MAX_NAME_BYTES);
+  }
+
+  /** Logs the denials in a reply. Those by a lock also enter the history. */
   void logDenials(RpcRequest r, @Nullable Message reply) {
     if (reply instanceof Failure e && e.code() == ErrorCode.PERMISSION) {
-      log.denial(r, e.detail());
+      if (r.identity() == null && forKey(r) == null) {
+        return;
+      }
+      log.denial(actor(r), r.peer(), RoleTable.operationName(r.message()) + ": " + e.detail());
+      ErrorReason reason = e.exception().reason();
+      if (!isFromMaster(r)
+          && (reason == ErrorReason.OBJECT_LOCKED || reason == ErrorReason.SNAPSHOT_LOCKED)) {
+        var _ =
+            addEvent(
+                r, "was stopped by a lock: " + e.detail(), "was stopped by further locks (%d)");
+      }
     } else if (reply instanceof MasterReply.Packed packed && r.identity() != null) {
       packed.outcomes().forEach(outcome -> logDenials(r, outcome.refusal()));
     } else if (reply instanceof ExtentReply.FilesCommitted files && r.identity() != null) {

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -35,6 +36,11 @@ record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials c
         leader.locks().requireAllowed(m.termMs(), peer != null && Caller.of(peer).isRestricted());
         yield new MasterReply.Done();
       }
+      case SecurityRequest.CheckLimitedLockTerm m -> {
+        leader.locks().requireAllowed(ObjectLock.Mode.COMPLIANCE, m.termMs(), true);
+        yield new MasterReply.Done();
+      }
+      case SecurityRequest.ListCredentials _ -> leader.credentials().list();
       case SecurityRequest.CheckAccess m ->
           peer == null
               ? new MasterReply.Done()

@@ -1,8 +1,10 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.Tag;
 import dev.ashlar.protocol.security.IdentityRole;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The log commands of a cluster with credentials. */
@@ -19,6 +21,11 @@ public sealed interface AccessCommand extends LogCommand.Access {
   /** Revokes the certificates that were issued for a name until a time. */
   @Tag(2001)
   record Revoke(String name, long issuedUntilMs) implements AccessCommand {}
+
+  /** Stores credentials that the leader has seen, and drops the names that make room for them. */
+  @Tag(5301)
+  record NoteCredentials(List<SecurityReply.SeenCredential> seen, List<String> dropped)
+      implements AccessCommand {}
 
   /** Removes an S3 key that came back with a backup. */
   @Tag(4191)

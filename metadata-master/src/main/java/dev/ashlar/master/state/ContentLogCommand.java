@@ -59,6 +59,10 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   @Tag(4100)
   record EndLocks(ClockReading now, List<ProtectionRow.Target> due) implements ContentLogCommand {}
 
+  /** Stores the longest term that a default retention in compliance mode gives a new object. */
+  @Tag(5300)
+  record SetMaxLock(long termMs) implements ContentLogCommand {}
+
   /** Retires the current extents of deleted files if snapshots need only earlier versions. */
   @Tag(3102)
   record RetireDeleted(long[] inodes) implements ContentLogCommand {}

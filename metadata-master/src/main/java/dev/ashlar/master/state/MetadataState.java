@@ -22,6 +22,8 @@ import dev.ashlar.master.state.posix.Delegations;
 import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
@@ -224,6 +226,7 @@ public final class MetadataState {
       case ContentLogCommand.RetainFiles m -> m.files().forEach(new SnapshotCommands(c)::retain);
       case ContentLogCommand.RetireDeleted m -> new Reclamation(c).retire(m.inodes());
       case ContentLogCommand.EndLocks m -> new ProtectionCommands(c).endLocks(m.now(), m.due());
+      case ContentLogCommand.SetMaxLock m -> new MaxLock(m.termMs()).store(c);
       case BackupLogCommand m -> new BackupCommands(c).apply(m);
       case ContentLogCommand.Continue _ -> {
         return Continuations.step(c);
@@ -246,6 +249,10 @@ public final class MetadataState {
       case LogCommand.AddTokenKey m -> cluster.addTokenKey(m);
       case AccessCommand.Revoke m -> {
         return RevocationTable.revoke(c, m.name(), m.issuedUntilMs());
+      }
+      case AccessCommand.NoteCredentials m -> {
+        m.dropped().forEach(name -> c.delete(Table.SEEN_CREDENTIALS.key(name)));
+        m.seen().forEach(seen -> c.put(Table.SEEN_CREDENTIALS.key(seen.name()), seen));
       }
       case AccessCommand.RemoveRestoredKey m -> AccessKeyTable.remove(c, m.id());
       case LogCommand.SetPolicy m -> cluster.setPolicy(m);

@@ -86,6 +86,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           NONE;
       // These are not about files.
       case MasterRequest.Submit _,
+          MasterRequest.SubmitForKey _,
           MasterRequest.StatFs _,
           MasterRequest.GetInventory _,
           MasterRequest.GetStatus _,

@@ -193,4 +193,23 @@ class JobBoardTest {
     assertEquals(200, name.length());
     assertFalse(name.contains("\n"));
   }
+
+  @Test
+  void limitedCredentialsListTheirJobsWithinABoundAndRaiseNoWarning() {
+    board.report(new ReportJob(failing("gateway").status(), List.of()));
+    for (int i = 0; i < 200; i++) {
+      board.reportLimited("noisy", failing("job" + i).status());
+    }
+    board.reportLimited("quiet", failing("gateway").status());
+    assertEquals(
+        List.of("client 'quiet': r", "r"),
+        board.statuses().stream()
+            .filter(s -> s.name().equals("gateway"))
+            .map(JobStatus::runner)
+            .toList());
+    assertEquals(18, board.statuses().size());
+    assertEquals(List.of(), codes());
+    seconds += 61;
+    assertEquals(List.of(), board.statuses());
+  }
 }

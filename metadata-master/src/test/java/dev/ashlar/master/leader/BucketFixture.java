@@ -54,6 +54,9 @@ final class BucketFixture {
 
   boolean serverReported = true;
 
+  /** The settings of the next leader. */
+  Timing timing = Timing.DEFAULT;
+
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata = new Metadata(new Log(), store, RealWorld.INSTANCE, null);
   private LockService locks;
@@ -97,7 +100,7 @@ final class BucketFixture {
     locks =
         new LockService(
             metadata,
-            Timing.DEFAULT,
+            timing,
             new ClockReader(
                 ++leaders, () -> nowMs * 1_000_000, () -> nowMs + leaderErrorMs, this::offsets));
   }
@@ -239,6 +242,10 @@ final class BucketFixture {
   private static Listed describe(ObjectReply.Node node) {
     ObjectVersion version = ObjectVersion.parse(node.xattr(ObjectVersion.XATTR));
     return new Listed(version.name(), node.attr().inode(), version.latest());
+  }
+
+  int level() {
+    return metadata.level();
   }
 
   long versionOf(long inode) {

@@ -6,6 +6,7 @@ import static dev.ashlar.master.leader.BucketFixture.KEY;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -19,6 +20,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectLock.Mode;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -64,6 +66,37 @@ class ObjectLocksTest {
     b.pass(HOUR);
     b.delete(id);
     assertEquals(null, b.find(id));
+  }
+
+  @Test
+  void loweredMaximumBindsTheDefaultRetentionFromLevel6() throws AshlarException {
+    defaultRetention(Mode.COMPLIANCE, 10);
+    b.put();
+    Timing t = Timing.DEFAULT;
+    b.timing =
+        new Timing(
+            t.suspectAfter(),
+            t.downAfter(),
+            t.leaseTimeout(),
+            t.sessionTimeout(),
+            t.reportPeriod(),
+            t.tokenLife(),
+            t.keyAge(),
+            t.rebuildBytesPerSecond(),
+            Duration.ofDays(2),
+            t.maxLimitedLock());
+    b.failOver();
+    b.put();
+    b.pass(2 * DAY - HOUR);
+    String id = b.list().getFirst().id();
+    assertLocked(() -> b.delete(id));
+    b.pass(2 * HOUR);
+    assertLocked(() -> b.delete(b.list().getLast().id()));
+    if (b.level() < FeatureLevel.TENANT_GUARDS) {
+      assertLocked(() -> b.delete(id));
+    } else {
+      b.delete(id);
+    }
   }
 
   /** Starts the lock clock, and then leaves it without a reason to run. */

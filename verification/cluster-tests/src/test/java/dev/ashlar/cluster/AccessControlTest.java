@@ -49,6 +49,7 @@ import java.io.RandomAccessFile;
 import java.lang.foreign.MemorySegment;
 import java.net.URI;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
@@ -497,10 +498,22 @@ class AccessControlTest {
         () -> admin.credentials().peers().isRevoked(lost.identity()));
     InProcessCluster.await(
         "the cached list", () -> Files.exists(cluster.masterDir(1).resolve("revocations")));
+    Path stored = dir.resolve("servers/server-1/disk-1/revocations");
+    InProcessCluster.await(
+        "the list on a disk",
+        () ->
+            Files.exists(stored)
+                && Files.readString(stored, StandardCharsets.ISO_8859_1).contains("laptop"));
+    assertTrue(
+        admin.admin().seenCredentials().stream().anyMatch(seen -> seen.name().equals("admin")));
     cluster.close();
     cluster.startMaster(1);
+    cluster.startServer(1);
     try (RpcClient masters = new RpcClient("test", Role.MASTER, lost);
         RpcClient servers = new RpcClient("test", Role.CHUNK_SERVER, lost)) {
+      denied(
+          "is revoked",
+          () -> servers.call(cluster.serverAddress(1), new ChunkRequest.GetServerState(), LIMIT));
       denied(
           "is revoked",
           () -> masters.call(cluster.addresses().getFirst(), new MasterRequest.GetStatus(), LIMIT));

@@ -208,7 +208,7 @@ final class InProcessCluster implements AutoCloseable {
     return master;
   }
 
-  private void startServer(int number) throws IOException {
+  void startServer(int number) throws IOException {
     String name = "server-" + number;
     Path home = dir.resolve("servers").resolve(name);
     List<DiskDir> disks =

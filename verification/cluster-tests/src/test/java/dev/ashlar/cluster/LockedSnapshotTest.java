@@ -7,12 +7,18 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.Snapshots;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.maintenance.ScheduledSnapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -189,5 +195,69 @@ class LockedSnapshotTest {
     assertTrue(volumes.release(snapshot, "job"));
     assertFalse(volumes.release(snapshot, "job"));
     volumes.remove(snapshot);
+  }
+
+  private static void store(AshlarFileSystem client, String path) throws IOException {
+    try (FileWriter writer = client.stage(path, StageOptions.DEFAULT.withReplace(true))) {
+      writer.write(ByteBuffer.wrap(CONTENT));
+      writer.commit();
+    }
+  }
+
+  @Test
+  void tenantAndItsScheduleLockNothingOnceSnapshotsKeepMoreThanTheQuota() throws Exception {
+    long directory = fs.mkdirs("/bounded/sub", 0755).inode();
+    fs.quotas().set(fs.resolve("/bounded").attr().inode(), CONTENT.length * 3L / 2, 0);
+    try (AshlarFileSystem tenant =
+            cluster.connect(
+                cluster.issue(
+                    PeerIdentity.of("bounded", IdentityRole.CLIENT).withPath("/bounded")));
+        AshlarFileSystem master =
+            cluster.connect(cluster.issue(PeerIdentity.of("scheduler", IdentityRole.MASTER)))) {
+      store(tenant, "/bounded/sub/f");
+      tenant.snapshots().create(directory, "a", MONTH);
+      tenant.unlink(directory, "f");
+      InProcessCluster.await("the count", () -> fs.snapshots().get(directory, "a").heldBytes() > 0);
+      store(tenant, "/bounded/sub/f");
+      tenant.snapshots().create(directory, "b", MONTH);
+      try (var _ = fs.reader("/bounded/sub/f")) { // keeps the deleted file from being counted
+        tenant.unlink(directory, "f");
+        assertEquals(
+            ErrorCode.TOO_LARGE,
+            fails(() -> tenant.snapshots().create(directory, "c", MONTH)).code());
+        assertEquals(
+            ErrorCode.TOO_LARGE,
+            fails(() -> tenant.snapshots().lock(directory, "a", MONTH.plusDays(1))).code());
+      }
+      var schedule =
+          new TreeCommand.ConfigureSchedule(directory, "", 86_400_000, 9, "none", 86_400_000);
+      tenant.snapshots().configure(schedule);
+      new ScheduledSnapshots(() -> true, master, RealWorld.INSTANCE).run();
+      assertEquals(3, fs.snapshots().list(directory).size());
+      assertEquals(2, fs.snapshots().protections(directory).size());
+      fs.snapshots().configure(schedule);
+      new ScheduledSnapshots(() -> true, master, RealWorld.INSTANCE).run();
+      assertEquals(3, fs.snapshots().protections(directory).size());
+    }
+  }
+
+  @Test
+  void historyNamesWhoRemovedAVolumeSnapshot() throws Exception {
+    createVolume("audited");
+    VolumeName snapshot = new VolumeName("audited", "s");
+    volumes.snapshot(snapshot);
+    try (AshlarFileSystem owner =
+        cluster.connect(
+            cluster.issue(PeerIdentity.of("remover", IdentityRole.CLIENT).withVolume("audited")))) {
+      volumes(owner).remove(snapshot);
+    }
+    assertTrue(
+        fs
+            .admin()
+            .monitor(new AlertRequest.ListEvents(0, Long.MAX_VALUE, 100), AlertReply.Events.class)
+            .events()
+            .stream()
+            .anyMatch(event ->
+                event.actor().contains("remover") && event.message().contains("audited@s")));
   }
 }

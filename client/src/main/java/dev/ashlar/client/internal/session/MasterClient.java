@@ -31,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -165,7 +166,14 @@ public final class MasterClient implements AutoCloseable {
    */
   public <T extends MasterReply> T submit(Command command, Class<T> expected)
       throws AshlarException {
-    return submit(command, expected, deadline);
+    return submit(command, expected, deadline, plain -> plain);
+  }
+
+  /** Like {@link #submit}, in a {@link MasterRequest.SubmitForKey}. */
+  public <T extends MasterReply> T submitForKey(
+      String key, String bucket, Command command, Class<T> expected) throws AshlarException {
+    return submit(
+        command, expected, deadline, plain -> new MasterRequest.SubmitForKey(key, bucket, plain));
   }
 
   /**
@@ -174,7 +182,7 @@ public final class MasterClient implements AutoCloseable {
    */
   public <T extends MasterReply> T submitUntilDecided(Command command, Class<T> expected)
       throws AshlarException {
-    return submit(command, expected, Duration.ofNanos(Long.MAX_VALUE));
+    return submit(command, expected, Duration.ofNanos(Long.MAX_VALUE), plain -> plain);
   }
 
   /** Submits a command without a result. */
@@ -212,30 +220,39 @@ public final class MasterClient implements AutoCloseable {
     return closed;
   }
 
-  private <T extends MasterReply> T submit(Command command, Class<T> expected, Duration limit)
+  private <T extends MasterReply> T submit(
+      Command command,
+      Class<T> expected,
+      Duration limit,
+      Function<MasterRequest.Submit, MasterRequest> envelope)
       throws AshlarException {
     Session current = session();
     try {
-      return submit(current, command, expected, new Attempts(limit));
+      return submit(current, command, expected, new Attempts(limit), envelope);
     } catch (SessionExpired e) {
       if (!e.nothingHappened) {
         throw e.error;
       }
     }
     try {
-      return submit(session(), command, expected, new Attempts(limit));
+      return submit(session(), command, expected, new Attempts(limit), envelope);
     } catch (SessionExpired e) {
       throw e.error;
     }
   }
 
   private <T extends MasterReply> T submit(
-      Session s, Command command, Class<T> expected, Attempts attempts) throws AshlarException {
+      Session s,
+      Command command,
+      Class<T> expected,
+      Attempts attempts,
+      Function<MasterRequest.Submit, MasterRequest> envelope)
+      throws AshlarException {
     long seq = s.window.begin();
     try {
       MasterRequest.Submit request =
           new MasterRequest.Submit(s.client, seq, s.window.ackedBelow(), command, true);
-      return expect(attempts.run(request), expected, request);
+      return expect(attempts.run(envelope.apply(request)), expected, request);
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.SESSION_EXPIRED) {
         forget(s);
@@ -275,7 +292,12 @@ public final class MasterClient implements AutoCloseable {
   private Session open(CompletableFuture<Session> outcome) throws AshlarException {
     try {
       Session fresh = new Session(clientId, new SeqWindow());
-      submit(fresh, new Command.OpenSession(host), MasterReply.Done.class, new Attempts(deadline));
+      submit(
+          fresh,
+          new Command.OpenSession(host),
+          MasterReply.Done.class,
+          new Attempts(deadline),
+          plain -> plain);
       session = fresh;
       outcome.complete(fresh);
       return fresh;
@@ -347,7 +369,8 @@ public final class MasterClient implements AutoCloseable {
             last,
             new Command.CloseSession(),
             MasterReply.Done.class,
-            new Attempts(CLOSE_TIMEOUT, true));
+            new Attempts(CLOSE_TIMEOUT, true),
+            plain -> plain);
       } catch (AshlarException | SessionExpired e) {
         // The session and its leases expire.
       }
@@ -416,8 +439,9 @@ public final class MasterClient implements AutoCloseable {
     }
 
     Message run(MasterRequest request) throws AshlarException {
-      isChange =
-          request instanceof MasterRequest.Submit || request instanceof MasterRequest.Administer;
+      boolean isCommand =
+          request instanceof MasterRequest.Submit || request instanceof MasterRequest.SubmitForKey;
+      isChange = isCommand || request instanceof MasterRequest.Administer;
       while (true) {
         if (closed && !closing) {
           AshlarException over =
@@ -443,8 +467,7 @@ public final class MasterClient implements AutoCloseable {
             throw new AshlarException(ErrorCode.CONFLICT, e.getMessage(), e.reason(), e.argument());
           }
           outcomeUnknown |=
-              request instanceof MasterRequest.Submit
-                  && (e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.RETRY);
+              isCommand && (e.code() == ErrorCode.TIMEOUT || e.code() == ErrorCode.RETRY);
           if (e.code() == ErrorCode.TIMEOUT && Thread.currentThread().isInterrupted()) {
             // The master is not at fault, so other requests stay with it.
             throw isChange

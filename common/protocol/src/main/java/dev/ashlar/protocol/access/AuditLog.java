@@ -42,11 +42,20 @@ public final class AuditLog {
   }
 
   public void action(PeerIdentity peer, String address, String text) {
-    write(actions, ACTIONS_PER_PERIOD, "Audit: " + peer, address, text);
+    action(peer.toString(), address, text);
+  }
+
+  /** For any actor, such as an S3 key. Each has its own quota. */
+  public void action(String actor, String address, String text) {
+    write(actions, ACTIONS_PER_PERIOD, "Audit: " + escape(actor), address, text);
   }
 
   public void denial(PeerIdentity peer, String address, String text) {
-    write(denials, DENIALS_PER_PERIOD, "Audit: denied " + peer, address, text);
+    denial(peer.toString(), address, text);
+  }
+
+  public void denial(String actor, String address, String text) {
+    write(denials, DENIALS_PER_PERIOD, "Audit: denied " + escape(actor), address, text);
   }
 
   /** Logs the refusal of a request, if it has an identity. */

@@ -135,6 +135,7 @@ public final class RoleTable {
         TreeCommand.HoldSnapshot.class,
         TreeCommand.ReleaseSnapshot.class,
         SecurityRequest.CheckLockTerm.class,
+        MonitorRequest.ReportJob.class,
         TreeCommand.DeleteSnapshot.class,
         TreeCommand.SetSchedule.class,
         TreeCommand.ConfigureSchedule.class,
@@ -198,7 +199,7 @@ public final class RoleTable {
         ObjectCommand.SetLegalHold.class,
         ObjectCommand.SetLifecycle.class,
         ExtentCommand.Transition.class,
-        MonitorRequest.ReportJob.class,
+        SecurityRequest.CheckLimitedLockTerm.class,
         ObjectRequest.Verify.class,
         ObjectRequest.Authenticate.class);
     require(
@@ -223,6 +224,7 @@ public final class RoleTable {
         TreeCommand.SetQuota.class,
         ManifestRequest.ReadManifest.class,
         ManifestRequest.ReadBackupBlock.class,
+        SecurityRequest.ListCredentials.class,
         SecurityRequest.RotateKeys.class,
         SecurityRequest.Revoke.class);
     require(
@@ -303,6 +305,7 @@ public final class RoleTable {
   private static Object unwrap(Message message) {
     return switch (message) {
       case MasterRequest.Submit submit -> submit.command();
+      case MasterRequest.SubmitForKey forKey -> unwrap(forKey.submit());
       case StaleRequest stale -> stale.query();
       case CommittedRequest committed -> committed.query();
       case NodeRequest.Query wrapper when wrapper.query() != null -> unwrap(wrapper.query());

@@ -30,6 +30,15 @@ public sealed interface MasterRequest extends Message {
   }
 
   /**
+   * A command that a gateway sends for an S3 request. The leader only records the names, in the
+   * audit log and the history. It needs feature level 6.
+   *
+   * @param key the name of the access key
+   */
+  @Tag(5300)
+  record SubmitForKey(String key, String bucket, Submit submit) implements MasterRequest {}
+
+  /**
    * Walks an absolute path, following symbolic links on the way (and at the end if {@code
    * followLast}). Answered by {@link MasterReply.Resolved}.
    */

@@ -39,4 +39,12 @@ public sealed interface SecurityRequest extends MasterRequest.Security {
   /** Answered by Done if the sender may lock a snapshot for so long. */
   @Tag(4102)
   record CheckLockTerm(long termMs) implements SecurityRequest {}
+
+  /** Answered by Done if an S3 key with limits may lock an object for so long. */
+  @Tag(5301)
+  record CheckLimitedLockTerm(long termMs) implements SecurityRequest {}
+
+  /** Answered by {@link SecurityReply.SeenCredentials}. */
+  @Tag(5302)
+  record ListCredentials() implements SecurityRequest {}
 }

@@ -129,8 +129,9 @@ final class ServerRequest implements RpcRequest {
 
   private void report(Message reply, long replyBytes) {
     if (observer != null) {
-      Object operation =
-          message instanceof MasterRequest.Submit submit ? submit.command() : message;
+      Message sent =
+          message instanceof MasterRequest.SubmitForKey forKey ? forKey.submit() : message;
+      Object operation = sent instanceof MasterRequest.Submit submit ? submit.command() : sent;
       observer.completed(
           operation.getClass().getSimpleName(),
           System.nanoTime() - arrivedNs,

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.NodeRequest;
+import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -46,7 +47,7 @@ class RoleTableTest {
       Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
       AllocateChunks StageEdits CommitExtents CommitFiles CloneRange Relocate SetFilePolicy MakeSpecial
       BreakLease Detach CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
-      CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm
+      CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion
       """;
@@ -60,7 +61,7 @@ class RoleTableTest {
       """;
 
   private static final String OBJECTS =
-      "ReportJob PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
+      "CheckLimitedLockTerm PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
           + "SetRetention SetLegalHold SetLifecycle Transition ";
   private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
 
@@ -85,7 +86,7 @@ class RoleTableTest {
             + OBJECTS
             + "CreateAccessKey CreateLimitedKey RemoveAccessKey ListAccessKeys ListKeyLimits "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
-            + " SetQuota ReadManifest ReadBackupBlock"
+            + " ListCredentials SetQuota ReadManifest ReadBackupBlock"
             + " ListEvents AddTarget RemoveTarget ListTargets TestTarget Acknowledge"
             + BACKUP);
   }
@@ -133,6 +134,13 @@ class RoleTableTest {
     }
   }
 
+  @Test
+  void commandForAKeyNeedsItsOwnPrivilege() {
+    var submit = new MasterRequest.Submit(1, 1, 1, new ObjectCommand.RemoveAccessKey("id"));
+    assertEquals(
+        Privilege.ADMIN, RoleTable.required(new MasterRequest.SubmitForKey("k", "b", submit)));
+  }
+
   private static void assertAllows(PeerIdentity peer, String expected) {
     Set<String> allowed = new TreeSet<>();
     for (Message message : samples()) {
@@ -155,6 +163,7 @@ class RoleTableTest {
     List<Message> samples = new ArrayList<>();
     RandomRecords.members(Message.class)
         .forEach(type -> samples.add((Message) random.record(type)));
+    samples.removeIf(MasterRequest.SubmitForKey.class::isInstance); // it has a test of its own
     // A query needs the privilege of the request that it wraps.
     samples.replaceAll(
         m -> m instanceof NodeRequest.Query ? new NodeRequest.Query(1, List.of(), null) : m);

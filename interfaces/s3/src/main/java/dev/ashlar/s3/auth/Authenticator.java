@@ -129,7 +129,7 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
             request.parameter(QUERY_SIGNATURE),
             S3Error.AUTHORIZATION_QUERY_MALFORMED);
     for (Map.Entry<String, String> parameter : request.query().entrySet()) {
-      if (isAmzName(parameter.getKey()) && !parameter.equals(PLACEHOLDER)) {
+      if (standsForHeader(parameter.getKey()) && !parameter.equals(PLACEHOLDER)) {
         request.addHeader(parameter.getKey(), parameter.getValue());
       }
     }
@@ -221,6 +221,13 @@ public record Authenticator(KeyCache keys, InstantSource clock) {
               + SPACES.matcher(String.join(",", request.headers().getAll(name))).replaceAll(" "));
     }
     return lines.add("").add(signedHeaders).add(payload).toString();
+  }
+
+  /** Whether SDKs move the header of this name into a presigned URL. */
+  static boolean standsForHeader(String name) {
+    return isAmzName(name)
+        || name.equalsIgnoreCase("content-type")
+        || name.equalsIgnoreCase("content-md5");
   }
 
   public static boolean isAmzName(String name) {

@@ -18,17 +18,6 @@ import java.util.TreeMap;
  * Signature Version 2, which some SDKs still use for presigned URLs. The masters check each one.
  */
 public record SignatureV2(KeyCache keys, Instant now) {
-  /** The parameters that authenticate a presigned URL, and the headers that SDKs copy into it. */
-  public static final Set<String> PARAMETERS =
-      Set.of(
-          "AWSAccessKeyId",
-          "Expires",
-          "Signature",
-          "content-type",
-          "Content-Type",
-          "content-md5",
-          "Content-MD5");
-
   static final String SCHEME = "AWS ";
 
   /** The parameters that clients sign, besides those that start with "response-". */
@@ -77,9 +66,7 @@ public record SignatureV2(KeyCache keys, Instant now) {
     }
     for (Map.Entry<String, String> parameter : request.query().entrySet()) {
       String name = parameter.getKey().toLowerCase(Locale.ROOT);
-      if (Authenticator.isAmzName(name)
-          || name.equals("content-type")
-          || name.equals("content-md5")) {
+      if (Authenticator.standsForHeader(name)) {
         request.addHeader(name, parameter.getValue());
       }
     }

@@ -18,6 +18,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.http.HttpServer;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.WorkerThread;
+import dev.ashlar.s3.AccessLog;
 import dev.ashlar.s3.S3Gateway;
 import dev.ashlar.s3.rules.StorageClasses;
 import java.io.File;
@@ -78,6 +79,8 @@ public final class S3Command extends CompoundCommand {
             CommandOptions.flag(
                 "allow-public", "serve unsigned reads that a bucket policy or an ACL allows"),
             CommandOptions.value(
+                "access-log", "FILE", "append a line for each request; - for standard output"),
+            CommandOptions.value(
                 "storage-class", "NAME=POLICY,...", "offer these storage classes besides STANDARD"),
             CommandOptions.value(
                 "upload-expiry",
@@ -96,8 +99,15 @@ public final class S3Command extends CompoundCommand {
             CommandOptions.value(
                 "prefix", "TEXT", "limit the key to the objects whose keys start so"),
             CommandOptions.flag("read-only", "the key cannot change anything"),
-            CommandOptions.flag("no-delete", "the key can neither delete nor overwrite data"),
-            CommandOptions.value("expires", "DURATION", "the key stops working after this time"),
+            CommandOptions.flag(
+                "no-delete",
+                "the key can destroy no data; with versioning, it can add delete markers"),
+            CommandOptions.value(
+                "expires", "TIME", "the key stops working after this duration, or at this date"),
+            CommandOptions.value(
+                "access-key", "ID", "use this id, and the secret on standard input"),
+            CommandOptions.value(
+                "secret-file", "FILE", "with --access-key: read the secret from this file"),
             CommandOptions.value("owner", "UID:GID", "the owner of the files that the key creates"),
             json),
         Action.of("key list", "list the keys", S3Keys::list, json),
@@ -112,7 +122,8 @@ public final class S3Command extends CompoundCommand {
     String endpoint = in.text("listen", DEFAULT_ADDRESS);
     http.check(in);
     Logs.toStandardError();
-    try (AshlarFileSystem fs =
+    try (AccessLog accessLog = accessLog(in);
+        AshlarFileSystem fs =
             AshlarFileSystem.connect(
                 Connection.config(in).withMemoryBytes(BUFFER_BYTES),
                 CredentialsOption.loadForServing(in));
@@ -127,7 +138,8 @@ public final class S3Command extends CompoundCommand {
                 fs,
                 settings,
                 InstantSource.system(),
-                monitor == null ? (_, _, _, _) -> {} : monitor.s3(settings.root()));
+                monitor == null ? (_, _, _, _) -> {} : monitor.s3(settings.root()),
+                accessLog);
       } catch (IOException e) {
         throw new FailedException(
             "Cannot listen on "
@@ -155,10 +167,21 @@ public final class S3Command extends CompoundCommand {
             .every(Duration.ofSeconds(1), certificate::refresh);
       }
       ShutdownHook.await(() -> {
-        try (fs) {
+        try (fs;
+            accessLog) {
           gateway.close();
         }
       });
+    }
+  }
+
+  private static @Nullable AccessLog accessLog(Invocation in) throws FailedException {
+    String file = in.text("access-log");
+    try {
+      return file == null ? null : new AccessLog(file, in.terminal().out());
+    } catch (IOException e) {
+      throw new FailedException(
+          "Cannot write the access log " + e.getMessage() + ": choose another --access-log", e);
     }
   }
 

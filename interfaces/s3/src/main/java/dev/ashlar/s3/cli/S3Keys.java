@@ -6,14 +6,18 @@ import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.TextTable;
+import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AccessKeys;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.s3.S3Names;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintStream;
-import java.time.Duration;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -21,11 +25,15 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar s3 key}. */
 final class S3Keys {
 
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._@-]{0,63}");
+  private static final Pattern ID = Pattern.compile("[A-Za-z0-9._@-]{3,64}");
+  private static final Pattern SECRET = Pattern.compile("\\p{Graph}{8,64}");
+  private static final int MAX_SECRET_FILE_BYTES = 1_024;
 
   private S3Keys() {}
 
@@ -51,20 +59,61 @@ final class S3Keys {
       }
     }
     KeyLimits limits = limits(in);
+    String id = in.text("access-key", "");
+    String secret = givenSecret(in);
     try (Connection connection = Connection.open(in)) {
+      AccessKeys keys = connection.fs().accessKeys();
+      if (secret != null && keys.list().stream().anyMatch(key -> key.id().equals(id))) {
+        throw new FailedException(
+            "There is already a key with the id " + id + ": see 'ashlar s3 key list'");
+      }
       AccessKeys.Created created =
-          connection.fs().accessKeys().create(name, buckets, in.has("read-only"), limits);
+          secret == null
+              ? keys.create(name, buckets, in.has("read-only"), limits)
+              : keys.add(
+                  new AccessKey(id, name, buckets, in.has("read-only"), System.currentTimeMillis()),
+                  secret,
+                  limits);
       PrintStream out = in.terminal().out();
       if (in.has("json")) {
         Map<String, Object> fields = fields(created.key(), limits);
-        fields.put("secretKey", created.secret());
+        if (secret == null) {
+          fields.put("secretKey", created.secret());
+        }
         Json.printPretty(fields, out);
-      } else {
-        out.println("Access key: " + created.key().id());
+        return;
+      }
+      out.println("Access key: " + created.key().id());
+      if (secret == null) {
         out.println("Secret key: " + created.secret());
         out.println("The secret cannot be shown again.");
       }
+      if (limits.expiresMs() != 0) {
+        out.println("The key expires at " + Instant.ofEpochMilli(limits.expiresMs()) + ".");
+      }
     }
+  }
+
+  /** Returns null without --access-key. No argument has the secret, since others can see those. */
+  private static @Nullable String givenSecret(Invocation in) throws UsageException, IOException {
+    String file = in.text("secret-file");
+    if (!in.has("access-key") && file == null) {
+      return null;
+    }
+    if (!ID.matcher(in.text("access-key", "")).matches()) {
+      throw new UsageException("Give --access-key with 3 to 64 letters, digits and . _ @ -");
+    }
+    byte[] bytes;
+    try (InputStream opened = file == null ? null : Files.newInputStream(Path.of(file))) {
+      bytes = (opened == null ? in.terminal().in() : opened).readNBytes(MAX_SECRET_FILE_BYTES);
+    }
+    String secret = new String(bytes, StandardCharsets.UTF_8).strip();
+    if (!SECRET.matcher(secret).matches()) {
+      throw new UsageException(
+          (file == null ? "Standard input" : file)
+              + " must have only the secret: 8 to 64 ASCII characters without spaces");
+    }
+    return secret;
   }
 
   private static KeyLimits limits(Invocation in) throws UsageException {
@@ -77,11 +126,13 @@ final class S3Keys {
     if (in.has("owner") && !KeyLimits.OWNER.matcher(owner).matches()) {
       throw new UsageException("--owner takes two numbers, such as 1000:1000");
     }
-    Duration term = in.duration("expires", Duration.ZERO);
-    if (in.has("expires") && term.toSeconds() < 1) {
-      throw new UsageException("--expires must be at least 1s");
-    }
-    long expiresMs = term.isZero() ? 0 : Instant.now().plus(term).getEpochSecond() * 1000;
+    long expiresMs =
+        in.has("expires")
+            ? LockOptions.termOrDate(in, "expires")
+                    .plusMillis(System.currentTimeMillis())
+                    .toSeconds()
+                * 1000
+            : 0;
     return new KeyLimits(prefix, in.has("no-delete"), expiresMs, owner);
   }
 

@@ -2,6 +2,7 @@ package dev.ashlar.s3.rules;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import dev.ashlar.s3.wire.S3Error;
@@ -30,7 +31,7 @@ public record BucketPolicy(List<String> readable, List<String> listable, boolean
   /** Users can write the attribute, so a policy that is not valid allows nothing. */
   public static BucketPolicy stored(byte @Nullable [] document, String bucket) {
     try {
-      return document == null ? NONE : parse(document, bucket);
+      return document == null ? NONE : parse(document, bucket, false);
     } catch (S3Exception e) {
       return NONE;
     }
@@ -53,6 +54,14 @@ public record BucketPolicy(List<String> readable, List<String> listable, boolean
   }
 
   public static BucketPolicy parse(byte[] document, String bucket) throws S3Exception {
+    return parse(document, bucket, true);
+  }
+
+  /**
+   * @param isNew whether to refuse an action without effect, which a stored policy may have
+   */
+  private static BucketPolicy parse(byte[] document, String bucket, boolean isNew)
+      throws S3Exception {
     Object root;
     try (JsonParser json = JSON.createParser(document)) {
       json.nextToken();
@@ -61,7 +70,14 @@ public record BucketPolicy(List<String> readable, List<String> listable, boolean
     } catch (S3Exception e) {
       throw e;
     } catch (IOException e) {
-      throw S3Error.MALFORMED_POLICY.because("The policy is not valid JSON", e);
+      String position =
+          e instanceof JsonProcessingException json && json.getLocation() != null
+              ? " at line "
+                  + json.getLocation().getLineNr()
+                  + ", column "
+                  + json.getLocation().getColumnNr()
+              : "";
+      throw S3Error.MALFORMED_POLICY.because("The policy is not valid JSON" + position, e);
     }
     List<String> readable = new ArrayList<>();
     List<String> listable = new ArrayList<>();
@@ -85,7 +101,14 @@ public record BucketPolicy(List<String> readable, List<String> listable, boolean
           condition == null || actions.equals(List.of("s3:ListBucket")),
           "only s3:ListBucket can have a condition");
       List<String> prefixes = condition == null ? List.of("*") : prefixes(condition);
-      for (String resource : texts(statement.get("Resource"))) {
+      List<String> resources = texts(statement.get("Resource"));
+      for (String action : isNew ? actions : List.<String>of()) {
+        boolean onBucket = !action.equals("s3:GetObject");
+        require(
+            resources.stream().anyMatch(resource -> resource.equals(arn) == onBucket),
+            action + " has no effect without a resource such as " + arn + (onBucket ? "" : "/*"));
+      }
+      for (String resource : resources) {
         if (resource.equals(arn)) {
           listable.addAll(actions.contains("s3:ListBucket") ? prefixes : List.of());
           location |= actions.contains("s3:GetBucketLocation");

@@ -161,7 +161,13 @@ public record LifecycleDocument(XmlElement root) {
       throw S3Error.INVALID_REQUEST.because(
           "A rule needs an action. One for delete markers cannot filter by tag, and one for uploads neither by tag nor by size");
     }
-    return new LifecycleRule(filter, current, old, markers, abortDays);
+    return new LifecycleRule(
+        Objects.requireNonNullElse(rule.optional("ID"), ""),
+        filter,
+        current,
+        old,
+        markers,
+        abortDays);
   }
 
   private static Action action(XmlElement action, String days, long minBytes) throws S3Exception {

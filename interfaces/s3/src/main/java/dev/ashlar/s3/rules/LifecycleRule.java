@@ -11,6 +11,7 @@ import java.util.Map;
  * @param abortDays the age at which an unfinished upload is aborted; 0 for never
  */
 public record LifecycleRule(
+    String id,
     Filter filter,
     List<Action> current,
     List<Action> old,

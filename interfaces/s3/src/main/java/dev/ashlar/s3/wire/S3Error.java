@@ -46,6 +46,7 @@ public enum S3Error {
   NO_SUCH_KEY("NoSuchKey", 404),
   NO_SUCH_LIFECYCLE("NoSuchLifecycleConfiguration", 404),
   NO_SUCH_LOCK_CONFIGURATION("ObjectLockConfigurationNotFoundError", 404),
+  NO_SUCH_PUBLIC_ACCESS_BLOCK("NoSuchPublicAccessBlockConfiguration", 404),
   NO_SUCH_RETENTION("NoSuchObjectLockConfiguration", 404),
   NO_SUCH_TAG_SET("NoSuchTagSet", 404),
   NO_SUCH_UPLOAD("NoSuchUpload", 404),

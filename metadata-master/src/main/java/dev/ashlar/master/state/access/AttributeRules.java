@@ -85,7 +85,9 @@ record AttributeRules(Changes c, Caller caller, Permissions permissions) {
         && (xattr.startsWith("trusted.")
             || (xattr.equals(BucketXattrs.COPY_NOTE) && c.level() >= FeatureLevel.BUCKET_HISTORY)
             || xattr.startsWith("security.")
-            || isS3Setting(xattr, "policy"));
+            || isS3Setting(xattr, "policy")
+            || (c.level() >= FeatureLevel.TENANT_GUARDS
+                && isS3Setting(xattr, "public-access-block")));
   }
 
   /** A gateway ignores modes, so these attributes can publish or destroy the files of others. */

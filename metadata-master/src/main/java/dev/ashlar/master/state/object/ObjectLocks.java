@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.LockTerm;
+import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
@@ -136,7 +137,8 @@ public final class ObjectLocks {
     LockClock clock = LockClock.of(c);
     long nowMs = c.nowNs() / 1_000_000;
     if (requested.mode() == Mode.NONE && fallback.mode() != Mode.NONE) {
-      LockTerm term = LockTerm.fromRecentClock(clock, nowMs, fallback.termMs());
+      long maxMs = fallback.mode() == Mode.COMPLIANCE ? MaxLock.of(c).termMs() : Long.MAX_VALUE;
+      LockTerm term = LockTerm.fromRecentClock(clock, nowMs, Math.min(fallback.termMs(), maxMs));
       store(c, inode, new ObjectLock(fallback.mode(), term.dateMs(), requested.legalHold()), term);
     } else if (!requested.equals(ObjectLock.NONE)) {
       store(c, inode, requested, LockTerm.untilDate(clock, nowMs, requested.untilMs()));

@@ -62,6 +62,8 @@ public final class Keys {
     /** (name) of revoked identities. */
     REVOCATIONS(101),
     REVOCATION_HEAD(102),
+    /** (name) of the credentials that leaders have seen. */
+    SEEN_CREDENTIALS(181),
     /** (inode) of deleted files with extents, to their last location and mode. */
     TOMBSTONES(103),
     MASTERS(21),
@@ -172,6 +174,8 @@ public final class Keys {
     SEND_HOLDS(141),
     /** The {@link LockClock}. */
     LOCK_CLOCK(142),
+    /** The leader's --max-lock, which bounds default retentions. */
+    MAX_LOCK(180),
 
     /** (directory) of unfinished transfers, to the id of their marker snapshot. */
     RECEIVES(149),

@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ErrorReply;
 import dev.ashlar.protocol.message.TreeReply.Totals;
@@ -107,7 +108,8 @@ record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowan
               + holders(
                   bytes,
                   use.pending().unnamedBytes(),
-                  use.pending().uploadBytes() - Math.min(0, allowanceBytes)));
+                  use.pending().uploadBytes() - Math.min(0, allowanceBytes))
+              + oldVersions(c));
     }
     if (exceeds(used.inodes() - allowanceFiles, added.inodes(), quota.maxFiles())) {
       throw exceeded(
@@ -163,6 +165,12 @@ record Limit(long directory, Quotas.Row quota, long allowanceBytes, long allowan
         + DELETE_FILES
         + (unnamed == 0 ? "" : ", end the programs that have such files open")
         + (uploads == 0 ? "" : ", abort uploads");
+  }
+
+  private String oldVersions(Changes c) {
+    long bytes =
+        c.level() < FeatureLevel.TENANT_GUARDS ? 0 : QuotaUse.oldVersionBytes(c, directory);
+    return bytes == 0 ? "" : ", delete old S3 versions (they hold " + bytes + " bytes)";
   }
 
   private Refusal exceeded(Changes c, String problem) {

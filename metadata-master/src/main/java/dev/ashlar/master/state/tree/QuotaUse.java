@@ -1,8 +1,10 @@
 package dev.ashlar.master.state.tree;
 
+import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.TreeReply.PendingUsage;
 import dev.ashlar.protocol.message.TreeReply.Totals;
 
@@ -25,6 +27,12 @@ public record QuotaUse(Totals named, PendingUsage pending, long replacingBytes) 
         named,
         new PendingUsage(unnamed.allocatedBytes(), Upload.bytesBelow(t, uploads)),
         all.bytes() - all.allocatedBytes());
+  }
+
+  /** The bytes of the old versions in a bucket. */
+  public static long oldVersionBytes(Tables t, long bucket) {
+    EntryRow archive = t.entry(bucket, ObjectVersion.DIRECTORY);
+    return archive == null ? 0 : UsageLedger.of(t, archive.inode()).totals().allocatedBytes();
   }
 
   public Totals total() {

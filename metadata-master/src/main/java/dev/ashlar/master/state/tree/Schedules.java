@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
@@ -23,14 +24,22 @@ public final class Schedules {
   /** The value of SCHEDULES at feature level 4. */
   private record Level4Row(long everyMs, int keep) {}
 
+  /** The value of SCHEDULES at level 5, and later unless a limited credential has set it. */
+  private record Level5Row(long everyMs, int keep, String retain, long lockMs, long volumeFile) {}
+
   /**
    * The value of SCHEDULES. Fields may only be appended.
    *
    * @param retain empty in a row of level 4
    * @param volumeFile the inode of the volume, so that a new volume of the same name does not
    *     inherit the schedule; or 0
+   * @param limited whether a limited credential has set it, whose limits then bind its locks
    */
-  record Row(long everyMs, int keep, String retain, long lockMs, long volumeFile) {
+  record Row(long everyMs, int keep, String retain, long lockMs, long volumeFile, boolean limited) {
+    void store(Changes c, byte[] key) {
+      c.put(key, limited ? this : new Level5Row(everyMs, keep, retain, lockMs, volumeFile));
+    }
+
     boolean appliesTo(Tables t, long directory, String volume) {
       long present = volumeFile == 0 ? 0 : inodeOf(t, directory, volume);
       return present == 0 || present == volumeFile;
@@ -60,6 +69,13 @@ public final class Schedules {
           }
         })
         .toList();
+  }
+
+  /** Whether a limited credential has set the schedule that a snapshot would belong to. */
+  public static boolean isLimited(Tables t, long directory, String snapshot) {
+    String volume = snapshot.substring(0, Math.max(0, snapshot.indexOf('@')));
+    Row row = t.get(Row.class, Table.SCHEDULES.key(directory, volume));
+    return row != null && row.limited;
   }
 
   private static long inodeOf(Tables t, long directory, String volume) {
@@ -118,10 +134,17 @@ public final class Schedules {
     if (c.level() < FeatureLevel.SCHEDULE_RETENTION) {
       c.put(key, new Level4Row(m.everyMs(), m.keep()));
     } else {
-      c.put(
-          key,
-          new Row(
-              m.everyMs(), m.keep(), retain, m.lockMs(), inodeOf(c, m.directory(), m.volume())));
+      Caller caller = c.caller();
+      boolean limited =
+          c.level() >= FeatureLevel.TENANT_GUARDS && caller != null && caller.isRestricted();
+      new Row(
+              m.everyMs(),
+              m.keep(),
+              retain,
+              m.lockMs(),
+              inodeOf(c, m.directory(), m.volume()),
+              limited)
+          .store(c, key);
     }
   }
 
@@ -178,9 +201,8 @@ public final class Schedules {
     if (row != null
         && row.volumeFile != 0
         && (replaced == 0 ? hasSnapshots(c, directory, name) : replaced == row.volumeFile)) {
-      c.put(
-          Table.SCHEDULES.key(directory, name),
-          new Row(row.everyMs, row.keep, row.retain, row.lockMs, file));
+      new Row(row.everyMs, row.keep, row.retain, row.lockMs, file, row.limited)
+          .store(c, Table.SCHEDULES.key(directory, name));
     }
   }
 

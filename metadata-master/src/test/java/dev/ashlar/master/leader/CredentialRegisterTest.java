@@ -1,0 +1,69 @@
+package dev.ashlar.master.leader;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.server.LocalReplicator;
+import dev.ashlar.master.state.AccessCommand;
+import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.SecurityReply.SeenCredential;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class CredentialRegisterTest {
+  private final MemoryStore store = new MemoryStore();
+  private final Metadata metadata =
+      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
+
+  private CredentialRegister start(int level) throws AshlarException {
+    metadata.proposeAndWait(
+        new ContentLogCommand.InitAtLevel(
+            new LogCommand.InitCluster(1, "mirror-1", 1, new byte[32]), level));
+    return new CredentialRegister(metadata);
+  }
+
+  private List<String> namesAfterFailover() {
+    return new CredentialRegister(metadata)
+        .list().entries().stream().map(SeenCredential::name).toList();
+  }
+
+  @Test
+  void newNameOutlivesTheTermAndDisplacesTheOneSeenLongestAgo() throws AshlarException {
+    CredentialRegister register = start(FeatureLevel.LATEST);
+    List<SeenCredential> old =
+        IntStream.range(0, CredentialRegister.MAX_NAMES)
+            .mapToObj(i -> new SeenCredential("n" + i, "client", "", 0, 0, i == 7 ? 1 : 2))
+            .toList();
+    metadata.proposeAndWait(new AccessCommand.NoteCredentials(old, List.of()));
+    register.note(PeerIdentity.of("new", IdentityRole.CLIENT));
+    register.run();
+    List<String> names = namesAfterFailover();
+    assertEquals(CredentialRegister.MAX_NAMES, names.size());
+    assertTrue(names.contains("new") && !names.contains("n7"));
+
+    long changes = metadata.changes();
+    register.note(PeerIdentity.of("new", IdentityRole.CLIENT));
+    register.run();
+    assertEquals(changes, metadata.changes());
+  }
+
+  @Test
+  void namesWaitForTheUpgrade() throws AshlarException {
+    CredentialRegister register = start(FeatureLevel.TENANT_GUARDS - 1);
+    register.note(PeerIdentity.of("early", IdentityRole.CLIENT));
+    register.run();
+    assertEquals(List.of(), namesAfterFailover());
+    metadata.proposeAndWait(new ContentLogCommand.RaiseLevel(FeatureLevel.TENANT_GUARDS));
+    register.run();
+    assertEquals(List.of("early"), namesAfterFailover());
+  }
+}
