@@ -77,7 +77,7 @@ class S3FilesTest extends S3Fixture {
   }
 
   @Test
-  void unknownSubresourceIsRefused() {
+  void unimplementedSubresourceIsRefused() {
     put("k", "text");
     fails(
         "NotImplemented",

@@ -35,11 +35,11 @@ final class Routes {
   private static final Set<String> UNIMPLEMENTED =
       Set.of(
           """
-          abac accelerate analytics append events intelligent-tiering inventory logging
-          metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable metrics
-          notification ownershipControls policyStatus renameObject replication replication-check
-          replication-metrics replication-reset replication-reset-status requestPayment restore
-          select session torrent website
+          abac accelerate analytics annotation append events intelligent-tiering inventory logging
+          metadataAnnotationTable metadataConfiguration metadataInventoryTable metadataJournalTable
+          metadataTable metrics notification ownershipControls policyStatus renameObject replication
+          replication-check replication-metrics replication-reset replication-reset-status
+          requestPayment restore select session torrent website
           """
               .split("\\s+"));
 
