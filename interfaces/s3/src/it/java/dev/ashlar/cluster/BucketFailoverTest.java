@@ -1,0 +1,287 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.ObjectVersions;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Change;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.internal.JobSettings;
+import dev.ashlar.replication.internal.Promotion;
+import dev.ashlar.replication.internal.ReplicationJob;
+import dev.ashlar.replication.internal.Subtrees;
+import dev.ashlar.replication.internal.TreeLock;
+import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.sync.RequestBody;
+
+/** What a promotion and a failback do to the versions, locks and settings of buckets. */
+@Tag("extended")
+@SuppressWarnings("unchecked") // the SDK takes builders as varargs
+class BucketFailoverTest extends BucketSites {
+  private void expireAfterADay() {
+    first.s3.putBucketLifecycleConfiguration(b ->
+        b.bucket(bucket)
+            .lifecycleConfiguration(c ->
+                c.rules(r ->
+                    r.status("Enabled").filter(f -> f.prefix("")).expiration(e -> e.days(1)))));
+  }
+
+  @Test
+  void failbackCopiesWhatObjectLockKeepsFromMovingBack() throws IOException {
+    String top = moveIntoLockBucket("replicate TOP" + second.site.target());
+    second.site.administer("promote " + top);
+    second.site.run("replicate " + top + first.site.target() + " --force");
+    for (S3Site at : List.of(first, second)) {
+      assertEquals(List.of("/d/a:3", "/d/e/b:5", "/d/gone:6", "/f:1"), files(at, top + "/plain"));
+      assertEquals(List.of("/.s3-versions/d/a:3", "/.s3-versions/f:1"), files(at, top + "/vault"));
+    }
+    second.site.run("mv " + top + "/plain/f " + top + "/vault/f");
+    second.site.fs.objects("/").versions().move(inode(second, top + "/vault/f"), 0);
+  }
+
+  @Test
+  void promotionStopsARoundThatHasNotBegunItsTransfer() throws IOException {
+    first.s3.createBucket(b -> b.bucket(bucket));
+    round(job(path, _ -> {}), false);
+    first.put(bucket, "late", 1);
+    ReplicationJob sides = job(path, _ -> {});
+    assertThrows(AshlarException.class, () -> Promotion.requirePromoted(sides.to()));
+    // The notice about this name comes after the checks of the round, and before its transfer.
+    List.of(first, second).forEach(at -> at.site.run("snapshot create " + path + "@same"));
+    ReplicationJob job =
+        new ReplicationJob(
+            RealWorld.INSTANCE,
+            sides.from(),
+            sides.to(),
+            _ -> {},
+            _ -> second.site.administer("promote " + path));
+
+    assertThrows(
+        Promotion.JobStopped.class,
+        () -> job.round(new JobSettings.Options(null, null, null, true), false, true));
+
+    assertEquals(Map.of(), second.objects(bucket));
+    Promotion.requirePromoted(job.to());
+  }
+
+  @Test
+  void failbackKeepsALockedFolderThatOnlyTheFirstSiteHas() {
+    createWithLock();
+    first.site.run(replicate(""));
+    first.s3.putObject(
+        b ->
+            b.bucket(bucket)
+                .key("d/job/")
+                .objectLockMode("COMPLIANCE")
+                .objectLockRetainUntilDate(tomorrow),
+        RequestBody.empty());
+    second.site.administer("promote " + path);
+
+    second.site.run("replicate " + path + first.site.target() + " --force");
+
+    for (S3Site at : List.of(first, second)) {
+      assertEquals(Map.of("d/job/", 0L), at.objects(bucket));
+      assertEquals(
+          tomorrow,
+          at.s3.headObject(b -> b.bucket(bucket).key("d/job/")).objectLockRetainUntilDate());
+    }
+  }
+
+  @Test
+  void failbackBringsBackAHoldThatTheFirstSiteLiftedAfterItsLastRound() {
+    createWithLock();
+    String id = first.put(bucket, "k", 1);
+    first.hold(bucket, "k", id, true);
+    first.site.run(replicate(""));
+    first.site.run(replicate("")); // the copy's snapshot of the first round has no locks yet
+    first.hold(bucket, "k", id, false);
+    second.site.administer("promote " + path);
+
+    second.site.run("replicate " + path + first.site.target() + " --force");
+
+    assertTrue(
+        S3Site.fails(
+            () -> first.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(id)), 403));
+  }
+
+  @Test
+  void lowerMaximumOfTheCopyIsReportedAndWeakensNothingAtTheSource() throws IOException {
+    createWithLock();
+    first.retain(
+        bucket,
+        "long",
+        first.put(bucket, "long", 1),
+        "COMPLIANCE",
+        tomorrow.plus(Duration.ofDays(99)));
+    String id = first.put(bucket, "k", 1);
+    first.s3.putObjectLockConfiguration(b ->
+        b.bucket(bucket)
+            .objectLockConfiguration(c ->
+                c.objectLockEnabled("Enabled")
+                    .rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(100)))));
+    for (boolean on : List.of(true, false)) {
+      first.hold(bucket, "k", id, on);
+      first.site.run(replicate(""));
+    }
+
+    assertEquals(2, job(path, _ -> {}).missingLocks().size());
+    second.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(id));
+    second.site.administer("promote " + path);
+    second.put(bucket, "new", 1);
+    second.site.run("replicate " + path + first.site.target() + " --force");
+
+    for (String key : List.of("long", "new")) {
+      Instant end =
+          second.s3.headObject(b -> b.bucket(bucket).key(key)).objectLockRetainUntilDate();
+      assertEquals(1, Duration.between(tomorrow, end).toDays() / 28, key);
+    }
+    assertEquals(
+        100,
+        first
+            .s3
+            .getObjectLockConfiguration(b -> b.bucket(bucket))
+            .objectLockConfiguration()
+            .rule()
+            .defaultRetention()
+            .days());
+  }
+
+  @Test
+  void settingsPauseOnTheCopyUntilItIsPromoted() throws IOException {
+    createWithLock();
+    first.s3.putObjectLockConfiguration(b ->
+        b.bucket(bucket)
+            .objectLockConfiguration(c ->
+                c.objectLockEnabled("Enabled")
+                    .rule(r -> r.defaultRetention(d -> d.mode("GOVERNANCE").days(2)))));
+    expireAfterADay();
+    first.put(bucket, "k", 1);
+    first.site.administer("quota set " + path + " --bytes 1m");
+    first.site.run("snapshot schedule " + path + " --every 1d");
+    first.site.run(replicate(""));
+    AshlarFileSystem copy = second.site.fs;
+    second.applyRules(Duration.ofDays(3));
+    assertEquals(Map.of("k", 1L), second.objects(bucket));
+    TreeReply.ScheduleDetails schedule =
+        copy.snapshots().scheduleDetails().stream()
+            .filter(s -> s.path().equals(path))
+            .findAny()
+            .orElseThrow();
+    assertTrue(copy.snapshots().copies().contains(schedule));
+    assertTrue(copy.quotas().list().stream().noneMatch(quota -> quota.path().equals(path)));
+
+    second.site.refused("promote " + path);
+    second.site.administer("promote " + path);
+    assertFalse(copy.snapshots().copies().contains(schedule));
+    assertTrue(
+        copy.quotas().list().stream()
+            .anyMatch(quota -> quota.path().equals(path) && quota.maxBytes() == 1 << 20));
+    second.applyRules(Duration.ofDays(3));
+    assertEquals(Map.of(), second.objects(bucket));
+    String id = second.put(bucket, "k", 2);
+    assertTrue(
+        S3Site.fails(
+            () -> second.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(id)), 403));
+    assertFalse(first.site.refused(replicate("--every 1s")).contains("--force"));
+
+    second.s3.deleteBucketLifecycle(b -> b.bucket(bucket));
+    second.site.run("replicate " + path + first.site.target() + " --force");
+    assertTrue(
+        S3Site.fails(() -> first.s3.getBucketLifecycleConfiguration(b -> b.bucket(bucket)), 404));
+    first.site.refused(replicate(""));
+    first.site.administer("promote " + path);
+    first.site.run(replicate(""));
+    assertTrue(copy.snapshots().copies().contains(schedule));
+    assertFalse(first.site.fs.snapshots().copies().contains(path));
+
+    first.site.administer("quota rm " + path);
+    first.site.run(replicate(""));
+    first.site.run(replicate(""));
+    second.site.administer("promote " + path);
+    assertTrue(copy.quotas().list().stream().noneMatch(quota -> quota.path().equals(path)));
+  }
+
+  @Test
+  void firstRoundAfterAFailbackUndoesWhatTheRulesDidButNoWrite() throws IOException {
+    first.createVersioned(bucket);
+    expireAfterADay();
+    first.put(bucket, "k", 1);
+    first.site.run(replicate(""));
+    for (boolean writes : List.of(false, true)) {
+      second.site.administer("promote " + path);
+      second.site.run("replicate " + path + first.site.target() + " --force");
+      if (writes) {
+        second.put(bucket, "late", 2);
+      }
+      second.applyRules(Duration.ofDays(3));
+      assertEquals(Map.of(), second.objects(bucket));
+      first.site.administer("promote " + path);
+
+      if (writes) {
+        assertFalse(first.site.refused(replicate("")).contains("other direction"));
+      }
+      first.site.run(replicate(writes ? "--force" : ""));
+
+      assertEquals(Map.of("k", 1L), second.objects(bucket));
+    }
+  }
+
+  @Test
+  void promotionUndoesAnUnfinishedRound() throws IOException {
+    createWithLock();
+    first.retain(bucket, "k", first.put(bucket, "k", 1), "COMPLIANCE", tomorrow);
+    first.site.run(replicate(""));
+    first.put(bucket, "k", 2);
+    interruptRound(path, Change.Close.class);
+
+    second.site.administer("promote " + path);
+    assertEquals(Map.of("k", 1L), second.objects(bucket));
+    assertEquals(List.of(1L), sizes(second));
+  }
+
+  @Test
+  void promotionSaysThatTheLocksOfTheLastRoundHaveNotArrived() throws IOException {
+    createWithLock();
+    round(job(path, _ -> {}), false);
+    first.hold(bucket, "k", first.put(bucket, "k", 1), true);
+    interruptRound(path, Change.End.class);
+
+    assertTrue(second.site.administer("promote " + path).contains("object locks"));
+  }
+}

@@ -1,0 +1,250 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.ObjectVersions;
+import dev.ashlar.client.PosixFileSystem;
+import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Change;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Trees;
+import dev.ashlar.replication.internal.JobSettings;
+import dev.ashlar.replication.internal.Promotion;
+import dev.ashlar.replication.internal.ReplicationJob;
+import dev.ashlar.replication.internal.Subtrees;
+import dev.ashlar.replication.internal.TreeLock;
+import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.sync.RequestBody;
+
+/** What the rounds of a replication do to the versions, locks and settings of buckets. */
+@Tag("extended")
+class BucketReplicationTest extends BucketSites {
+  @Test
+  void resumedRoundKeepsADirectoryThatItHasMovedIntoALockBucket() throws IOException {
+    createWithLock();
+    first.put(bucket, "d/k", 1);
+    String top = "/" + bucket;
+    first.site.fs.mkdirs(top + "/vault", 0755);
+    first.site.fs.objects("/").versions().setVersioning(inode(first, top + "/vault"), true);
+    first
+        .site
+        .fs
+        .objects("/")
+        .versions()
+        .setBucketLock(inode(first, top + "/vault"), DefaultRetention.NONE);
+    first.site.run("cp -r " + path + "/d " + top + "/d");
+    round(job(top, _ -> {}), false);
+    first.site.run("mv " + top + "/d " + top + "/vault/d");
+    interruptRound(top, Change.Attach.class);
+
+    round(job(top, _ -> {}), false);
+
+    assertEquals(List.of("/vault/d/k:1"), files(second, top));
+  }
+
+  @Test
+  void roundRenamesADirectoryThatOnlyTheCopyHasUnderObjectLock() throws IOException {
+    first.createVersioned(bucket);
+    first.put(bucket, "d/k", 1);
+    first.site.run(replicate(""));
+    second
+        .site
+        .fs
+        .objects("/")
+        .versions()
+        .setBucketLock(inode(second, path), DefaultRetention.NONE);
+    first.site.run("mv " + path + "/d " + path + "/e");
+
+    first.site.run(replicate(""));
+
+    assertEquals(Map.of("e/k", 1L), second.objects(bucket));
+  }
+
+  @Test
+  void copyBecomesPrivateBeforeItGetsNewObjects() throws IOException {
+    first.s3.createBucket(b -> b.bucket(bucket));
+    first.publish(bucket);
+    round(job(path, _ -> {}), false);
+    first.s3.deleteBucketPolicy(b -> b.bucket(bucket));
+    first.put(bucket, "secret", 1);
+
+    interruptRound(path, Change.Create.class);
+
+    assertFalse(second.isPublic(bucket));
+  }
+
+  @Test
+  void lockedFolderTakesObjectsAndStaysOnBothSites() {
+    createWithLock();
+    first.s3.putObject(
+        b ->
+            b.bucket(bucket)
+                .key("job/")
+                .objectLockMode("GOVERNANCE")
+                .objectLockRetainUntilDate(tomorrow),
+        RequestBody.empty());
+    String id = first.put(bucket, "job/k", 1);
+    first.s3.deleteObject(b -> b.bucket(bucket).key("job/k").versionId(id));
+    first.site.run(replicate(""));
+    for (S3Site at : List.of(first, second)) {
+      assertTrue(
+          S3Site.fails(
+              () -> at.s3.deleteObject(b -> b.bucket(bucket).key("job/").versionId("null")), 403));
+      at.site.refused("rm -r " + path + "/job");
+    }
+    first.s3.deleteObject(
+        b -> b.bucket(bucket).key("job/").versionId("null").bypassGovernanceRetention(true));
+    first.site.run(replicate(""));
+    assertEquals(Map.of(), second.objects(bucket));
+  }
+
+  @Test
+  void legalHoldTravelsAndSoDoesItsEnd() {
+    createWithLock();
+    String id = first.put(bucket, "k", 1);
+    for (boolean on : List.of(false, true, false)) {
+      first.hold(bucket, "k", id, on);
+      first.site.run(replicate(""));
+      assertEquals(
+          on ? "ON" : "OFF",
+          second
+              .s3
+              .getObjectLegalHold(b -> b.bucket(bucket).key("k"))
+              .legalHold()
+              .statusAsString());
+    }
+  }
+
+  @Test
+  void roundThatWouldRemoveALockedVersionChangesNothing() throws IOException {
+    createWithLock();
+    String id = first.put(bucket, "k", 1);
+    first.site.run(replicate(""));
+    second.retain(bucket, "k", id, "COMPLIANCE", tomorrow);
+    first.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(id));
+    first.put(bucket, "k", 2);
+    Attr before = second.site.fs.resolve(path).attr();
+
+    assertTrue(first.site.refused(replicate("")).contains(tomorrow.toString()));
+    assertEquals(before, second.site.fs.resolve(path).attr());
+    first.site.run(replicate("--force"));
+    for (S3Site at : List.of(first, second)) {
+      assertEquals(Map.of("k", 2L), at.objects(bucket));
+      assertTrue(
+          S3Site.fails(
+              () -> at.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(id)), 403));
+    }
+  }
+
+  @Test
+  void noNameStopsARoundOrDropsOutOfIt() throws IOException {
+    first.s3.createBucket(b -> b.bucket(bucket));
+    first.site.run(replicate("--lock 1d --with-snapshots"));
+    long top = inode(first, path);
+    long lastId = second.site.fs.snapshots().list(inode(second, path)).getLast().id();
+    List<String> chosen = new ArrayList<>(List.of(".snapshots", ".s3-versions"));
+    LongStream.range(lastId, lastId + 30).forEach(id -> chosen.add(".ashlar-transfer-" + id));
+    for (String name : chosen) {
+      first.site.fs.mkdir(top, name, 0755);
+    }
+    first.site.fs.mkdirs(path + "/.s3-uploads/mine", 0755);
+    first.site.refused("snapshot create " + path + "@receive-in-progress");
+    assertTrue(
+        first
+            .site
+            .refused("replicate " + path + " --to " + second.site.cluster.address())
+            .contains("--to-credentials"));
+    first.site.fs.snapshots().create(top, "before-upgrade");
+    first.site.fs.snapshots().create(top, "replica-of-prod");
+
+    assertTrue(first.site.run(replicate("")).text().contains(".s3-uploads"));
+    first.site.run(replicate(""));
+    long copy = inode(second, path);
+    assertEquals(
+        Set.copyOf(chosen),
+        second.site.fs.readdir(copy, "", 100).entries().stream()
+            .map(MasterReply.Entry::name)
+            .collect(Collectors.toSet()));
+    assertTrue(
+        second.site.fs.snapshots().list(copy).stream()
+            .map(TreeReply.Snapshot::name)
+            .toList()
+            .containsAll(List.of("before-upgrade", "replica-of-prod")));
+  }
+
+  @Test
+  void fullCopyPrunesBeforeTheNextTry() throws IOException {
+    first.s3.createBucket(b -> b.bucket(bucket));
+    for (int round = 0; round < 3; round++) {
+      first.site.run(replicate("--keep 20"));
+    }
+    second.site.administer("quota set " + path + " --bytes 1k");
+    first.put(bucket, "k", 100_000);
+    assertTrue(first.site.refused(replicate("--keep 1")).contains("At the copy"));
+    assertEquals(1, second.site.fs.snapshots().list(inode(second, path)).size());
+  }
+
+  @Test
+  void bothSitesWarnAboutAnOverdueCopy() throws IOException {
+    first.s3.createBucket(b -> b.bucket(bucket));
+    round(job(path, _ -> {}), false);
+    for (S3Site at : List.of(first, second)) {
+      assertFalse(isOverdue(at));
+      long top = inode(at, path);
+      TreeReply.Protection base =
+          at.site.fs.snapshots().protections(top).values().iterator().next();
+      TreeReply.Hold hold = base.holds().getFirst();
+      long earlierMs = Instant.now().minus(Duration.ofHours(4)).toEpochMilli();
+      at.site
+          .fs
+          .snapshots()
+          .hold(
+              top,
+              base.name(),
+              hold.holder(),
+              hold.note().replaceFirst(" \\d+ ", " " + earlierMs + " "));
+      InProcessCluster.await("the warning", () -> isOverdue(at));
+    }
+    second.site.administer("promote " + path);
+    InProcessCluster.await("the end of the warning", () -> !isOverdue(second));
+  }
+
+  private static boolean isOverdue(S3Site at) throws IOException {
+    return at.site.fs.admin().health().reasons().stream()
+        .anyMatch(reason -> reason.code().equals("COPY_OVERDUE"));
+  }
+}
