@@ -56,9 +56,15 @@ public final class CredentialRegister {
               issuedMs,
               peer.expires().toEpochMilli(),
               nowMs);
-      seen.put(peer.name(), entry);
-      unsaved.put(peer.name(), entry);
+      unsaved.put(peer.name(), seen.merge(peer.name(), entry, CredentialRegister::newest));
     }
+  }
+
+  /** A name can have several certificates in use. The list shows the one that was issued last. */
+  private static SeenCredential newest(SeenCredential known, SeenCredential now) {
+    SeenCredential c = known.issuedMs() > now.issuedMs() ? known : now;
+    return new SeenCredential(
+        c.name(), c.role(), c.limits(), c.issuedMs(), c.expiresMs(), now.seenMs());
   }
 
   private static String limits(PeerIdentity peer) {
@@ -80,7 +86,7 @@ public final class CredentialRegister {
 
   public SecurityReply.SeenCredentials list() {
     Map<String, SeenCredential> all = stored();
-    all.putAll(seen);
+    seen.forEach((name, entry) -> all.merge(name, entry, CredentialRegister::newest));
     return new SecurityReply.SeenCredentials(List.copyOf(all.values()));
   }
 
@@ -94,6 +100,10 @@ public final class CredentialRegister {
     }
     List<SeenCredential> batch = unsaved.values().stream().limit(MAX_PER_COMMAND).toList();
     Map<String, SeenCredential> others = stored();
+    List<SeenCredential> merged =
+        batch.stream()
+            .map(entry -> newest(others.getOrDefault(entry.name(), entry), entry))
+            .toList();
     batch.forEach(entry -> others.remove(entry.name()));
     List<String> dropped =
         others.values().stream()
@@ -103,7 +113,7 @@ public final class CredentialRegister {
             .toList();
     proposal =
         metadata
-            .propose(new AccessCommand.NoteCredentials(batch, dropped))
+            .propose(new AccessCommand.NoteCredentials(merged, dropped))
             .thenRun(() -> batch.forEach(entry -> unsaved.remove(entry.name(), entry)));
   }
 }

@@ -15,6 +15,8 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.SecurityReply.SeenCredential;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import java.math.BigInteger;
+import java.time.Instant;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -54,6 +56,24 @@ class CredentialRegisterTest {
     register.note(PeerIdentity.of("new", IdentityRole.CLIENT));
     register.run();
     assertEquals(changes, metadata.changes());
+  }
+
+  private static PeerIdentity issuedAt(long ms) {
+    Instant issued = Instant.ofEpochMilli(ms);
+    return new PeerIdentity(
+        "n", IdentityRole.CLIENT, null, null, null, null, false, BigInteger.ONE, issued, issued);
+  }
+
+  @Test
+  void olderCertificateDoesNotHideANewerOneAfterAFailover() throws AshlarException {
+    CredentialRegister register = start(FeatureLevel.LATEST);
+    for (long issuedMs : List.of(2, 1)) {
+      register.note(issuedAt(issuedMs));
+      assertEquals(2, register.list().entries().getFirst().issuedMs());
+      register.run();
+      register = new CredentialRegister(metadata);
+    }
+    assertEquals(2, register.list().entries().getFirst().issuedMs());
   }
 
   @Test
