@@ -1,9 +1,7 @@
 package dev.ashlar.replication;
 
-import dev.ashlar.replication.internal.Destination;
 import java.io.IOException;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /** Receives the records of a transfer, in order. */
 public interface ChangeSink {
@@ -19,35 +17,8 @@ public interface ChangeSink {
     return false;
   }
 
-  /** Null for a stream. Not for applications. */
-  default @Nullable Destination destination() {
-    return null;
-  }
-
   /** A view that also shows each record to an observer. */
   default ChangeSink observed(Consumer<Change> observer) {
-    ChangeSink target = this;
-    return new ChangeSink() {
-      @Override
-      public void accept(Change change) throws IOException {
-        target.accept(change);
-        observer.accept(change);
-      }
-
-      @Override
-      public long delivered() {
-        return target.delivered();
-      }
-
-      @Override
-      public boolean acceptsClones() {
-        return target.acceptsClones();
-      }
-
-      @Override
-      public @Nullable Destination destination() {
-        return target.destination();
-      }
-    };
+    return new ObservedSink(this, observer);
   }
 }

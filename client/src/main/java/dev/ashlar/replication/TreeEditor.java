@@ -19,7 +19,6 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.internal.Destination;
 import dev.ashlar.replication.internal.LockedVersions;
 import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
@@ -32,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * are looked up in that snapshot one name at a time, and everything else goes by inode, so no
  * record can reach outside of the directory. For one thread.
  */
-final class TreeEditor implements ChangeSink, Destination, AutoCloseable {
+final class TreeEditor implements ChangeSink, AutoCloseable {
   /** The kinds of transfer. */
   enum Mode {
     /** Deletes nothing before the end, so that it can be undone exactly. */
@@ -172,19 +171,23 @@ final class TreeEditor implements ChangeSink, Destination, AutoCloseable {
     return open == null || open.content == null ? 0 : open.content.delivered();
   }
 
-  @Override
-  public Destination destination() {
-    return this;
+  /** The editor that applies the records of a sink as they are sent; null for a stream. */
+  static @Nullable TreeEditor behind(ChangeSink sink) {
+    return switch (sink) {
+      case TreeEditor editor -> editor;
+      case TreeReceiver receiver -> receiver.editor();
+      case ObservedSink view -> behind(view.target());
+      default -> null;
+    };
   }
 
-  @Override
-  public boolean mayRefuseMoves() {
+  /** Whether {@link #refusesMove} may be true for any object. */
+  boolean mayRefuseMoves() {
     return versions.mayHaveLocks() || mode == Mode.RESUME;
   }
 
-  /** What a transfer was refused, its resumption must be refused too. */
-  @Override
-  public boolean refusesMove(String basePath, String newPath) throws AshlarException {
+  /** Whether object lock keeps an object of the base from moving, also when a transfer resumes. */
+  boolean refusesMove(String basePath, String newPath) throws AshlarException {
     Attr moved = base.entry(basePath).attr();
     return moved.isDirectory()
         ? isHeld(moved) || isHeld(Subtrees.find(fs, SnapshotIds.of(slot, root), newPath))

@@ -11,7 +11,6 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
-import dev.ashlar.replication.internal.Destination;
 import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -408,8 +407,7 @@ public final class TreeReceiver implements Replica.Receiver {
     return true;
   }
 
-  @Override
-  public @Nullable Destination destination() {
+  @Nullable TreeEditor editor() {
     return editor;
   }
 

@@ -17,7 +17,6 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.internal.Destination;
 import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -90,7 +89,7 @@ final class TreeSender implements AutoCloseable {
   }
 
   private void pinRefusedMoves(long from, long to) throws IOException {
-    Destination destination = sink.destination();
+    TreeEditor destination = TreeEditor.behind(sink);
     if (destination != null && destination.mayRefuseMoves()) {
       SnapshotDiff.compare(
           fs,
@@ -170,7 +169,7 @@ final class TreeSender implements AutoCloseable {
 
   private void sendChanges(TreeDifferences differences, Locator inNew) throws IOException {
     differences.entries(entry -> detach(entry, inNew));
-    if (local == null && compared == null && sink.destination() != null) {
+    if (local == null && compared == null && TreeEditor.behind(sink) != null) {
       differences.objects(this::protect);
     }
     differences.entries(this::attach);

@@ -1,0 +1,23 @@
+package dev.ashlar.replication;
+
+import java.io.IOException;
+import java.util.function.Consumer;
+
+/** See {@link ChangeSink#observed}. */
+record ObservedSink(ChangeSink target, Consumer<Change> observer) implements ChangeSink {
+  @Override
+  public void accept(Change change) throws IOException {
+    target.accept(change);
+    observer.accept(change);
+  }
+
+  @Override
+  public long delivered() {
+    return target.delivered();
+  }
+
+  @Override
+  public boolean acceptsClones() {
+    return target.acceptsClones();
+  }
+}
