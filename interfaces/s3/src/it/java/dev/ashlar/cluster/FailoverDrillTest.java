@@ -244,6 +244,7 @@ class FailoverDrillTest {
     standby.at.applyRules(Duration.ofDays(3));
     check();
     for (String name : active.buckets.keySet()) {
+      assertEquals(active.at.versions(name), standby.at.versions(name));
       for (S3Site.Version version : standby.at.versions(name)) {
         assertArrayEquals(
             S3Site.content((int) version.size()),

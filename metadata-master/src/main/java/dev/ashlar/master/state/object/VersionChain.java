@@ -142,22 +142,22 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
   }
 
   /**
-   * An id just before that of the newest old version. Unlike the ctime, it survives edits and tags.
-   * The distance depends on the inode, so that a file does not get the id of a deleted predecessor.
+   * An id just before that of the newest old version. The distance depends on the mtime and the
+   * size, which a copy has too, so that other content does not get the id of a deleted predecessor.
    */
   private long unusedId(Attr file) {
     Entry newest = newestOld();
     return newest != null && newest.version.id() > 1
-        ? Math.max(1, newest.version.id() - 1 - scatter(SnapshotIds.inode(file.inode())))
+        ? Math.max(1, newest.version.id() - 1 - scatter(file))
         : ObjectVersion.idOf(file);
   }
 
   /**
-   * Hashes an inode to 20 bits. Ids are times, so this is at most a millisecond. It decides stored
+   * Hashes a file to 20 bits. Ids are times, so this is at most a millisecond. It decides stored
    * ids, so changing it needs a feature level.
    */
-  private static long scatter(long inode) {
-    long product = inode * GOLDEN_RATIO;
+  private static long scatter(Attr file) {
+    long product = (file.modifiedNs() * GOLDEN_RATIO + file.size()) * GOLDEN_RATIO;
     return ((product ^ (product >>> 32)) * GOLDEN_RATIO) >>> 44;
   }
 
