@@ -43,6 +43,16 @@ public final class DirectoryQuotas {
     services.masters().run(new TreeCommand.SetQuota(directory, maxBytes, maxFiles));
   }
 
+  /** Like {@link #set}, for a quota that a copy takes over from its source. It needs level 6. */
+  public void setReplicated(long directory, long maxBytes, long maxFiles) throws AshlarException {
+    services.masters().run(new TreeCommand.SetReplicatedQuota(directory, maxBytes, maxFiles));
+  }
+
+  /** Removes such a quota, and no other. Any credentials without limits may do that. */
+  public void liftReplicated(long directory) throws AshlarException {
+    services.masters().run(new TreeCommand.LiftReplicatedQuota(directory));
+  }
+
   /** All quotas that the credentials may see. */
   public List<TreeReply.Quota> list() throws AshlarException {
     List<TreeReply.Quota> all = new ArrayList<>();

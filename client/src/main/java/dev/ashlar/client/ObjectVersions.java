@@ -236,7 +236,17 @@ public final class ObjectVersions {
   /** Enables object lock, which cannot be undone, and sets the default retention. */
   public void setBucketLock(long bucket, BucketSettings.DefaultRetention retention)
       throws AshlarException {
-    run(new ObjectCommand.SetBucketLock(bucket, retention));
+    setBucketLock(bucket, retention, false);
+  }
+
+  /** If {@code limited}, the masters' --max-limited-lock cuts each retention, from level 6. */
+  public void setBucketLock(long bucket, BucketSettings.DefaultRetention retention, boolean limited)
+      throws AshlarException {
+    var lock = new ObjectCommand.SetBucketLock(bucket, retention);
+    run(
+        limited && services.level().recentlyAtLeast(FeatureLevel.TENANT_GUARDS)
+            ? new ObjectCommand.SetLimitedBucketLock(lock)
+            : lock);
   }
 
   /** Fails with the reason OBJECT_LOCKED if this would shorten a retention or change its mode. */

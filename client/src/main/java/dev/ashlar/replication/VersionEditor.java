@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectReply;
@@ -205,7 +206,12 @@ final class VersionEditor {
       prune(place.bucket(), "/" + ObjectVersion.DIRECTORY + "/" + place.key());
     }
     for (Entry directory : postponed) {
-      var _ = rmdir(directory.directory, directory.name);
+      if (!rmdir(directory.directory, directory.name) && history != null) {
+        long folder = fs.lookup(directory.directory, directory.name).inode();
+        if (isLocked(folder)) {
+          fs.setxattr(folder, BucketXattrs.DELETED, new byte[0], false, false);
+        }
+      }
     }
   }
 

@@ -45,7 +45,8 @@ public final class RollbackFindings {
     changed.paths.forEach(path ->
         out.println("  changed or removed, and back as in the backup: " + Terminal.harmless(path)));
     if (changed.incomplete) {
-      out.println("  and more: the disks record only the first 100,000 changed files");
+      out.println(
+          "  and more: the disks record only the first 100,000 changed files and 20,000 changes of locks");
     }
     printLostPaths(report, out);
     out.println(

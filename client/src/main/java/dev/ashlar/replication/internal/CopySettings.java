@@ -69,16 +69,19 @@ public final class CopySettings {
     from.byPath(job.tree, from.fs().quotas().list(), TreeReply.Quota::directory)
         .forEach((path, quota) ->
             quotas.put(path, new CopyNote.Quota(path, quota.maxBytes(), quota.maxFiles())));
-    for (String path :
-        to.byPath(to.top(), to.fs().quotas().list(), TreeReply.Quota::directory).keySet()) {
-      if (job.shared.contains(QUOTA + path)) {
-        quotas.putIfAbsent(path, new CopyNote.Quota(path, 0, 0)); // a promotion removes it
-      }
-    }
+    var present = to.byPath(to.top(), to.fs().quotas().list(), TreeReply.Quota::directory);
+    present.keySet().removeIf(path -> !job.shared.contains(QUOTA + path));
+    // A promotion removes those that the source lacks.
+    present.keySet().forEach(path -> quotas.putIfAbsent(path, new CopyNote.Quota(path, 0, 0)));
     quotas.keySet().forEach(path -> job.settings.add(QUOTA + path));
     new CopyNote(
             round.guid(), List.copyOf(quotas.values()), job.settings, job.lacks, locks.hasGaps())
         .write(to.fs(), to.top());
+    if (to.managesBuckets()) { // the note has them now, and they would stop later rounds
+      for (TreeReply.Quota quota : present.values()) {
+        to.fs().quotas().liftReplicated(quota.directory());
+      }
+    }
     return job.lacks;
   }
 
@@ -168,12 +171,19 @@ public final class CopySettings {
       ObjectReply.LockBucket own = Objects.requireNonNull(present.get(path));
       ObjectReply.LockBucket source = wanted.get(path);
       DefaultRetention retention = source == null ? DefaultRetention.NONE : source.retention();
-      if (!retention.equals(own.retention())) {
-        to.versions().setBucketLock(own.inode(), retention);
+      boolean limited = source != null && source.limited();
+      if (!retention.equals(own.retention()) || limited != own.limited()) {
+        to.versions().setBucketLock(own.inode(), retention, limited);
       }
-      if (retention.mode() == ObjectLock.Mode.COMPLIANCE && retention.termMs() > to.maxLockMs()) {
+      if (retention.mode() == ObjectLock.Mode.COMPLIANCE
+          && (limited
+              ? !Calls.attempt(
+                  () -> to.versions().checkLimitedTerm(retention.termMs()), ErrorCode.INVALID)
+              : retention.termMs() > to.maxLockMs())) {
         lacks.add(
-            "the full default retention of " + from.absolute(path) + ", which its --max-lock cuts");
+            "the full default retention of "
+                + from.absolute(path)
+                + ", which its longest term of locks cuts");
       }
     }
   }
@@ -201,7 +211,7 @@ public final class CopySettings {
     for (CopyNote.Quota quota : note.quotas()) {
       Attr directory = copy.find(copy.top(), quota.path());
       if (directory != null && directory.isDirectory()) {
-        copy.fs().quotas().set(directory.inode(), quota.maxBytes(), quota.maxFiles());
+        copy.fs().quotas().setReplicated(directory.inode(), quota.maxBytes(), quota.maxFiles());
         notices.accept(
             copy.absolute(quota.path())
                 + (quota.maxBytes() == 0 && quota.maxFiles() == 0

@@ -244,7 +244,8 @@ public final class LockedVersions {
     long home = from.fs().mkdirs(Paths.normalize(from.path() + bucket), 0755).inode();
     if (!from.locks().concern(home)) {
       from.versions().setVersioning(home, true);
-      from.versions().setBucketLock(home, Objects.requireNonNull(buckets.get(bucket)).retention());
+      ObjectReply.LockBucket setting = Objects.requireNonNull(buckets.get(bucket));
+      from.versions().setBucketLock(home, setting.retention(), setting.limited());
     }
     added++;
     return home;

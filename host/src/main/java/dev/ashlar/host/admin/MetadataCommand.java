@@ -244,6 +244,11 @@ public final class MetadataCommand extends CompoundCommand {
     }
     out.println(
         "Start the masters once all are restored. They stay read-only: run 'ashlar fsck', then 'ashlar metadata accept'.");
+    out.println(
+        "Files, S3 versions and snapshots that were created after this backup are lost, even locked ones. Later locks on older ones "
+            + (info.featureLevel() < FeatureLevel.BUCKET_HISTORY
+                ? "are lost too: set them again."
+                : "come back from the disks."));
     if (info.featureLevel() < FeatureLevel.RECOVERY_NOTES) {
       out.println(
           "Revoke again the certificates, and remove again the S3 keys, that were invalidated after this backup.");

@@ -103,6 +103,10 @@ public final class MasterCommand extends DescribedCommand {
             "TIME",
             "longest term of a lock by limited credentials or S3 keys (default 31d)"),
         CommandOptions.value(
+            "max-locked-volume",
+            "SIZE",
+            "most data that limited credentials can lock in the snapshots of one volume (default: no limit)"),
+        CommandOptions.value(
             "balance",
             "STRATEGY",
             "how a new chunk's placement group is chosen: random, round-robin or two-choices (default)"),
@@ -298,7 +302,8 @@ public final class MasterCommand extends DescribedCommand {
         a.duration("key-age", t.keyAge()),
         a.size("rebuild-rate", t.rebuildBytesPerSecond()),
         a.duration("max-lock", t.maxLock()),
-        a.duration("max-limited-lock", t.maxLimitedLock()));
+        a.duration("max-limited-lock", t.maxLimitedLock()),
+        a.size("max-locked-volume", t.maxLockedVolumeBytes()));
   }
 
   private static PlacementSettings placement(ServerArguments a) throws UsageException {

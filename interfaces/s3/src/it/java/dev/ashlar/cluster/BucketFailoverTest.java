@@ -6,48 +6,20 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.AttrChange;
-import dev.ashlar.client.ObjectVersions;
-import dev.ashlar.client.PosixFileSystem;
-import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Change;
-import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.Trees;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
-import dev.ashlar.replication.internal.Subtrees;
-import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.Proxy;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.CancellationException;
-import java.util.function.Consumer;
-import java.util.stream.Collectors;
-import java.util.stream.LongStream;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.function.Executable;
-import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 
 /** What a promotion and a failback do to the versions, locks and settings of buckets. */
@@ -260,6 +232,27 @@ class BucketFailoverTest extends BucketSites {
 
       assertEquals(Map.of("k", 1L), second.objects(bucket));
     }
+  }
+
+  @Test
+  void quotaOfAnEarlierPromotionStopsNoRound() throws IOException {
+    first.s3.createBucket(b -> b.bucket(bucket));
+    first.site.administer("quota set " + path + " --bytes 1k");
+    first.site.run(replicate(""));
+    second.site.administer("promote " + path);
+    second.site.administer("quota set " + path + " --bytes 2k");
+    second.site.run("replicate " + path + first.site.target() + " --force");
+    first.site.administer("promote " + path);
+    first.site.run(replicate(""));
+    first.site.administer("quota set " + path + " --bytes 1m");
+    first.put(bucket, "k", 100_000);
+
+    first.site.run(replicate(""));
+
+    second.site.administer("quota set " + path + " --bytes 200k");
+    first.site.run(replicate(""));
+    first.put(bucket, "large", 200_000);
+    assertTrue(first.site.refused(replicate("")).contains("At the copy"), "its own quota stays");
   }
 
   @Test

@@ -7,47 +7,21 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
-import dev.ashlar.client.ObjectVersions;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.message.Attr;
-import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.TreeReply;
-import dev.ashlar.replication.Change;
-import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Trees;
-import dev.ashlar.replication.internal.JobSettings;
-import dev.ashlar.replication.internal.Promotion;
-import dev.ashlar.replication.internal.ReplicationJob;
-import dev.ashlar.replication.internal.Subtrees;
 import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.Proxy;
-import java.nio.file.Path;
-import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CancellationException;
-import java.util.function.Consumer;
-import java.util.stream.Collectors;
-import java.util.stream.LongStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
-import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 
 /** What file commands and restores do to the versions and settings of buckets. */
@@ -165,6 +139,21 @@ class BucketHistoryTest extends BucketSites {
 
     assertFalse(first.site.fs.listxattrs(inode(first, path + "/k")).contains("user.later"));
     assertEquals(List.of(1L, 1L), sizes(first));
+  }
+
+  @Test
+  void restoreHidesALockedFolderThatTheSnapshotLacks() {
+    createWithLock();
+    first.site.run("snapshot create " + path + "@before");
+    first.hold(bucket, "d/", first.put(bucket, "d/", 0), true);
+    first.site.run("snapshot create " + path + "@after");
+
+    first.site.run("snapshot restore " + path + "@before");
+    assertEquals(Map.of(), first.objects(bucket));
+    assertEquals(List.of(0L), sizes(first));
+
+    first.site.run("snapshot restore " + path + "@after");
+    assertEquals(Map.of("d/", 0L), first.objects(bucket));
   }
 
   @Test

@@ -2,52 +2,26 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.AttrChange;
-import dev.ashlar.client.ObjectVersions;
-import dev.ashlar.client.PosixFileSystem;
-import dev.ashlar.client.StageOptions;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ObjectLock;
+import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Change;
-import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.Trees;
-import dev.ashlar.replication.internal.JobSettings;
-import dev.ashlar.replication.internal.Promotion;
-import dev.ashlar.replication.internal.ReplicationJob;
-import dev.ashlar.replication.internal.Subtrees;
-import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.Proxy;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CancellationException;
-import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.function.Executable;
-import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 
 /** What the rounds of a replication do to the versions, locks and settings of buckets. */
@@ -120,7 +94,10 @@ class BucketReplicationTest extends BucketSites {
     String id = first.put(bucket, "job/k", 1);
     first.s3.deleteObject(b -> b.bucket(bucket).key("job/k").versionId(id));
     first.site.run(replicate(""));
+    first.s3.deleteObject(b -> b.bucket(bucket).key("job/"));
+    first.site.run(replicate(""));
     for (S3Site at : List.of(first, second)) {
+      assertEquals(Map.of(), at.objects(bucket));
       assertTrue(
           S3Site.fails(
               () -> at.s3.deleteObject(b -> b.bucket(bucket).key("job/").versionId("null")), 403));
@@ -129,7 +106,34 @@ class BucketReplicationTest extends BucketSites {
     first.s3.deleteObject(
         b -> b.bucket(bucket).key("job/").versionId("null").bypassGovernanceRetention(true));
     first.site.run(replicate(""));
-    assertEquals(Map.of(), second.objects(bucket));
+    assertEquals(List.of(), second.versions(bucket));
+  }
+
+  @Test
+  void restoredObjectAndPlainFileHaveTheSameIdsOnTheCopy() throws IOException {
+    second.site.fs.mkdirs("/" + bucket + "/shifts/the/inodes", 0755);
+    first.s3.createBucket(b -> b.bucket(bucket));
+    List.of("restored", "plain").forEach(key -> first.put(bucket, key, 1));
+    first.site.run("snapshot create " + path + "@monday");
+    first.createVersioned(bucket);
+    List.of("restored", "plain").forEach(key -> first.put(bucket, key, 2));
+    first.site.run("snapshot restore " + path + "@monday");
+    first.site.run("put - " + path + "/plain", S3Site.content(3));
+
+    first.site.run(replicate(""));
+
+    assertEquals(first.versions(bucket), second.versions(bucket));
+  }
+
+  @Test
+  void defaultRetentionOfALimitedKeyStaysLimitedOnTheCopy() throws IOException {
+    createWithLock();
+    var retention = new DefaultRetention(ObjectLock.Mode.COMPLIANCE, 1, 0);
+    first.site.fs.objects("/").versions().setBucketLock(inode(first, path), retention, true);
+    first.site.run(replicate(""));
+    assertEquals(
+        List.of(new ObjectReply.LockBucket(inode(second, path), retention, true)),
+        second.site.fs.objects("/").versions().lockBuckets(inode(second, path)));
   }
 
   @Test
@@ -219,6 +223,28 @@ class BucketReplicationTest extends BucketSites {
   }
 
   @Test
+  void sourceWarnsAboutACopyThatLacksLocks() throws Exception {
+    createWithLock();
+    Instant far = tomorrow.plus(Duration.ofDays(99));
+    first.retain(bucket, "k", first.put(bucket, "k", 1), "COMPLIANCE", far);
+    Thread job =
+        Thread.ofPlatform()
+            .daemon()
+            .start(() -> first.site.attempt(replicate("--every 1s"), new byte[0]));
+
+    InProcessCluster.await(
+        "the warning",
+        () ->
+            first.site.fs.admin().health().reasons().stream()
+                .anyMatch(reason ->
+                    reason.code().equals("JOB_FAILING")
+                        && reason.message().contains(path + ": the copy lacks some object locks")));
+
+    job.interrupt();
+    assertTrue(job.join(Duration.ofMinutes(1)));
+  }
+
+  @Test
   void bothSitesWarnAboutAnOverdueCopy() throws IOException {
     first.s3.createBucket(b -> b.bucket(bucket));
     round(job(path, _ -> {}), false);
@@ -243,8 +269,9 @@ class BucketReplicationTest extends BucketSites {
     InProcessCluster.await("the end of the warning", () -> !isOverdue(second));
   }
 
-  private static boolean isOverdue(S3Site at) throws IOException {
+  private boolean isOverdue(S3Site at) throws IOException {
     return at.site.fs.admin().health().reasons().stream()
-        .anyMatch(reason -> reason.code().equals("COPY_OVERDUE"));
+        .anyMatch(reason ->
+            reason.code().equals("COPY_OVERDUE") && reason.message().contains(path + " "));
   }
 }

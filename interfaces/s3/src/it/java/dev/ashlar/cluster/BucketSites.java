@@ -1,79 +1,59 @@
 package dev.ashlar.cluster;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.ObjectVersions;
-import dev.ashlar.client.PosixFileSystem;
-import dev.ashlar.client.StageOptions;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.Trees;
 import dev.ashlar.replication.internal.JobSettings;
-import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.replication.internal.Subtrees;
-import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
-import java.util.stream.LongStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
-import software.amazon.awssdk.core.sync.RequestBody;
 
 /** Two sites, of which the second has a lower --max-lock, and a bucket name for each test. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class BucketSites {
-  final Instant tomorrow =
-      Instant.now().plus(Duration.ofDays(1)).truncatedTo(ChronoUnit.SECONDS);
+  final Instant tomorrow = Instant.now().plus(Duration.ofDays(1)).truncatedTo(ChronoUnit.SECONDS);
 
-  @TempDir static Path dir;
-  static S3Site first;
-  static S3Site second;
-  private static int names;
-
-  final String bucket = "bucket-" + ++names;
-  final String path = "/buckets/" + bucket;
+  S3Site first;
+  S3Site second;
+  String bucket;
+  String path;
+  private int tests;
 
   @BeforeAll
-  static void start() throws IOException {
+  void start(@TempDir Path dir) throws IOException {
     first = new S3Site(dir.resolve("first"));
     second = new S3Site(dir.resolve("second"), cluster -> cluster.maxLock(Duration.ofDays(30)));
   }
 
   @AfterAll
-  static void stop() {
+  void stop() {
     try (var _ = first) {
       second.close();
     }
+  }
+
+  @BeforeEach
+  void nameBucket() {
+    bucket = "bucket-" + ++tests;
+    path = "/buckets/" + bucket;
   }
 
   void createWithLock() {
@@ -134,7 +114,7 @@ abstract class BucketSites {
     return new DirectoryReplica(at.site.fs, RealWorld.INSTANCE, top, _ -> {});
   }
 
-  static ReplicationJob job(String top, Consumer<Change> progress) {
+  ReplicationJob job(String top, Consumer<Change> progress) {
     return new ReplicationJob(
         RealWorld.INSTANCE,
         new ReplicationJob.Side(replica(first, top), "a", "a"),
@@ -148,7 +128,7 @@ abstract class BucketSites {
   }
 
   /** Stops a round after its first record of a kind. */
-  static void interruptRound(String top, Class<? extends Change> after) {
+  void interruptRound(String top, Class<? extends Change> after) {
     Consumer<Change> stop =
         change -> {
           if (after.isInstance(change)) {

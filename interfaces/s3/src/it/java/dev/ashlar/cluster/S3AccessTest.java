@@ -273,6 +273,9 @@ class S3AccessTest extends S3Fixture {
                       .objectLockConfiguration(c ->
                           c.objectLockEnabled("Enabled")
                               .rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(32))))));
+      limited.putObjectLockConfiguration(
+          b -> b.bucket(bucket).objectLockConfiguration(c -> c.objectLockEnabled("Enabled")));
+      assertTrue(fs.objects("/").versions().lockBuckets(attr("").inode()).getFirst().limited());
     }
     s3.putObjectRetention(
         b -> b.bucket(bucket).key("k").retention(r -> r.mode("COMPLIANCE").retainUntilDate(later)));

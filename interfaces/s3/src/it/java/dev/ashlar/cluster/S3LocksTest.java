@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.ashlar.client.AttrChange;
@@ -151,13 +152,37 @@ class S3LocksTest extends S3Fixture {
     s3.deleteBucket(b -> b.bucket(bucket));
   }
 
-  @Test
-  void defaultRetentionLocksObjectsOfAnySize() {
+  private void retainForADay(String mode) {
     s3.putObjectLockConfiguration(b ->
         b.bucket(bucket)
             .objectLockConfiguration(c ->
                 c.objectLockEnabled("Enabled")
-                    .rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(1)))));
+                    .rule(r -> r.defaultRetention(d -> d.mode(mode).days(1)))));
+  }
+
+  @Test
+  void folderGetsTheDefaultRetentionAndAPlainDeletionOnlyHidesIt() {
+    retainForADay("COMPLIANCE");
+    String id = put("d/", "");
+    fails("AccessDenied", () -> delete("d/", id));
+
+    delete("d/", null);
+
+    fails("NoSuchKey", () -> get("d/", null));
+    assertEquals(0, s3.listObjectsV2(b -> b.bucket(bucket).delimiter("/")).keyCount());
+    assertFalse(s3.listObjectVersions(b -> b.bucket(bucket)).versions().getFirst().isLatest());
+    assertEquals("", get("d/", id));
+    fails("AccessDenied", () -> delete("d/", id));
+
+    retainForADay("GOVERNANCE");
+    put("d/", "");
+    assertEquals(
+        "COMPLIANCE", s3.headObject(b -> b.bucket(bucket).key("d/")).objectLockModeAsString());
+  }
+
+  @Test
+  void defaultRetentionLocksObjectsOfAnySize() {
+    retainForADay("COMPLIANCE");
     assertEquals(
         1,
         s3.getObjectLockConfiguration(b -> b.bucket(bucket))

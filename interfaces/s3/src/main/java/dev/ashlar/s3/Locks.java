@@ -54,7 +54,8 @@ record Locks(Storage storage) {
         rules.isEmpty() ? DefaultRetention.NONE : parseRule(rules.getFirst());
     long bucket = storage.bucket(call.request().bucket());
     requireAllowed(call, retention.mode(), retention.termMs());
-    Versioning.configure(() -> storage.versions(call).setBucketLock(bucket, retention));
+    Versioning.configure(
+        () -> storage.versions(call).setBucketLock(bucket, retention, call.access().isLimited()));
     call.response().send(200);
   }
 

@@ -1,27 +1,34 @@
 package dev.ashlar.master.backup;
 
 import dev.ashlar.master.state.AppliedChanges;
+import dev.ashlar.master.state.LockReplay;
 import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.object.AccessKeyTable;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.internal.RecoveryNotes;
+import dev.ashlar.protocol.internal.RecoveryNotes.LockChange;
 import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.SecurityReply;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Tracks what a restored backup would lack: later revocations, S3 key removals and changed inodes.
- * Merges the {@link RecoveryNotes} read from the disks with newer events. Not thread-safe.
+ * Tracks what a restored backup would lack: later revocations, S3 key removals, locks and changed
+ * inodes. Merges the {@link RecoveryNotes} read from the disks with newer events. Not thread-safe.
  */
 final class NoteKeeper {
   private static final int MAX_CHANGES = 100_000;
+  private static final int MAX_LOCKS = 20_000;
   private static final int MAX_REMOVED_KEYS = 10_000;
   private static final int MAX_REVOCATIONS = 40_000;
 
@@ -34,6 +41,7 @@ final class NoteKeeper {
   private final Map<String, Long> keys = new TreeMap<>();
 
   private final Map<Long, Long> changesMs = new TreeMap<>();
+  private final Set<LockChange> locks = new LinkedHashSet<>();
   private long omittedMs;
   private long revocationDigest;
   private long newestPin;
@@ -74,6 +82,7 @@ final class NoteKeeper {
         change(change.inode(), change.timeMs());
       }
     }
+    stored.locks().forEach(this::lock);
     omittedMs = Math.max(omittedMs, stored.omittedMs());
     version++;
   }
@@ -105,6 +114,23 @@ final class NoteKeeper {
       changesMs.put(inode, timeMs);
       version++;
     }
+  }
+
+  private void lock(LockChange change) {
+    if (locks.size() == MAX_LOCKS && !locks.contains(change)) {
+      omit(change.timeMs());
+    } else if (locks.add(change)) {
+      version++;
+    }
+  }
+
+  /** In the order in which they were applied. */
+  List<Command> locksSince(long backupMs) {
+    return locks.stream()
+        .filter(lock -> lock.timeMs() >= backupMs)
+        .sorted(Comparator.comparingLong(LockChange::timeMs))
+        .map(LockChange::command)
+        .toList();
   }
 
   private void omit(long timeMs) {
@@ -152,6 +178,10 @@ final class NoteKeeper {
             change(inode, timeMs);
           }
         });
+    locks.removeIf(lock -> lock.timeMs() < oldestMs);
+    applied.locks().stream()
+        .filter(lock -> LockReplay.subject(lock.command()) < nextInode && lock.timeMs() >= oldestMs)
+        .forEach(this::lock);
     omit(applied.omittedMs());
   }
 
@@ -167,7 +197,8 @@ final class NoteKeeper {
             .map(e -> new RecoveryNotes.Change(e.getKey(), e.getValue()))
             .toList(),
         omittedMs,
-        removedKeys.values().stream().map(RecoveryNotes.Removal::new).toList());
+        removedKeys.values().stream().map(RecoveryNotes.Removal::new).toList(),
+        List.copyOf(locks));
   }
 
   RecoveryReply.Changes changesSince(long backupMs) {

@@ -13,6 +13,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.RecoveryNotes;
 import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ManifestRequest;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.rpc.RpcSender;
@@ -22,10 +24,13 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -42,6 +47,7 @@ public final class RecoveryNotesService {
   private static final int MIN_COPIES = 3;
   private static final int MAX_COPIES = 5;
   private static final int MAX_REQUESTS = 64;
+  private static final int LOCKS_PER_COMMAND = 100;
 
   /** After a write, a disk pauses for this many times the write's duration. */
   private static final int PAUSE_FACTOR = 10;
@@ -57,21 +63,30 @@ public final class RecoveryNotesService {
   private final ClusterView view;
   private final RpcSender sender;
   private final Supplier<RecoveryReply.State> recovery;
+  private final Supplier<Optional<ClockReading>> clocks;
   private final NoteKeeper keeper = new NoteKeeper();
   private final Map<Long, Copy> copies = new HashMap<>();
   private CompletableFuture<?> proposals = CompletableFuture.completedFuture(null);
   private long appliedVersion;
   private int requests;
 
+  /** The locks that the notes have, in order, and how many of them the metadata has again. */
+  private List<Command> locks = List.of();
+
+  private int restoredLocks;
+  private CompletableFuture<?> lockProposal = CompletableFuture.completedFuture(null);
+
   public RecoveryNotesService(
       Metadata metadata,
       ClusterView view,
       RpcSender sender,
-      Supplier<RecoveryReply.State> recovery) {
+      Supplier<RecoveryReply.State> recovery,
+      Supplier<Optional<ClockReading>> clocks) {
     this.metadata = metadata;
     this.view = view;
     this.sender = sender;
     this.recovery = recovery;
+    this.clocks = clocks;
   }
 
   public synchronized void run(Topology topology) {
@@ -84,6 +99,9 @@ public final class RecoveryNotesService {
     AppliedChanges.Batch batch = applied.take();
     if (!held) {
       metadata.inspect(t -> keeper.update(t, batch));
+    }
+    if (held && state.backupTimeMs() != 0) { // later, other files could have those inodes
+      clocks.get().ifPresent(this::lockAgain);
     }
     if (state.retaining()) {
       invalidateAgain();
@@ -108,6 +126,8 @@ public final class RecoveryNotesService {
               copy.read = true;
               if (stored != null && stored.cluster() == cluster) {
                 keeper.merge(stored, recovery.get().retaining());
+                locks = keeper.locksSince(recovery.get().backupTimeMs());
+                restoredLocks = 0;
               }
             });
       }
@@ -206,13 +226,31 @@ public final class RecoveryNotesService {
                 .toArray(CompletableFuture<?>[]::new));
   }
 
+  /** Proposes the next changes of locks. After a failure, it repeats all, to keep their order. */
+  private void lockAgain(ClockReading now) {
+    if (!lockProposal.isDone()) {
+      return;
+    }
+    int from = lockProposal.isCompletedExceptionally() ? 0 : restoredLocks;
+    restoredLocks = Math.min(locks.size(), from + MAX_REQUESTS * LOCKS_PER_COMMAND);
+    lockProposal =
+        CompletableFuture.allOf(
+            locks.subList(from, restoredLocks).stream()
+                .gather(Gatherers.windowFixed(LOCKS_PER_COMMAND))
+                .map(some -> metadata.propose(new AccessCommand.RestoreLocks(some, now)))
+                .toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** Fails with RETRY until the notes have been read, and their locks hold again. */
   public synchronized RecoveryReply.Changes changes() throws AshlarException {
     RecoveryReply.State state = recovery.get();
     if (state.holdReason().isEmpty() || state.backupTimeMs() == 0) {
       return new RecoveryReply.Changes(new long[0], false);
     }
     run(metadata.topology());
-    if (copies.values().stream().anyMatch(copy -> copy.busy && copy.notBeforeNs == 0)) {
+    if (copies.values().stream().anyMatch(copy -> copy.busy && copy.notBeforeNs == 0)
+        || restoredLocks < locks.size()
+        || lockProposal.state() != Future.State.SUCCESS) {
       throw new AshlarException(
           ErrorCode.RETRY, "The leader is reading the recovery notes of the disks");
     }

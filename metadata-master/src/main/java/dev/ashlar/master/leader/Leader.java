@@ -187,21 +187,19 @@ public final class Leader {
     health.register(_ -> rollback.healthReasons());
     backups = new BackupService(metadata, rollback::held, clusterClock::trustedMs);
     health.register(_ -> backups.healthReasons());
-    notes = new RecoveryNotesService(metadata, liveness, toServers, rollback::state);
     this.wakeUp = wakeUp;
     credentials = new CredentialRegister(metadata);
-    locks =
-        new LockService(
-            metadata,
-            timing,
-            new ClockReader(
-                rollback.leaderId(),
-                clock,
-                wallMs,
-                () ->
-                    liveness.awaitedServers().isEmpty()
-                        ? Optional.of(clusterClock.offsets())
-                        : Optional.empty()));
+    ClockReader clocks =
+        new ClockReader(
+            rollback.leaderId(),
+            clock,
+            wallMs,
+            () ->
+                liveness.awaitedServers().isEmpty()
+                    ? Optional.of(clusterClock.offsets())
+                    : Optional.empty());
+    locks = new LockService(metadata, timing, clocks);
+    notes = new RecoveryNotesService(metadata, liveness, toServers, rollback::state, clocks::read);
     heartbeats = new HeartbeatHandler(this, metadata, dispatcher, stopped, tokenIssuer);
     admission = new DiskAdmission(new ReplicatedSites(metadata, heartbeats::proposeOnce), liveness);
     health.register(admission::healthReasons);

@@ -74,6 +74,10 @@ public final class LockService {
     }
   }
 
+  public long maxVolumeBytes() {
+    return timing.maxLockedVolumeBytes();
+  }
+
   public long maxTermMs() {
     return timing.maxLock().toMillis();
   }
@@ -111,7 +115,11 @@ public final class LockService {
       }
       case ObjectCommand.PutDirectory m -> {
         admit(m.name());
-        clocks.read().filter(_ -> anyBucketHasLock()).ifPresent(this::refreshClock);
+        refreshForDefaultRetention();
+        yield m;
+      }
+      case ObjectCommand.SetLimitedBucketLock m -> {
+        var _ = prepare(m.lock());
         yield m;
       }
       case ObjectCommand.SetBucketLock m -> {
@@ -151,19 +159,21 @@ public final class LockService {
         .map(CommitFiles.File::name)
         .filter(Objects::nonNull)
         .forEach(this::admit);
-    if (commit.files().stream().anyMatch(file -> file.name() != null) && anyBucketHasLock()) {
-      clocks.read().ifPresent(this::refreshClock);
-      refreshMaximum();
+    if (commit.files().stream().anyMatch(file -> file.name() != null)) {
+      refreshForDefaultRetention();
     }
   }
 
-  /** Puts --max-lock into the log ahead of a commit, unless it is stored already. */
-  private void refreshMaximum() {
-    if (metadata.read(
-            t -> t.level() >= FeatureLevel.TENANT_GUARDS && MaxLock.of(t).termMs() != maxTermMs())
-        && metadata
-            .propose(new ContentLogCommand.SetMaxLock(maxTermMs()))
-            .isCompletedExceptionally()) {
+  /** Puts the clock and the longest terms into the log ahead of a new object, if they are due. */
+  private void refreshForDefaultRetention() {
+    if (!anyBucketHasLock()) {
+      return;
+    }
+    clocks.read().ifPresent(this::refreshClock);
+    MaxLock max =
+        new MaxLock(maxTermMs(), Math.min(maxTermMs(), timing.maxLimitedLock().toMillis()));
+    if (metadata.read(t -> t.level() >= FeatureLevel.TENANT_GUARDS && !MaxLock.of(t).equals(max))
+        && metadata.propose(new ContentLogCommand.SetMaxLock(max)).isCompletedExceptionally()) {
       throw new Refusal(ErrorCode.RETRY, "The leader cannot store the longest term of locks");
     }
   }

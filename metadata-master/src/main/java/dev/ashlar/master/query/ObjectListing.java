@@ -152,6 +152,7 @@ final class ObjectListing {
     if (base.length > 0
         && kind != Kind.OLD_VERSIONS
         && KeyPath.hasDigest(t, directory)
+        && (kind != Kind.OBJECTS || !KeyPath.isDeleted(t, directory))
         && !addCurrent(base, Inodes.existing(t, directory).attr())) {
       return false;
     }
@@ -295,7 +296,8 @@ final class ObjectListing {
             ? null
             : versioned && !attr.isDirectory()
                 ? Objects.requireNonNull(chain(key).current()).version()
-                : new ObjectVersion(0, true, false, true);
+                : new ObjectVersion(
+                    0, true, false, !attr.isDirectory() || !KeyPath.isDeleted(t, attr.inode()));
     if (Arrays.compareUnsigned(version == null ? key : position(key, version.id()), from) >= 0) {
       add(key, node(attr, version));
     }

@@ -72,7 +72,9 @@ public record ObjectQueries(Tables t) {
       node = entry == null ? null : node(t, entry.attr(), m.xattrs(), entry.version());
     } else {
       Attr object =
-          version == null || VersionChain.namesUnversioned(version) ? path.object(t) : null;
+          version == null || VersionChain.namesUnversioned(version)
+              ? path.object(t, ObjectVersion.NULL.equals(version))
+              : null;
       node = object == null ? null : node(t, object, m.xattrs(), null);
     }
     if (node != null && m.xattrs().contains(BucketXattrs.MOVED)) {

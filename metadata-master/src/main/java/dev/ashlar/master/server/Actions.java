@@ -72,6 +72,8 @@ record Actions(Metadata metadata) {
                   path(m.directory()), limit(m.maxBytes(), "byte"), limit(m.maxFiles(), "file"));
       case ObjectCommand.CreateAccessKey m -> "created the S3 key " + m.key().id();
       case ObjectCommand.CreateLimitedKey m -> describeCommand(m.key());
+      case ObjectCommand.SetLimitedBucketLock m -> describeCommand(m.lock());
+      case TreeCommand.SetReplicatedQuota m -> describeCommand(m.quota());
       case ObjectCommand.RemoveAccessKey m -> "removed the S3 key " + m.id();
       case TreeCommand.CreateSnapshot m -> snapshot("created", m.directory(), m.name());
       case TreeCommand.CreateLockedSnapshot m ->

@@ -171,6 +171,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           ObjectCommand.Delete _,
           ObjectCommand.SetVersioning _,
           ObjectCommand.SetBucketLock _,
+          ObjectCommand.SetLimitedBucketLock _,
           ObjectCommand.SetRetention _,
           ObjectCommand.SetLegalHold _,
           ObjectCommand.MoveVersion _,
@@ -188,6 +189,8 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           TreeCommand.SetSchedule _,
           TreeCommand.ConfigureSchedule _,
           TreeCommand.SetQuota _,
+          TreeCommand.SetReplicatedQuota _,
+          TreeCommand.LiftReplicatedQuota _,
           TreeCommand.Overdraw _,
           TreeCommand.RestoreSchedule _ -> {}
     }

@@ -124,7 +124,10 @@ record CommandPreparer(
             ErrorCode.TOO_LARGE,
             "The cluster is nearly full, so limited credentials cannot lock snapshots: ask an administrator for space");
       }
-      metadata.inspect(t -> new SnapshotSpace(t).requireWithinQuotas(directory));
+      metadata.inspect(t -> {
+        new SnapshotSpace(t).requireWithinQuotas(directory);
+        new SnapshotSpace(t).requireVolumeWithin(directory, name, leader.locks().maxVolumeBytes());
+      });
     }
     return now;
   }

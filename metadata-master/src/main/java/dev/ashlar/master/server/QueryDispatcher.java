@@ -61,7 +61,10 @@ record QueryDispatcher(IdentityService identities) {
       case MasterRequest.Join j ->
           identities.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
       case RecoveryRequest.GetState _ -> leader.rollback().state();
-      case RecoveryRequest.Accept _ -> new MasterReply.Text(leader.rollback().accept());
+      case RecoveryRequest.Accept _ -> {
+        var _ = leader.notes().changes(); // nothing may be deleted before the locks are back
+        yield new MasterReply.Text(leader.rollback().accept());
+      }
       case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
       case RecoveryRequest.ReadBackup b -> leader.backups().read(b, node.backups());
       case RecoveryRequest.PinBackup b -> leader.backups().pin(b);

@@ -1,6 +1,8 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.message.Tag;
 import dev.ashlar.protocol.security.IdentityRole;
@@ -30,4 +32,8 @@ public sealed interface AccessCommand extends LogCommand.Access {
   /** Removes an S3 key that came back with a backup. */
   @Tag(4191)
   record RemoveRestoredKey(String id) implements AccessCommand {}
+
+  /** See {@link LockReplay}. */
+  @Tag(5302)
+  record RestoreLocks(List<Command> commands, ClockReading now) implements AccessCommand {}
 }

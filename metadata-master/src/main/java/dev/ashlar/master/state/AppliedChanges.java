@@ -1,16 +1,21 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.RecoveryNotes.LockChange;
+import dev.ashlar.protocol.message.Command;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Queue;
 import java.util.SequencedMap;
 import java.util.TreeMap;
 
 /**
- * Records recently changed inodes, for the report after a restore, and jumps of the log's clock.
- * Followers record them too, for use after a failover. Not replicated. Thread-safe.
+ * Records recently changed inodes and locks, for the time after a restore, and jumps of the log's
+ * clock. Followers record them too, for use after a failover. Not replicated. Thread-safe.
  */
 public final class AppliedChanges {
   private static final int MAX_INODES = 65_536;
@@ -27,9 +32,10 @@ public final class AppliedChanges {
    * @param timesMs by inode, the time of its last change
    * @param omittedMs the time of the last change that was dropped, or 0
    */
-  public record Batch(SequencedMap<Long, Long> timesMs, long omittedMs) {}
+  public record Batch(SequencedMap<Long, Long> timesMs, long omittedMs, Queue<LockChange> locks) {}
 
   private SequencedMap<Long, Long> timesMs = new LinkedHashMap<>();
+  private Queue<LockChange> locks = new ArrayDeque<>();
   private long omittedMs;
 
   /** The lengths of recent gaps, by the hour of operation in which they occurred. */
@@ -55,6 +61,15 @@ public final class AppliedChanges {
     }
   }
 
+  synchronized void recordLock(Changes c, Command command) {
+    if (LockReplay.subject(command) != 0 && c.level() >= FeatureLevel.BUCKET_HISTORY) {
+      locks.add(new LockChange(c.nowNs() / 1_000_000, command));
+      if (locks.size() > MAX_INODES) {
+        omittedMs = locks.remove().timeMs();
+      }
+    }
+  }
+
   /** Subtracts a backward correction of the clock from the latest gaps. */
   private void cancelGaps(long correctionNs) {
     for (long leftNs = correctionNs; leftNs > 0 && !gapsNs.isEmpty(); ) {
@@ -74,7 +89,8 @@ public final class AppliedChanges {
   public synchronized Batch take() {
     // Report only recent drops: followers drop changes constantly, but the leader had noted those.
     boolean lost = !timesMs.isEmpty() && timesMs.lastEntry().getValue() - omittedMs < HANDOVER_MS;
-    Batch batch = new Batch(timesMs, lost ? omittedMs : 0);
+    Batch batch = new Batch(timesMs, lost ? omittedMs : 0, locks);
+    locks = new ArrayDeque<>();
     timesMs = new LinkedHashMap<>();
     omittedMs = 0;
     return batch;

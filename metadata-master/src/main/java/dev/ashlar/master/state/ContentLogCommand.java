@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.extent.Reclamation;
 import dev.ashlar.master.state.table.Continuation;
+import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.ScrubRequest;
@@ -59,9 +60,9 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   @Tag(4100)
   record EndLocks(ClockReading now, List<ProtectionRow.Target> due) implements ContentLogCommand {}
 
-  /** Stores the longest term that a default retention in compliance mode gives a new object. */
+  /** Stores the longest terms that a default retention in compliance mode gives a new object. */
   @Tag(5300)
-  record SetMaxLock(long termMs) implements ContentLogCommand {}
+  record SetMaxLock(MaxLock max) implements ContentLogCommand {}
 
   /** Deletes staged files whose uploads nobody has resumed. */
   @Tag(5500)

@@ -151,6 +151,7 @@ public final class Footprints {
       case ObjectCommand.SetLifecycle m ->
           attributes(m.bucket(), "").needingSpace(m.rules().length > 0);
       case ObjectCommand.SetBucketLock m -> tree(m.bucket(), true);
+      case ObjectCommand.SetLimitedBucketLock m -> of(m.lock());
       case ObjectCommand.SetRetention m -> NONE.recalling(targets -> targets.inode(m.inode()));
       case ObjectCommand.MoveVersion m ->
           NONE.recalling(targets -> targets.version(m.inode()))
@@ -171,6 +172,8 @@ public final class Footprints {
       case TreeCommand.SetSchedule m -> tree(m.directory(), true);
       case TreeCommand.ConfigureSchedule m -> tree(m.directory(), true);
       case TreeCommand.SetQuota m -> tree(m.directory(), true);
+      case TreeCommand.SetReplicatedQuota m -> of(m.quota());
+      case TreeCommand.LiftReplicatedQuota _ -> NONE;
       case TreeCommand.Overdraw m -> tree(m.directory(), false);
       case TreeCommand.RestoreSchedule m -> tree(m.directory(), true).needingSpace(true);
     };

@@ -24,7 +24,6 @@ import dev.ashlar.master.state.posix.LeaseGrace;
 import dev.ashlar.master.state.posix.PosixCommands;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
-import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
@@ -103,6 +102,11 @@ public final class MetadataState {
         };
     if (!attempts.isEmpty()) {
       applied.record(attempts.getLast());
+      if ((command instanceof AccessCommand.Authenticated a ? a.command() : command)
+              instanceof ClientCommand client
+          && reply instanceof MasterReply.Done) {
+        applied.recordLock(attempts.getLast(), client.command());
+      }
     }
     return reply;
   }
@@ -229,7 +233,7 @@ public final class MetadataState {
       case ContentLogCommand.RetireDeleted m -> new Reclamation(c).retire(m.inodes());
       case ContentLogCommand.EndLocks m -> new ProtectionCommands(c).endLocks(m.now(), m.due());
       case ContentLogCommand.DropParts m -> Arrays.stream(m.inodes()).forEach(new Parts(c)::drop);
-      case ContentLogCommand.SetMaxLock m -> new MaxLock(m.termMs()).store(c);
+      case ContentLogCommand.SetMaxLock m -> m.max().store(c);
       case BackupLogCommand m -> new BackupCommands(c).apply(m);
       case ContentLogCommand.Continue _ -> {
         return Continuations.step(c);
@@ -258,6 +262,8 @@ public final class MetadataState {
         m.seen().forEach(seen -> c.put(Table.SEEN_CREDENTIALS.key(seen.name()), seen));
       }
       case AccessCommand.RemoveRestoredKey m -> AccessKeyTable.remove(c, m.id());
+      case AccessCommand.RestoreLocks m ->
+          m.commands().forEach(lock -> LockReplay.apply(c, lock, m.now()));
       case LogCommand.SetPolicy m -> cluster.setPolicy(m);
       case LogCommand.SetModes m -> LifecycleCommands.setModes(c, m);
       case LogCommand.EndMaintenance m -> LifecycleCommands.endMaintenance(c, m);

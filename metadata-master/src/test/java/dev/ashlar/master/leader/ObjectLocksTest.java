@@ -5,6 +5,7 @@ import static dev.ashlar.master.leader.BucketFixture.HOUR;
 import static dev.ashlar.master.leader.BucketFixture.KEY;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.state.table.Refusal;
@@ -21,6 +22,7 @@ import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectLock.Mode;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -68,10 +70,7 @@ class ObjectLocksTest {
     assertEquals(null, b.find(id));
   }
 
-  @Test
-  void loweredMaximumBindsTheDefaultRetentionFromLevel6() throws AshlarException {
-    defaultRetention(Mode.COMPLIANCE, 10);
-    b.put();
+  private void restartWith(int maxDays, int maxLimitedDays) {
     Timing t = Timing.DEFAULT;
     b.timing =
         new Timing(
@@ -82,10 +81,53 @@ class ObjectLocksTest {
             t.reportPeriod(),
             t.tokenLife(),
             t.keyAge(),
-            t.rebuildBytesPerSecond(),
-            Duration.ofDays(2),
-            t.maxLimitedLock());
+            0,
+            Duration.ofDays(maxDays),
+            Duration.ofDays(maxLimitedDays),
+            0);
     b.failOver();
+  }
+
+  @Test
+  void loweredLimitedMaximumBindsOnlyTheDefaultRetentionOfALimitedKey() throws AshlarException {
+    assumeTrue(b.level() >= FeatureLevel.TENANT_GUARDS);
+    var lock =
+        new ObjectCommand.SetBucketLock(b.bucket, new DefaultRetention(Mode.COMPLIANCE, 4, 0));
+    b.submit(new ObjectCommand.SetLimitedBucketLock(lock));
+    restartWith(366, 2);
+    b.put();
+    assertLockEndsAfter(2 * DAY);
+
+    b.submit(lock);
+    b.put();
+    assertLockEndsAfter(4 * DAY);
+  }
+
+  @Test
+  void loweredMaximumBindsAFolderWhichThenExpiresAsAnOldVersion() throws AshlarException {
+    assumeTrue(b.level() >= FeatureLevel.TENANT_GUARDS);
+    defaultRetention(Mode.COMPLIANCE, 10);
+    restartWith(2, 31);
+    var digest = new CommitFiles.Xattr(ObjectCommand.DIGEST, new byte[1]);
+    var any = CommitFiles.Condition.ANY;
+    b.submit(
+        new ObjectCommand.PutDirectory(
+            new CommitFiles.Name(b.bucket, List.of(), 0755, "d", any, List.of(digest)), 0, 0));
+    b.submit(new ObjectCommand.Remove(b.bucket, "d/", any));
+    var expiry =
+        new ObjectCommand.Delete(b.bucket, "d/", "null", any, true, false, ClockReading.NONE);
+    b.pass(2 * DAY - HOUR);
+    assertLocked(() -> b.submit(expiry));
+    b.pass(2 * HOUR);
+    b.submit(expiry);
+    assertEquals(List.of(), b.list());
+  }
+
+  @Test
+  void loweredMaximumBindsTheDefaultRetentionFromLevel6() throws AshlarException {
+    defaultRetention(Mode.COMPLIANCE, 10);
+    b.put();
+    restartWith(2, 31);
     b.put();
     b.pass(2 * DAY - HOUR);
     String id = b.list().getFirst().id();

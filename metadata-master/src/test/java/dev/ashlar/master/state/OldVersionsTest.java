@@ -28,6 +28,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.ObjectVersion;
@@ -230,10 +231,21 @@ class OldVersionsTest {
     start(FeatureLevel.LATEST);
     var first = new SecurityReply.SeenCredential("a", "client", "--uid 7", 1, 2, 3);
     var second = new SecurityReply.SeenCredential("b", "admin", "", 4, 5, 6);
-    w.apply(new ContentLogCommand.SetMaxLock(1_000));
+    w.apply(new ContentLogCommand.SetMaxLock(new MaxLock(2_000, 1_000)));
+    var lock =
+        new ObjectCommand.SetBucketLock(
+            bucket, new BucketSettings.DefaultRetention(ObjectLock.Mode.COMPLIANCE, 1, 0));
+    done(w.ask(new ObjectCommand.SetLimitedBucketLock(lock)));
+    w.apply(
+        new AccessCommand.RestoreLocks(
+            List.of(new ObjectCommand.SetLegalHold(file, true)), ClockReading.NONE));
+    for (long directory : List.of(top, bucket)) {
+      done(w.ask(new TreeCommand.SetReplicatedQuota(directory, 9, 9)));
+    }
+    done(w.ask(new TreeCommand.LiftReplicatedQuota(top)));
     w.apply(new AccessCommand.NoteCredentials(List.of(first), List.of()));
     w.apply(new AccessCommand.NoteCredentials(List.of(second), List.of("a")));
-    assertEquals(new MaxLock(1_000), w.tables(MaxLock::of));
+    assertEquals(new MaxLock(2_000, 1_000), w.tables(MaxLock::of));
     assertEquals(
         List.of(second),
         w.tables(
@@ -278,6 +290,17 @@ class OldVersionsTest {
                         ExtentCommand.Allocation.NONE))),
         () -> refused(ErrorCode.PERMISSION, w.ask(new Command.AcquireLease(outside))));
     done(w.ask(new Command.Unlink(top, "outside")));
+  }
+
+  @Test
+  void oldVersionWithManyNamesCannotChange() {
+    start(FeatureLevel.LATEST);
+    long outside = w.touch(top, "outside");
+    for (int i = 0; i < 100; i++) {
+      w.ask(new Command.HardLink(outside, bucket, "link" + i));
+    }
+    w.ask(new ObjectCommand.Remove(bucket, "link0", CommitFiles.Condition.ANY));
+    refused(ErrorCode.PERMISSION, w.ask(new Command.AcquireLease(outside)));
   }
 
   @Test

@@ -145,6 +145,11 @@ final class InProcessCluster implements AutoCloseable {
     timing = with(timing, "maxLock", term);
   }
 
+  /** Call it before the start. */
+  void maxLockedVolume(long bytes) {
+    timing = with(timing, "maxLockedVolumeBytes", bytes);
+  }
+
   void layout(int disksPerServer, String policy) {
     this.disksPerServer = disksPerServer;
     this.policy = policy;

@@ -54,6 +54,7 @@ class LockedSnapshotTest {
   static void start() throws IOException {
     cluster = new InProcessCluster(dir, 1, 3);
     cluster.secure();
+    cluster.maxLockedVolume(3 << 20);
     cluster.start();
     fs = cluster.connect();
     volumes = volumes(fs);
@@ -163,6 +164,29 @@ class LockedSnapshotTest {
       assertEquals(List.of(), volumes.info(volume).snapshots());
       volumes(tenant).snapshot(snapshot, MONTH);
       assertTrue(volumes(tenant).protections(volume).containsKey("s"));
+    }
+  }
+
+  @Test
+  void limitedCredentialsLockABoundedAmountOfAVolume() throws Exception {
+    VolumeName volume = createVolume("churn");
+    PeerIdentity limited = PeerIdentity.of("churn", IdentityRole.CLIENT).withVolume("churn");
+    try (AshlarFileSystem tenant = cluster.connect(cluster.issue(limited))) {
+      for (int i = 0; i < 3; i++) {
+        try (AttachedVolume device = volumes.attach(volume, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+          device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(i, 1 << 20)));
+          device.flush();
+        }
+        for (int same = 0; i < 2 && same < 3; same++) {
+          volumes(tenant).snapshot(new VolumeName("churn", i + "-" + same), MONTH);
+        }
+      }
+      VolumeName last = new VolumeName("churn", "last");
+      assertTrue(
+          fails(() -> volumes(tenant).snapshot(last, MONTH))
+              .getMessage()
+              .contains("--max-locked-volume"));
+      volumes.snapshot(last, MONTH);
     }
   }
 

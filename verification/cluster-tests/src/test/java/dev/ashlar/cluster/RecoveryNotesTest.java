@@ -1,22 +1,31 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.fsck.RollbackFindings;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ObjectVersions;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.internal.RecoveryNotes;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.KeyLimits;
+import dev.ashlar.protocol.message.ObjectCommand;
+import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.SecurityReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -72,17 +81,8 @@ class RecoveryNotesTest {
         fs.admin().revoke("laptop");
         awaitNotes(notes -> notes.revocations().size() == 1);
       }
-      cluster.stopMasters();
-      LocalCluster.deleteTree(dir.resolve("masters"));
       cluster.stopServer(1);
-      Shell.ashlar(
-              VolumeRig.LIMIT,
-              "metadata",
-              "restore",
-              backup.toString(),
-              "--dir=" + cluster.masterDir(1))
-          .mustSucceed();
-      cluster.start();
+      restore(cluster, backup);
       try (AshlarFileSystem fs = cluster.connect()) {
         InProcessCluster.await(
             "the key and the name to be invalid again",
@@ -126,16 +126,7 @@ class RecoveryNotesTest {
         addKey(fs, "rotated");
         awaitNotes(notes -> notes.removedKeys().size() == 2);
       }
-      cluster.stopMasters();
-      LocalCluster.deleteTree(dir.resolve("masters"));
-      Shell.ashlar(
-              VolumeRig.LIMIT,
-              "metadata",
-              "restore",
-              backup.toString(),
-              "--dir=" + cluster.masterDir(1))
-          .mustSucceed();
-      cluster.start();
+      restore(cluster, backup);
       try (AshlarFileSystem fs = cluster.connect()) {
         InProcessCluster.await(
             "the old secret to be invalid",
@@ -151,11 +142,78 @@ class RecoveryNotesTest {
   }
 
   @Test
+  void restoredBackupGetsTheLaterLocksOfItsObjectsAndSnapshots() throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
+      cluster.start();
+      Path backup = dir.resolve("backup");
+      long untilMs = System.currentTimeMillis() + Duration.ofDays(1).toMillis();
+      var retention = new DefaultRetention(ObjectLock.Mode.GOVERNANCE, 2, 0);
+      long bucket;
+      long file;
+      long marker;
+      try (AshlarFileSystem fs = cluster.connect()) {
+        bucket = fs.mkdirs("/bucket", 0755).inode();
+        file = fs.mknod(bucket, "k", 0644, "").inode();
+        marker = fs.mknod(Attr.ROOT, "marker", 0644, "").inode();
+        fs.snapshots().create(bucket, "s");
+        cluster.run("metadata", "backup", backup.toString()).mustSucceed();
+        ObjectVersions versions = fs.objects("/").versions();
+        versions.setVersioning(bucket, true);
+        versions.setBucketLock(bucket, retention);
+        versions.setLegalHold(file, true);
+        versions.setRetention(file, ObjectLock.Mode.COMPLIANCE, untilMs, false);
+        versions.setLegalHold(file, false);
+        fs.snapshots().lock(bucket, "s", Duration.ofDays(1));
+        fs.unlink(Attr.ROOT, "marker");
+        awaitNotes(notes -> notes.changes().stream().anyMatch(change -> change.inode() == marker));
+      }
+      restore(cluster, backup);
+      try (AshlarFileSystem fs = cluster.connect()) {
+        cluster.run("metadata", "accept", "--yes").mustSucceed();
+
+        assertEquals(
+            new ObjectLock(ObjectLock.Mode.COMPLIANCE, untilMs, false),
+            ObjectLock.parse(fs.getxattr(file, ObjectLock.XATTR)));
+        assertEquals(
+            retention, fs.objects("/").versions().lockBuckets(bucket).getFirst().retention());
+        assertEquals(
+            ErrorReason.SNAPSHOT_LOCKED,
+            assertThrows(AshlarException.class, () -> fs.snapshots().delete(bucket, "s")).reason());
+      }
+    }
+  }
+
+  private void restore(InProcessCluster cluster, Path backup) throws Exception {
+    cluster.stopMasters();
+    LocalCluster.deleteTree(dir.resolve("masters"));
+    CommandRun.of(
+            Map.of(),
+            new byte[0],
+            "metadata",
+            "restore",
+            backup.toString(),
+            "--dir=" + cluster.masterDir(1))
+        .asText()
+        .mustSucceed();
+    cluster.start();
+  }
+
+  @Test
   void readsTheTimesOfRemovedKeys() throws IOException {
     byte[] stored = HexFormat.of().parseHex("0e0e00000103414b3200000102a01f");
     assertEquals(
         List.of(new RecoveryNotes.Removal(2_000)),
         RecordCodec.decode(RecoveryNotes.class, stored).removals());
+  }
+
+  @Test
+  void readsTheChangesOfLocks() throws IOException {
+    var lock = new RecoveryNotes.LockChange(1_000, new ObjectCommand.SetLegalHold(9, true));
+    assertEquals(
+        List.of(lock),
+        RecordCodec.decode(
+                RecoveryNotes.class, HexFormat.of().parseHex("100e0000000000000107d00f9823021201"))
+            .locks());
   }
 
   @Test
@@ -168,6 +226,7 @@ class RecoveryNotesTest {
             List.of("AK2"),
             List.of(new RecoveryNotes.Change(9, 2_000)),
             3_000,
+            List.of(),
             List.of());
 
     assertEquals(

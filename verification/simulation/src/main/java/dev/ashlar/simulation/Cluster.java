@@ -47,7 +47,8 @@ final class Cluster {
           Duration.ofMinutes(5),
           0,
           Timing.DEFAULT.maxLock(),
-          Timing.DEFAULT.maxLimitedLock());
+          Timing.DEFAULT.maxLimitedLock(),
+          0);
 
   /** The scrub period. */
   static final Duration SCRUB = Duration.ofMinutes(4);

@@ -30,6 +30,9 @@ public final class BucketXattrs {
   /** The id of the null version, on the directory with the old versions of a key. */
   public static final String NULL_ID = "user.s3-null-version";
 
+  /** Marks a deleted folder that stays as an old version, because it has a lock. */
+  public static final String DELETED = ObjectCommand.XATTR_PREFIX + "deleted";
+
   /** What a replication notes at the top of its copy; see docs/design/FORMATS.md. */
   public static final String COPY_NOTE = "ashlar.copy";
 
@@ -49,6 +52,6 @@ public final class BucketXattrs {
 
   /** Whether programs that copy files must neither see nor change an attribute. */
   public static boolean isHidden(String name) {
-    return SETTINGS.contains(name) || name.equals(ObjectVersion.XATTR);
+    return SETTINGS.contains(name) || name.equals(ObjectVersion.XATTR) || name.equals(DELETED);
   }
 }

@@ -1,10 +1,11 @@
 package dev.ashlar.protocol.internal;
 
+import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.SecurityReply;
 import java.util.List;
 
 /**
- * Changes that restoring a metadata backup must not forget: revocations, removed S3 keys and
+ * Changes that restoring a metadata backup must not forget: revocations, removed S3 keys, locks and
  * changed inodes. A few disks keep a copy, so they outlive the masters. Fields may only be
  * appended.
  *
@@ -12,6 +13,7 @@ import java.util.List;
  * @param changes the inodes of pinned backups that have changed since
  * @param omittedMs the time of the last change that did not fit into the list, or 0
  * @param removals one for each of the removed keys; empty in the notes of 0.5.0
+ * @param locks those of the inodes of pinned backups, from level 6
  */
 public record RecoveryNotes(
     long cluster,
@@ -20,7 +22,11 @@ public record RecoveryNotes(
     List<String> removedKeys,
     List<Change> changes,
     long omittedMs,
-    List<Removal> removals) {
+    List<Removal> removals,
+    List<LockChange> locks) {
+  /** A command that has changed the lock of an object, a bucket or a snapshot. */
+  public record LockChange(long timeMs, Command command) {}
+
   /** Spares a key that was created after this time, with the id of a removed one. */
   public record Removal(long createdUntilMs) {}
 

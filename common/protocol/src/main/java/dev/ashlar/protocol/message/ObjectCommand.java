@@ -123,4 +123,8 @@ public sealed interface ObjectCommand extends Command.Extension {
    */
   @Tag(5200)
   record MoveVersion(long inode, long directory) implements ObjectCommand {}
+
+  /** A default retention from a key with limits, which --max-limited-lock keeps bounding. */
+  @Tag(5303)
+  record SetLimitedBucketLock(SetBucketLock lock) implements ObjectCommand {}
 }

@@ -99,7 +99,10 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
   record Placed(long directory, String name, long bucket, String key, boolean replacedTwin)
       implements ObjectReply {}
 
-  record LockBucket(long inode, BucketSettings.DefaultRetention retention) {}
+  /**
+   * @param limited whether a key with limits has set the retention
+   */
+  record LockBucket(long inode, BucketSettings.DefaultRetention retention, boolean limited) {}
 
   @Tag(5221)
   record LockBuckets(List<LockBucket> buckets) implements ObjectReply {}

@@ -58,6 +58,18 @@ public sealed interface TreeCommand extends Command.Extension {
   @Tag(3103)
   record SetQuota(long directory, long maxBytes, long maxFiles) implements TreeCommand {}
 
+  /** Sets a quota that a promoted copy has from its source. Answered by Done. */
+  @Tag(5304)
+  record SetReplicatedQuota(long directory, long maxBytes, long maxFiles) implements TreeCommand {
+    public SetQuota quota() {
+      return new SetQuota(directory, maxBytes, maxFiles);
+    }
+  }
+
+  /** Removes a quota, unless it is the directory's own. It needs no admin. Answered by Done. */
+  @Tag(5305)
+  record LiftReplicatedQuota(long directory) implements TreeCommand {}
+
   /** Creates and locks a snapshot in one step. Needs level 5, as do the following commands. */
   @Tag(4100)
   record CreateLockedSnapshot(CreateSnapshot snapshot, long termMs, ClockReading now)

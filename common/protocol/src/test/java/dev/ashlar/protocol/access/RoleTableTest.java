@@ -62,7 +62,7 @@ class RoleTableTest {
 
   private static final String OBJECTS =
       "CheckLimitedLockTerm PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
-          + "SetRetention SetLegalHold SetLifecycle Transition ";
+          + "SetLimitedBucketLock LiftReplicatedQuota SetRetention SetLegalHold SetLifecycle Transition ";
   private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
 
   @Test
@@ -86,7 +86,7 @@ class RoleTableTest {
             + OBJECTS
             + "CreateAccessKey CreateLimitedKey RemoveAccessKey ListAccessKeys ListKeyLimits "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
-            + " ListCredentials SetQuota ReadManifest ReadBackupBlock"
+            + " ListCredentials SetQuota SetReplicatedQuota ReadManifest ReadBackupBlock"
             + " ListEvents AddTarget RemoveTarget ListTargets TestTarget Acknowledge"
             + BACKUP);
   }

@@ -16,6 +16,7 @@ import java.time.Duration;
  * @param rebuildBytesPerSecond the limit on rebuild writes per chunk server, 0 for no limit
  * @param maxLock the longest term of a snapshot lock
  * @param maxLimitedLock the same for credentials limited to a path or volume
+ * @param maxLockedVolumeBytes the most data that those can lock in one volume, 0 for no limit
  */
 public record Timing(
     Duration suspectAfter,
@@ -27,7 +28,8 @@ public record Timing(
     Duration keyAge,
     long rebuildBytesPerSecond,
     Duration maxLock,
-    Duration maxLimitedLock) {
+    Duration maxLimitedLock,
+    long maxLockedVolumeBytes) {
   public static final Timing DEFAULT =
       new Timing(
           Duration.ofSeconds(10),
@@ -39,7 +41,8 @@ public record Timing(
           Duration.ofDays(1),
           0,
           Duration.ofDays(366),
-          Duration.ofDays(31));
+          Duration.ofDays(31),
+          0);
 
   public Timing {
     if (downAfter.compareTo(suspectAfter) < 0) {

@@ -26,7 +26,7 @@ import java.util.List;
  */
 public record ArchiveGuard(Changes c) {
   /** Bounds the search for an old version among the names of a file. */
-  private static final int MAX_LINKS = 64;
+  private static final int MAX_LINKS = 4_096;
 
   /**
    * @param changed the inodes that the command changes
@@ -77,7 +77,16 @@ public record ArchiveGuard(Changes c) {
 
   private void requireChangeable(long inode) {
     InodeRow row = c.inode(inode);
-    if (row != null && !row.attr().isDirectory() && row.attr().links() > 1) {
+    if (row != null
+        && !row.attr().isDirectory()
+        && row.attr().links() > 1
+        && VersionChain.stored(c, inode).id() != 0) {
+      if (row.attr().links() > MAX_LINKS) {
+        requireTreeLock(
+            row.parent(),
+            inode,
+            "has too many names to tell whether it is an old version: remove some");
+      }
       for (byte[] link : c.keys(Table.LINKS.key(inode), MAX_LINKS)) {
         if (Keys.name(link, 2).startsWith(ObjectVersion.RESERVED)) {
           requireChangeable(Keys.number(link, 1));

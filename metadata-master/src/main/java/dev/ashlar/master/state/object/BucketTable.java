@@ -41,6 +41,9 @@ public final class BucketTable {
   private static final int MAX_DEPTH = 64;
   private static final long MAX_DEFAULT_MS = TimeUnit.DAYS.toMillis(36_525);
 
+  /** The value of LOCK_BUCKETS. Unless a key with limits has set it, it has no last field. */
+  private record Row(ObjectLock.Mode mode, int days, int years, boolean limited) {}
+
   private BucketTable() {}
 
   public static BucketSettings of(Tables t, long bucket) {
@@ -58,6 +61,12 @@ public final class BucketTable {
 
   private static @Nullable DefaultRetention lock(Tables t, long bucket) {
     return t.get(DefaultRetention.class, Table.LOCK_BUCKETS.key(bucket, bucket));
+  }
+
+  /** Whether a key with limits has set the default retention. */
+  static boolean isLimited(Tables t, long bucket) {
+    Row row = t.get(Row.class, Table.LOCK_BUCKETS.key(bucket, bucket));
+    return row != null && row.limited;
   }
 
   /** Whether a directory is, or contains, a bucket with object lock. */
@@ -101,7 +110,7 @@ public final class BucketTable {
     c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
   }
 
-  static void setLock(Changes c, ObjectCommand.SetBucketLock m) {
+  static void setLock(Changes c, ObjectCommand.SetBucketLock m, boolean limited) {
     var _ = Inodes.directory(c, m.bucket());
     DefaultRetention retention = m.retention();
     if (retention.mode() != ObjectLock.Mode.NONE
@@ -121,7 +130,9 @@ public final class BucketTable {
               + MAX_DEPTH
               + " directories deep");
     }
-    ancestors.forEach(at -> c.put(Table.LOCK_BUCKETS.key(at, m.bucket()), retention));
+    Record row =
+        limited ? new Row(retention.mode(), retention.days(), retention.years(), true) : retention;
+    ancestors.forEach(at -> c.put(Table.LOCK_BUCKETS.key(at, m.bucket()), row));
   }
 
   public static ObjectReply.LockBuckets withLock(Tables t, ObjectRequest.ListLockBuckets m) {
@@ -134,7 +145,10 @@ public final class BucketTable {
                 from,
                 ObjectRequest.MAX_ITEMS)
             .stream()
-            .map(found -> new ObjectReply.LockBucket(Keys.number(found.key(), 1), found.row()))
+            .map(found -> {
+              long bucket = Keys.number(found.key(), 1);
+              return new ObjectReply.LockBucket(bucket, found.row(), isLimited(t, bucket));
+            })
             .toList());
   }
 

@@ -7,8 +7,10 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.ObjectCommand;
@@ -77,6 +79,12 @@ public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDire
     return t.bytes(Inodes.xattrKey(inode, ObjectCommand.DIGEST)) != null;
   }
 
+  /** Whether a folder remains only as an old version. */
+  public static boolean isDeleted(Tables t, long inode) {
+    return t.level() >= FeatureLevel.BUCKET_HISTORY
+        && t.bytes(Inodes.xattrKey(inode, BucketXattrs.DELETED)) != null;
+  }
+
   long bucket() {
     return rows.getFirst().attr().inode();
   }
@@ -98,10 +106,17 @@ public record KeyPath(List<String> names, List<InodeRow> rows, boolean wantsDire
         : null;
   }
 
-  /** Like {@link #target}, except for a directory that is neither an object nor the bucket. */
-  public @Nullable Attr object(Tables t) {
+  /**
+   * Like {@link #target}, except for a directory that is neither an object nor the bucket.
+   *
+   * @param orOld whether a deleted folder counts
+   */
+  public @Nullable Attr object(Tables t, boolean orOld) {
     Attr target = target();
-    return target == null || !wantsDirectory || names.isEmpty() || hasDigest(t, target.inode())
+    return target == null
+            || !wantsDirectory
+            || names.isEmpty()
+            || (hasDigest(t, target.inode()) && (orOld || !isDeleted(t, target.inode())))
         ? target
         : null;
   }

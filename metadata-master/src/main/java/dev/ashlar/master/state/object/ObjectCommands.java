@@ -13,6 +13,7 @@ import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -43,7 +44,8 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
         return move(m);
       }
       case ObjectCommand.SetVersioning m -> BucketTable.setVersioning(c, m);
-      case ObjectCommand.SetBucketLock m -> BucketTable.setLock(c, m);
+      case ObjectCommand.SetBucketLock m -> BucketTable.setLock(c, m, false);
+      case ObjectCommand.SetLimitedBucketLock m -> BucketTable.setLock(c, m.lock(), true);
       case ObjectCommand.SetLifecycle m -> LifecycleTable.set(c, m);
       case ObjectCommand.SetRetention m -> ObjectLocks.setRetention(c, m);
       case ObjectCommand.SetLegalHold m -> ObjectLocks.setLegalHold(c, m);
@@ -65,7 +67,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
             .collect(Collectors.joining("/", "", "/"));
     KeyPath path = live(name.parent(), key);
     ObjectWrite.requireUnreserved(BucketTable.of(c, name.parent()), path);
-    require(name.condition(), path.object(c), key);
+    require(name.condition(), path.object(c, false), key);
     boolean hasDirectives = ObjectWrite.isMarked(c, name);
     List<CommitFiles.Xattr> xattrs =
         name.xattrs().stream()
@@ -91,11 +93,11 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
     } else {
       inode = existing.inode();
       unmark(inode);
-      entries.noteAttributes(inode);
+      noteAttributes(inode);
     }
     xattrs.forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
     if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
-      ObjectLocks.lockFolder(c, inode, ObjectWrite.requestedLock(name));
+      ObjectLocks.lockFolder(c, inode, ObjectWrite.requestedLock(name), name.parent());
     }
     return Inodes.existing(c, inode).attr();
   }
@@ -168,6 +170,15 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
 
   static Refusal missing(String key) {
     return Refusal.noSuchName(key + ": no such object");
+  }
+
+  /** Tells watchers, and from level 6 the comparisons of snapshots, that a folder has changed. */
+  void noteAttributes(long directory) {
+    entries.noteAttributes(directory);
+    if (c.level() >= FeatureLevel.BUCKET_HISTORY) {
+      InodeRow row = Inodes.existing(c, directory);
+      c.putAttr(row, Attrs.links(row.attr(), row.attr().links(), c.nowNs()));
+    }
   }
 
   void unmark(long directory) {

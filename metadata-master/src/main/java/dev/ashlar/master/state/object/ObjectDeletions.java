@@ -1,6 +1,7 @@
 package dev.ashlar.master.state.object;
 
 import dev.ashlar.master.state.content.FileNamer;
+import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.object.VersionChain.Entry;
 import dev.ashlar.master.state.table.Changes;
@@ -13,6 +14,7 @@ import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ClockReading;
@@ -24,7 +26,7 @@ import dev.ashlar.protocol.message.ObjectVersion;
 import java.util.List;
 import java.util.Set;
 
-/** Deletes objects and their versions. An object that is a directory has no versions. */
+/** Deletes objects and their versions. A directory has only the version "null". */
 record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objects) {
   void remove(ObjectCommand.Remove m) {
     KeyPath path = objects.live(m.bucket(), m.key());
@@ -46,10 +48,12 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
       VersionChain chain = VersionChain.forCommand(c, path);
       return m.version().isEmpty() ? hide(m, settings, chain) : deleteVersion(m, settings, chain);
     }
-    boolean named =
-        VersionChain.namesUnversioned(m.version()) && !m.onlyOld() && !path.names().isEmpty();
-    objects.require(m.condition(), named ? path.object(c) : null, m.key());
     Attr target = path.target();
+    boolean named =
+        VersionChain.namesUnversioned(m.version())
+            && !path.names().isEmpty()
+            && (!m.onlyOld() || (target != null && KeyPath.isDeleted(c, target.inode())));
+    objects.require(m.condition(), named ? path.object(c, !m.version().isEmpty()) : null, m.key());
     if (named && target != null) {
       deleteUnversioned(m, path, target);
     }
@@ -60,6 +64,11 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     long parent = path.rows().get(path.names().size() - 1).attr().inode();
     String name = path.names().getLast();
     if (target.isDirectory()) {
+      if (m.version().isEmpty() && ObjectLocks.isLocked(c, target.inode())) {
+        new Attributes(c).store(target.inode(), BucketXattrs.DELETED, new byte[0]);
+        objects.noteAttributes(target.inode());
+        return;
+      }
       ObjectLocks.requireDeletable(c, target.inode(), m.bypassGovernance(), m.now());
       ObjectLocks.remove(c, target.inode());
     }
@@ -69,7 +78,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
     } else {
       objects.unmark(target.inode());
       if (!isRemovable(target.inode())) {
-        entries.noteAttributes(target.inode());
+        objects.noteAttributes(target.inode());
         return;
       }
     }

@@ -133,26 +133,45 @@ public final class ObjectLocks {
   }
 
   /** Locks a new object as its commit requests, or else as its bucket does by default. */
-  static void lockNew(Changes c, long inode, ObjectLock requested, DefaultRetention fallback) {
-    LockClock clock = LockClock.of(c);
-    long nowMs = c.nowNs() / 1_000_000;
-    if (requested.mode() == Mode.NONE && fallback.mode() != Mode.NONE) {
-      long maxMs = fallback.mode() == Mode.COMPLIANCE ? MaxLock.of(c).termMs() : Long.MAX_VALUE;
-      LockTerm term = LockTerm.fromRecentClock(clock, nowMs, Math.min(fallback.termMs(), maxMs));
-      store(c, inode, new ObjectLock(fallback.mode(), term.dateMs(), requested.legalHold()), term);
-    } else if (!requested.equals(ObjectLock.NONE)) {
-      store(c, inode, requested, LockTerm.untilDate(clock, nowMs, requested.untilMs()));
+  static void lockNew(Changes c, long inode, ObjectLock requested, long bucket) {
+    if (!requested.equals(ObjectLock.NONE)) {
+      store(
+          c,
+          inode,
+          requested,
+          LockTerm.untilDate(LockClock.of(c), c.nowNs() / 1_000_000, requested.untilMs()));
+    }
+    if (requested.mode() == Mode.NONE) {
+      retainByDefault(c, inode, bucket);
     }
   }
 
+  /** Never weakens a retention, which only a folder can have already. */
+  private static void retainByDefault(Changes c, long inode, long bucket) {
+    DefaultRetention rule = BucketTable.of(c, bucket).lock();
+    Row old = row(c, inode);
+    if (rule == null
+        || rule.mode() == Mode.NONE
+        || (old.isRetained(c) && old.lock.mode() != rule.mode())) {
+      return;
+    }
+    MaxLock max = MaxLock.of(c);
+    long maxMs = BucketTable.isLimited(c, bucket) ? max.limitedTermMs() : max.termMs();
+    long termMs = rule.mode() == Mode.COMPLIANCE ? Math.min(rule.termMs(), maxMs) : rule.termMs();
+    LockTerm term = LockTerm.fromRecentClock(LockClock.of(c), c.nowNs() / 1_000_000, termMs);
+    term = old.isRetained(c) ? term.extendedTo(old.term) : term;
+    store(c, inode, new ObjectLock(rule.mode(), term.dateMs(), old.lock.legalHold()), term);
+  }
+
   /** A folder has only one version, so its lock never gets weaker when it is stored again. */
-  static void lockFolder(Changes c, long inode, ObjectLock requested) {
+  static void lockFolder(Changes c, long inode, ObjectLock requested, long bucket) {
     if (requested.legalHold()) {
       setLegalHold(c, new ObjectCommand.SetLegalHold(inode, true));
     }
     ObjectLock old = row(c, inode).lock;
-    if (requested.mode() != Mode.NONE
-        && (old.mode() != requested.mode() || old.untilMs() < requested.untilMs())) {
+    if (requested.mode() == Mode.NONE) {
+      retainByDefault(c, inode, bucket);
+    } else if (old.mode() != requested.mode() || old.untilMs() < requested.untilMs()) {
       setRetention(
           c,
           new ObjectCommand.SetRetention(

@@ -182,7 +182,7 @@ public final class ObjectWrite {
       supersession.stamp(inode);
     }
     if (settings.lock() != null) {
-      ObjectLocks.lockNew(c, inode, requestedLock(name), settings.lock());
+      ObjectLocks.lockNew(c, inode, requestedLock(name), name.parent());
     }
   }
 

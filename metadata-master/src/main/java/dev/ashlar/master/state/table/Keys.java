@@ -174,7 +174,7 @@ public final class Keys {
     SEND_HOLDS(141),
     /** The {@link LockClock}. */
     LOCK_CLOCK(142),
-    /** The leader's --max-lock, which bounds default retentions. */
+    /** The leader's --max-lock and --max-limited-lock, which bound default retentions. */
     MAX_LOCK(180),
     /** (inode) of staged files that outlive their leases, to what resumes their upload. */
     PARTS(190),

@@ -172,7 +172,7 @@ public record ProtectionCommands(Changes c) {
   }
 
   /** The key prefix of all protected snapshots of the same directory or volume. */
-  private static byte[] siblings(Target target) {
+  static byte[] siblings(Target target) {
     return new Target(
             target.directory(), target.name().substring(0, target.name().indexOf('@') + 1))
         .key();

@@ -50,6 +50,9 @@ public final class Quotas {
   /** The value of QUOTAS; 0 stands for no limit. */
   public record Row(long maxBytes, long maxFiles) {}
 
+  /** The value of QUOTAS if a promotion has set it, also after later changes of its limits. */
+  private record ReplicatedRow(long maxBytes, long maxFiles, boolean replicated) {}
+
   private final Changes c;
   private final PendingCharges pending;
 
@@ -58,7 +61,7 @@ public final class Quotas {
     pending = new PendingCharges(c);
   }
 
-  MasterReply set(TreeCommand.SetQuota m) {
+  MasterReply set(TreeCommand.SetQuota m, boolean replicated) {
     Inodes.directory(c, m.directory());
     SnapshotCommands.requireCounted(c);
     if (m.maxBytes() < 0 || m.maxFiles() < 0) {
@@ -71,9 +74,24 @@ public final class Quotas {
           ErrorCode.INVALID,
           VolumeFiles.DIRECTORY + " cannot have a quota: each volume is limited by its size");
     } else {
-      c.put(Table.QUOTAS.key(m.directory()), new Row(m.maxBytes(), m.maxFiles()));
+      c.put(
+          Table.QUOTAS.key(m.directory()),
+          replicated || isReplicated(m.directory())
+              ? new ReplicatedRow(m.maxBytes(), m.maxFiles(), true)
+              : new Row(m.maxBytes(), m.maxFiles()));
     }
     return new MasterReply.Done();
+  }
+
+  private boolean isReplicated(long directory) {
+    ReplicatedRow row = c.get(ReplicatedRow.class, Table.QUOTAS.key(directory));
+    return row != null && row.replicated;
+  }
+
+  void liftReplicated(long directory) {
+    if (isReplicated(directory)) {
+      c.delete(Table.QUOTAS.key(directory));
+    }
   }
 
   public static boolean any(Tables t) {

@@ -64,7 +64,10 @@ public record SnapshotCommands(Changes c) {
       }
       case TreeCommand.SetSchedule m -> done(() -> Schedules.set(c, m));
       case TreeCommand.ConfigureSchedule m -> done(() -> Schedules.set(c, m));
-      case TreeCommand.SetQuota m -> new Quotas(c).set(m);
+      case TreeCommand.SetQuota m -> new Quotas(c).set(m, false);
+      case TreeCommand.SetReplicatedQuota m -> new Quotas(c).set(m.quota(), true);
+      case TreeCommand.LiftReplicatedQuota m ->
+          done(() -> new Quotas(c).liftReplicated(m.directory()));
       case TreeCommand.Overdraw m -> Overdrafts.set(c, m);
       case TreeCommand.RestoreSchedule m -> FrozenSettings.restoreSchedule(c, m);
     };

@@ -1,17 +1,24 @@
 package dev.ashlar.master.state.tree;
 
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * Bounds what limited credentials can lock: the data that only snapshots keep in the tree of a
@@ -42,6 +49,41 @@ public final class SnapshotSpace {
                     + "remove snapshots, wait for their locks to end, or ask for a larger quota");
           }
         });
+  }
+
+  /**
+   * Refuses a lock on a volume's snapshot, if its locked snapshots would then have more data than a
+   * limit. An extent that they share counts once, as far as the reads allow.
+   */
+  public void requireVolumeWithin(long directory, String name, long maxBytes) {
+    Target target = new Target(directory, name);
+    if (maxBytes == 0 || !target.isOfVolume()) {
+      return;
+    }
+    Set<String> locked = new TreeSet<>(Set.of(name));
+    t.all(ProtectionRow.class, ProtectionCommands.siblings(target)).stream()
+        .filter(found -> found.row().lock() != null)
+        .forEach(found -> locked.add(Target.of(found.key()).name()));
+    Set<List<Long>> seen = new HashSet<>();
+    long bytes = 0;
+    int reads = MAX_READS;
+    for (String snapshot : locked) {
+      EntryRow entry = Inodes.entryIfValid(t, directory, snapshot);
+      FileMap map = entry == null ? null : t.fileMap(entry.inode());
+      if (entry != null && map != null) {
+        bytes += map.totals().bytes();
+        for (ExtentRow e : new ExtentView(t).current(entry.inode(), 0, Long.MAX_VALUE, reads)) {
+          bytes -= seen.add(List.of(e.chunk(), e.chunkOffset(), e.length())) ? 0 : e.length();
+          reads--;
+        }
+      }
+    }
+    if (bytes > maxBytes) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The locked snapshots of this volume would keep %d bytes, but limited credentials can lock %d: wait for a lock to end, or ask to raise the masters' --max-locked-volume"
+              .formatted(bytes, maxBytes));
+    }
   }
 
   private long bytesBelow(long top) {

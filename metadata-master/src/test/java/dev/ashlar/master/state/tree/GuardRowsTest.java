@@ -18,7 +18,7 @@ class GuardRowsTest {
 
   @Test
   void rowsOfLevel6KeepTheirForm() {
-    assertStored("0580e0e5a401", new MaxLock(172_800_000));
+    assertStored("0780e0e5a401d00f", new MaxLock(172_800_000, 1_000));
     assertStored("0cd00f06046e6f6e65a01f0001", new Schedules.Row(1_000, 3, "none", 2_000, 0, true));
     assertStored(
         "14016e06636c69656e74072d2d7569642037020406",
