@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 
 /** A local multi-process cluster for benchmarks, controlled through {@code bin/ashlar}. */
 sealed class BenchCluster implements AutoCloseable permits HostCluster {
-  private static final long COMMAND_SECONDS = 300;
+  private static final long COMMAND_SECONDS = 1800;
   private static final double MIB = 1 << 20;
 
   /** The maximum number of ports that a cluster uses. */

@@ -58,6 +58,7 @@ public final class Main {
              ashlar bench snapshots [OPTIONS]      measure snapshots of a million files, work below them, and send
              ashlar bench reencode [OPTIONS]       measure re-encoding after an outage, and mkdir beside it
              ashlar bench s3 [OPTIONS]             measure the S3 gateway, and with --peer another server beside it
+             ashlar bench sync [OPTIONS]           measure sync of a tree, and with --peer rclone sync beside it
              ashlar bench metrics [OPTIONS]        compare the servers' CPU time with and without metrics
              ashlar bench tls [OPTIONS]            compare put and get with and without TLS
              ashlar bench codec [JMH OPTIONS]      measure the codec alone
@@ -74,21 +75,22 @@ public final class Main {
         --size MIB       size of the large file or the volume, default 1024; for volume 2048; for s3 256;
                          for mappings 100
         --files N        number of small files, default 2000; scale: the larger size, default 10000000;
-                         snapshots, and keys of the s3 listing: default 1000000; mappings: volumes, default 30
+                         snapshots, and keys of the s3 listing: default 1000000; mappings: volumes, default 30;
+                         sync: default 100000
         --threads N      threads of the parallel cases, default 8; for s3 32
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
         --seconds N      duration of a timed workload, default 10; for volume 12; scale: idle time, default 60
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
-        --servers N      default 10; for volume 7; for mount, mappings and s3 6; for scale, snapshots, reencode, metrics,
+        --servers N      default 10; for volume 7; for mount, mappings, s3 and sync 6; for scale, snapshots, reencode, metrics,
                          hard-disks and slow-network 3
-        --policy P       default rs-6-3; for volume, mount, mappings, s3, hard-disks and slow-network rs-4-2;
+        --policy P       default rs-6-3; for volume, mount, mappings, s3, sync, hard-disks and slow-network rs-4-2;
                          for scale, snapshots, reencode and metrics rs-2-1
         --port P         first port of the cluster, default 7920
         --dir D          a new directory for the cluster, deleted afterwards; default a temporary one
-        --peer URL       s3: http://HOST:PORT of a server for the key in AWS_ACCESS_KEY_ID and
-                         AWS_SECRET_ACCESS_KEY; a new bucket with 6 GB stays there
+        --peer URL       s3, sync: http://HOST:PORT of a server for the key in AWS_ACCESS_KEY_ID and
+                         AWS_SECRET_ACCESS_KEY; a new bucket with up to 6 GB stays there
         --ssd            hard-disks: give each host an SSD of 4 GiB, on the machine's own disk
         --link MBIT      slow-network: rate of each link in Mbit/s, default 1000
         --queue MS       slow-network: delay at which a link drops packets, default 50
@@ -175,10 +177,12 @@ public final class Main {
           scale || metrics || snapshots || cases.equals(List.of(ReencodeCase.NAME));
       boolean mappings = cases.contains(MappingsCase.NAME);
       boolean s3 = cases.equals(List.of(S3Case.NAME));
+      boolean sync = cases.equals(List.of(SyncCase.NAME));
       peer = line.hasOption("peer") ? S3Case.peer(line.getOptionValue("peer")) : null;
       boolean hosts =
           cases.equals(List.of(HardDiskCase.NAME)) || cases.equals(List.of(SlowNetworkCase.NAME));
-      boolean standalone = threeServers || hosts || s3 || cases.equals(List.of(TlsCase.NAME));
+      boolean standalone =
+          threeServers || hosts || s3 || sync || cases.equals(List.of(TlsCase.NAME));
       for (String c : cases) {
         if (!standalone && !CASES.contains(c) && !FIO_CASES.contains(c)) {
           throw new ParseException(
@@ -186,7 +190,7 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-jobs, mount, mappings, volume-fsync, mount-fsync, or one of hard-disks, slow-network, scale, snapshots, reencode, s3, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, mappings, volume-fsync, mount-fsync, or one of hard-disks, slow-network, scale, snapshots, reencode, s3, sync, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = hosts || cases.stream().anyMatch(FIO_CASES::contains);
@@ -216,9 +220,9 @@ public final class Main {
                   "servers",
                   threeServers || hosts
                       ? 3
-                      : volume ? VolumeCase.DEFAULT_SERVERS : fio || s3 ? 6 : 10),
+                      : volume ? VolumeCase.DEFAULT_SERVERS : fio || s3 || sync ? 6 : 10),
               line.getOptionValue(
-                  "policy", threeServers ? "rs-2-1" : fio || s3 ? "rs-4-2" : "rs-6-3"),
+                  "policy", threeServers ? "rs-2-1" : fio || s3 || sync ? "rs-4-2" : "rs-6-3"),
               number(line, "port", 7920),
               (long)
                       number(
@@ -239,7 +243,9 @@ public final class Main {
                           ? SnapshotCase.DEFAULT_FILES
                           : s3
                               ? S3Case.DEFAULT_KEYS
-                              : mappings ? MappingsCase.DEFAULT_VOLUMES : 2000),
+                              : mappings
+                                  ? MappingsCase.DEFAULT_VOLUMES
+                                  : sync ? SyncCase.DEFAULT_FILES : 2000),
               number(line, "threads", s3 ? S3Case.DEFAULT_CONNECTIONS : 8),
               number(line, "repeat", 3),
               number(
@@ -315,6 +321,10 @@ public final class Main {
     }
     if (cases.contains(S3Case.NAME)) {
       S3Case.run(settings, peer, out);
+      return 0;
+    }
+    if (cases.contains(SyncCase.NAME)) {
+      SyncCase.run(settings, peer, out);
       return 0;
     }
     if (cases.contains(HardDiskCase.NAME)) {
