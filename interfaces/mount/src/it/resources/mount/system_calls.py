@@ -461,6 +461,15 @@ class MovedDirectories(Case):
         self.assertEqual(["x"], os.listdir(fd))
         self.eventually(lambda: os.fstat(fd) and (self.a / "new/x").stat() and "/new/" in os.readlink(f"/proc/self/fd/{fd}"))
 
+    def test_working_directory_follows_without_a_lookup(self):
+        self.a, self.b = self.a.resolve(), self.b.resolve()
+        (self.a / "old/x/y").mkdir(parents=True)
+        with contextlib.chdir(self.a / "old/x/y"):
+            for source, target, path in ("old/x/y", "old/x/z", "old/x/z"), ("old/x", "x", "x/z"), ("x/z", "old/z", "old/z"):
+                os.rename(self.b / source, self.b / target)
+                self.assertFalse((self.a / source).exists())
+                self.eventually(lambda: os.readlink("/proc/self/cwd") == str(self.a / path))
+
     def test_rename_after_a_move_back(self):
         self.move("x")
         os.listdir(self.a / "new")

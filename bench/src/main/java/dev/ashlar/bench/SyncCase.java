@@ -40,10 +40,10 @@ final class SyncCase {
         List<String> rclone =
             List.of("rclone", "sync", "--config=", "--transfers=32", "--checkers=32", tree, bucket);
         measure(cluster, "rclone, first copy", rclone, 1, out);
-        measure(cluster, "rclone, unchanged", rclone, settings.repeat(), out);
+        measure(cluster, "rclone, unchanged", rclone, 1, out);
         // By default, rclone asks for the time of each object. The listing has the checksums.
         List<String> listingOnly = Stream.concat(rclone.stream(), Stream.of("--checksum")).toList();
-        measure(cluster, "rclone --checksum, unchanged", listingOnly, settings.repeat(), out);
+        measure(cluster, "rclone --checksum, unchanged", listingOnly, 1, out);
       }
     }
   }

@@ -127,6 +127,13 @@ final class BenchTest {
 
   @Test
   @Tag("slow")
+  void syncCaseReportsBothRuns(@TempDir Path dir) throws Exception {
+    String text = measure(dir, "sync");
+    assertTrue(text.contains("first copy") && text.contains("unchanged"), text);
+  }
+
+  @Test
+  @Tag("slow")
   void tlsCaseRuns(@TempDir Path dir) throws Exception {
     measure(dir, "tls");
   }
@@ -189,7 +196,7 @@ final class BenchTest {
     String text = said.toString(StandardCharsets.UTF_8);
     assertEquals(0, exit, text);
     List<String> lines = text.lines().toList();
-    assertTrue(lines.size() >= 7, text);
+    assertTrue(lines.size() >= (List.of(cases).contains("sync") ? 2 : 7), text);
     assertTrue(lines.stream().allMatch(l -> l.startsWith("{\"name\":")), text);
     return text;
   }

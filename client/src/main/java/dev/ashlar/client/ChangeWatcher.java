@@ -135,7 +135,8 @@ public final class ChangeWatcher implements AutoCloseable {
                     scope == Scope.TREE,
                     includeOwn ? 0 : services.masters().clientId(),
                     waitMs,
-                    only),
+                    only,
+                    openFilesOnly),
             PosixReply.ChangePage.class));
   }
 

@@ -516,7 +516,8 @@ public final class PosixFileSystem implements Closeable {
 
   /**
    * Reports the changes that other clients make to this client's open files below a directory, and
-   * possibly others. Unlike a watcher of the tree, it costs nothing for changes of other files.
+   * possibly others, such as moves of directories. Unlike a watcher of the tree, it costs nothing
+   * for changes of other files.
    */
   public ChangeWatcher watchOpenFiles(long directory) throws AshlarException {
     var _ = fs.getattr(directory);

@@ -98,7 +98,13 @@ public final class AshlarMount implements Closeable {
             ErrorNumbers::of,
             features,
             READERS);
-    invalidator = new CacheInvalidator(posix, inodes, handles, device);
+    invalidator =
+        new CacheInvalidator(
+            posix,
+            inodes,
+            handles,
+            device,
+            new WorkingDirectories(inodes, device.kernelMount().target()));
   }
 
   /**

@@ -7,13 +7,18 @@ import dev.ashlar.mount.fuse.KernelCache;
 import dev.ashlar.protocol.AshlarException;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Drops the cached pages of files that other clients change. */
+/** Tells the kernel about open files that other clients change, and directories that they move. */
 record CacheInvalidator(
-    PosixFileSystem posix, Inodes inodes, HandleTable handles, KernelCache kernel) {
+    PosixFileSystem posix,
+    Inodes inodes,
+    HandleTable handles,
+    KernelCache kernel,
+    WorkingDirectories directories) {
   private static final Logger LOG = LoggerFactory.getLogger(CacheInvalidator.class);
   private static final Duration POLL = Duration.ofSeconds(10);
   static final Duration RETRY = Duration.ofSeconds(1);
@@ -24,7 +29,8 @@ record CacheInvalidator(
       handles.openInodes().forEach(this::invalidate);
       while (!Thread.currentThread().isInterrupted()) {
         Set<Long> changed = new HashSet<>();
-        for (FileChange change : watcher.poll(POLL)) {
+        List<FileChange> changes = watcher.poll(POLL);
+        for (FileChange change : changes) {
           switch (change.kind()) {
             case GAP -> changed.addAll(handles.openInodes());
             case MODIFIED -> changed.add(change.inode());
@@ -32,6 +38,7 @@ record CacheInvalidator(
           }
         }
         changed.forEach(this::invalidate);
+        directories.follow(changes);
       }
     } catch (AshlarException e) {
       LOG.debug("Cannot follow changes, will retry: {}", e.getMessage());

@@ -113,6 +113,11 @@ final class MovedDirectories {
     return unmoved;
   }
 
+  /** Whether the kernel may have a dentry for this directory. */
+  synchronized boolean isKnown(long inode) {
+    return locations.containsKey(inode);
+  }
+
   synchronized void attributesRead(int thread, long node) {
     if (node > 0 || (temporary.isNew(node) && locations.containsKey(node))) {
       temporary.adopt(node);

@@ -34,6 +34,8 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
    * @param exceptClient a session whose changes are left out, or 0
    * @param files if not null, only changes of these inodes, which are sorted. Masters of 0.3.0
    *     ignore this
+   * @param directoryMoves whether to add the moves of all directories to those. Masters before
+   *     0.6.0 ignore this
    */
   @Tag(1613)
   record ReadChanges(
@@ -42,7 +44,8 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
       boolean recursive,
       long exceptClient,
       int waitMs,
-      long @Nullable [] files)
+      long @Nullable [] files,
+      boolean directoryMoves)
       implements PosixRequest {
     /** The position of the next change. */
     public static final long NOW = -1;
@@ -55,8 +58,18 @@ public sealed interface PosixRequest extends MasterRequest.Posix {
       this(position, inode, recursive, exceptClient, waitMs, null);
     }
 
+    public ReadChanges(
+        long position,
+        long inode,
+        boolean recursive,
+        long exceptClient,
+        int waitMs,
+        long @Nullable [] files) {
+      this(position, inode, recursive, exceptClient, waitMs, files, false);
+    }
+
     public ReadChanges from(long next) {
-      return new ReadChanges(next, inode, recursive, exceptClient, waitMs, files);
+      return new ReadChanges(next, inode, recursive, exceptClient, waitMs, files, directoryMoves);
     }
   }
 }

@@ -115,7 +115,7 @@ final class ParkedPolls {
         }
       }
     } else {
-      while (position < end && !byInode.isEmpty()) {
+      while (position < end && !byDueTime.isEmpty()) {
         ChangeReader.Entry entry = changes.at(t, position);
         for (Poll poll : candidates(entry.row())) {
           if (!poll.hasNews && poll.request instanceof ReadChanges m && entry.row().matches(m)) {
@@ -129,7 +129,7 @@ final class ParkedPolls {
   }
 
   private List<Poll> candidates(ChangeLog.Row row) {
-    if (row.isCut()) {
+    if (row.isCut() || row.isDirectoryMove()) {
       return List.copyOf(byDueTime);
     }
     List<Poll> polls =

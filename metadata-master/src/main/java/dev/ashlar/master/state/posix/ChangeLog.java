@@ -55,10 +55,18 @@ public final class ChangeLog {
       return ancestors.length == MAX_DEPTH;
     }
 
+    public boolean isDirectoryMove() {
+      EntryChange entry = change.entry();
+      return entry.directory()
+          && (entry.kind() == ChangeKind.MOVED_FROM || entry.kind() == ChangeKind.MOVED_TO);
+    }
+
     public boolean matches(ReadChanges m) {
       long[] files = m.files();
       return client != m.exceptClient()
-          && (files == null || Arrays.binarySearch(files, change.entry().inode()) >= 0)
+          && (files == null
+              || Arrays.binarySearch(files, change.entry().inode()) >= 0
+              || (m.directoryMoves() && isDirectoryMove()))
           && (change.entry().inode() == m.inode()
               || change.entry().parent() == m.inode()
               || (m.recursive() && (isCut() || isBelow(m.inode()))));

@@ -62,6 +62,20 @@ class ParkedPollsTest {
     assertEquals(0, events);
   }
 
+  @Test
+  void watcherWithoutFilesHearsAtOnceOfDirectoryMovesIfItAsks() throws AshlarException {
+    long start = metadata.read(ChangeReader::end);
+    for (boolean moves : new boolean[] {true, false}) {
+      watch(new PosixRequest.ReadChanges(start, Attr.ROOT, true, 0, 1_000, new long[0], moves));
+    }
+    metadata.inspect(t -> polls.round(t, List.copyOf(arrivals), 0));
+    submit(new Command.Mkdir(Attr.ROOT, "old", 0755, 0, 0));
+    submit(new Command.Rename(Attr.ROOT, "old", Attr.ROOT, "new", false, false));
+    metadata.inspect(t -> polls.round(t, List.of(), MS));
+    assertEquals(1, replies);
+    assertEquals(2, events);
+  }
+
   private void changeForOneSecond(long[] files) throws AshlarException {
     long start = metadata.read(ChangeReader::end);
     for (int i = 0; i < WATCHERS; i++) {
