@@ -232,7 +232,7 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
                   case EXECUTE -> SecurityRequest.CheckAccess.EXECUTE;
                 })
             .sum();
-    Requests.run(
+    Errors.run(
         path,
         () -> ClusterPath.from(path).getFileSystem().client().checkAccess(attr.inode(), rights));
   }

@@ -25,7 +25,7 @@ final class ClusterFileStore extends FileStore {
   static ClusterFileStore of(ClusterPath path) throws IOException {
     ClusterFileSystem fs = path.getFileSystem();
     long inode = Lookup.attr(path, true).inode();
-    String policy = Requests.call(path, () -> fs.client().admin().space(inode)).policy();
+    String policy = Errors.call(path, () -> fs.client().admin().space(inode)).policy();
     return new ClusterFileStore(fs, Policy.parse(policy).ssd() ? policy : "");
   }
 
@@ -60,7 +60,7 @@ final class ClusterFileStore extends FileStore {
   }
 
   private MasterReply.Space space() throws IOException {
-    return Requests.call(fs.getPath("/"), () -> fs.client().admin().space(ssdPolicy));
+    return Errors.call(fs.getPath("/"), () -> fs.client().admin().space(ssdPolicy));
   }
 
   @Override

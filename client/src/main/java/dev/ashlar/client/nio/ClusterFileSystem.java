@@ -5,6 +5,7 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.PosixOptions;
+import dev.ashlar.client.internal.session.Turns;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.Closeable;
 import java.io.IOException;
@@ -34,7 +35,7 @@ final class ClusterFileSystem extends FileSystem {
   private final PosixFileSystem posix;
   private final Owner owner;
   private final ChannelLocks locks;
-  private final Requests requests;
+  private final Turns turns;
   private final Set<Closeable> resources = ConcurrentHashMap.newKeySet();
   private volatile boolean open = true;
 
@@ -50,7 +51,7 @@ final class ClusterFileSystem extends FileSystem {
     this.posix = new PosixFileSystem(client, PosixOptions.DEFAULT.withGrace(GRACE));
     this.owner = new Owner(config.uid(), config.gid());
     this.locks = new ChannelLocks(posix.locks());
-    this.requests = new Requests(() -> client.outage(config.masterDeadline()));
+    this.turns = new Turns(Uninterruptible::call, () -> client.outage(config.masterDeadline()));
   }
 
   AshlarFileSystem client() {
@@ -67,8 +68,8 @@ final class ClusterFileSystem extends FileSystem {
     return owner;
   }
 
-  Requests requests() {
-    return requests;
+  Turns turns() {
+    return turns;
   }
 
   ChannelLocks locks() {

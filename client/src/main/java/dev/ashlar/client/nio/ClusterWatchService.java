@@ -57,7 +57,7 @@ final class ClusterWatchService implements WatchService {
     }
     if (feed == null) {
       ChangeWatcher watcher =
-          Requests.call(path, () -> fs.posix().watch(Attr.ROOT, ChangeWatcher.Scope.TREE, true));
+          Errors.call(path, () -> fs.posix().watch(Attr.ROOT, ChangeWatcher.Scope.TREE, true));
       feed = watcher;
       RealWorld.INSTANCE.startLight("ashlar-watch", () -> follow(watcher));
     }

@@ -1,6 +1,7 @@
 package dev.ashlar.client.nio;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
@@ -12,6 +13,19 @@ import java.nio.file.Path;
 /** Translates the library's errors into the JDK's exceptions, with the original as the cause. */
 final class Errors {
   private Errors() {}
+
+  /** Runs an operation on a path when it is its turn. */
+  static <T> T call(Path path, Calls.Call<T, IOException> call) throws IOException {
+    try {
+      return ClusterPath.from(path).getFileSystem().turns().inTurn(call);
+    } catch (AshlarException e) {
+      throw translate(path, e);
+    }
+  }
+
+  static void run(Path path, Calls.Action<IOException> action) throws IOException {
+    call(path, Calls.asCall(action));
+  }
 
   static IOException translate(Path path, AshlarException cause) {
     String file = path.toString();

@@ -46,7 +46,7 @@ final class FileOpener {
   static ClusterFileChannel channel(ClusterPath path, Set<? extends OpenOption> given, int mode)
       throws IOException {
     Set<OpenOption> options = complete(given);
-    return Requests.call(path, () -> open(path, options, mode));
+    return Errors.call(path, () -> open(path, options, mode));
   }
 
   private static ClusterFileChannel prepare(

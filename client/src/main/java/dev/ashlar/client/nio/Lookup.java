@@ -32,7 +32,7 @@ final class Lookup {
     ClusterFileSystem fs = path.getFileSystem();
     return fs.posix()
         .current(
-            Requests.call(
+            Errors.call(
                 path, () -> fs.client().resolve(path.toAbsolutePath().toString(), follow).attr()));
   }
 
@@ -57,7 +57,7 @@ final class Lookup {
     String text = path.toAbsolutePath().toString();
     int start = text.lastIndexOf('/') + 1;
     Attr parent =
-        Requests.call(
+        Errors.call(
             path, () -> path.getFileSystem().client().resolve(text.substring(0, start)).attr());
     return new Entry(parent.inode(), text.substring(start));
   }
@@ -76,7 +76,7 @@ final class Lookup {
   }
 
   static String linkTarget(ClusterPath path, Attr link) throws IOException {
-    return Requests.call(path, () -> path.getFileSystem().client().readlink(link.inode()));
+    return Errors.call(path, () -> path.getFileSystem().client().readlink(link.inode()));
   }
 
   static Path realPath(ClusterPath path, boolean follow) throws IOException {

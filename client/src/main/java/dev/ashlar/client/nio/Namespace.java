@@ -33,13 +33,13 @@ final class Namespace {
   static void createDirectory(ClusterPath path, int mode) throws IOException {
     ClusterFileSystem fs = path.getFileSystem();
     Lookup.Entry entry = Lookup.newEntry(path);
-    Requests.run(path, () -> fs.posix().mkdir(entry.parent(), entry.name(), mode, fs.owner()));
+    Errors.run(path, () -> fs.posix().mkdir(entry.parent(), entry.name(), mode, fs.owner()));
   }
 
   static void createSymbolicLink(ClusterPath path, String target) throws IOException {
     ClusterFileSystem fs = path.getFileSystem();
     Lookup.Entry entry = Lookup.newEntry(path);
-    Requests.run(path, () -> fs.posix().symlink(entry.parent(), entry.name(), target, fs.owner()));
+    Errors.run(path, () -> fs.posix().symlink(entry.parent(), entry.name(), target, fs.owner()));
   }
 
   static void createLink(ClusterPath path, ClusterPath existing) throws IOException {
@@ -54,7 +54,7 @@ final class Namespace {
     if (target.isDirectory()) {
       throw Errors.failure(existing, "A directory cannot have a hard link");
     }
-    Requests.run(
+    Errors.run(
         path,
         () -> path.getFileSystem().client().link(target.inode(), entry.parent(), entry.name()));
   }
@@ -63,9 +63,9 @@ final class Namespace {
     ClusterFileSystem fs = path.getFileSystem();
     Lookup.Entry entry = Lookup.entry(path);
     if (Lookup.attr(path, false).isDirectory()) {
-      Requests.run(path, () -> fs.client().rmdir(entry.parent(), entry.name()));
+      Errors.run(path, () -> fs.client().rmdir(entry.parent(), entry.name()));
     } else {
-      Requests.run(path, () -> fs.posix().unlink(entry.parent(), entry.name()));
+      Errors.run(path, () -> fs.posix().unlink(entry.parent(), entry.name()));
     }
   }
 
@@ -102,7 +102,7 @@ final class Namespace {
       throws IOException {
     Lookup.Entry from = Lookup.entry(source);
     Lookup.Entry to = Lookup.entry(target);
-    Requests.run(
+    Errors.run(
         target,
         () ->
             source
@@ -126,8 +126,7 @@ final class Namespace {
       throws IOException {
     Attr attr = Lookup.attr(source, false);
     if (attr.isDirectory()
-        && !Requests.call(
-                source, () -> source.getFileSystem().client().readdir(attr.inode(), "", 1))
+        && !Errors.call(source, () -> source.getFileSystem().client().readdir(attr.inode(), "", 1))
             .entries()
             .isEmpty()) {
       throw new DirectoryNotEmptyException(source.toString());
@@ -169,8 +168,7 @@ final class Namespace {
     switch (type) {
       case DIRECTORY -> createDirectory(target, attr.mode() & 0777);
       case SYMLINK -> createSymbolicLink(target, link);
-      default ->
-          Requests.run(target, () -> copyFile(source.getFileSystem(), attr, target, replace));
+      default -> Errors.run(target, () -> copyFile(source.getFileSystem(), attr, target, replace));
     }
     if (options.contains(COPY_ATTRIBUTES)) {
       for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {

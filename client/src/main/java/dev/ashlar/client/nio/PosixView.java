@@ -63,7 +63,7 @@ record PosixView(String name, ClusterPath path, boolean follow) implements Posix
   }
 
   void change(AttrChange change) throws IOException {
-    Requests.run(
+    Errors.run(
         path,
         () -> path.getFileSystem().posix().setattr(Lookup.attr(path, follow).inode(), change));
   }

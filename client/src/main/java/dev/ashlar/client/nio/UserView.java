@@ -19,15 +19,14 @@ record UserView(ClusterPath path, boolean follow) implements UserDefinedFileAttr
 
   @Override
   public List<String> list() throws IOException {
-    return Requests.call(path, () -> xattrs().list(inode())).stream()
+    return Errors.call(path, () -> xattrs().list(inode())).stream()
         .filter(name -> name.startsWith(PREFIX))
         .map(name -> name.substring(PREFIX.length()))
         .toList();
   }
 
   byte[] value(String name) throws IOException {
-    return Requests.call(
-        path, () -> path.getFileSystem().client().getxattr(inode(), PREFIX + name));
+    return Errors.call(path, () -> path.getFileSystem().client().getxattr(inode(), PREFIX + name));
   }
 
   Map<String, byte[]> readAll() throws IOException {
@@ -57,14 +56,14 @@ record UserView(ClusterPath path, boolean follow) implements UserDefinedFileAttr
   public int write(String name, ByteBuffer source) throws IOException {
     byte[] value = new byte[source.remaining()];
     source.get(source.position(), value);
-    Requests.run(path, () -> xattrs().set(inode(), PREFIX + name, value, false, false));
+    Errors.run(path, () -> xattrs().set(inode(), PREFIX + name, value, false, false));
     source.position(source.limit());
     return value.length;
   }
 
   @Override
   public void delete(String name) throws IOException {
-    Requests.run(path, () -> xattrs().remove(inode(), PREFIX + name));
+    Errors.run(path, () -> xattrs().remove(inode(), PREFIX + name));
   }
 
   private PosixXattrs xattrs() {

@@ -5,6 +5,7 @@ import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.BucketView;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Owner;
+import dev.ashlar.client.internal.session.Turns;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotIds;
@@ -87,7 +88,12 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
       int uid = config.withOwnerOf(fs.credentials()).uid();
       // Jobs check that their user owns their files, even if credentials decide the uid.
       Names names = new Names(fs, Accounts.USERS.has(user) ? Map.of() : Map.of(uid, user));
-      return new Client(uri, fs, names, new Content(fs, names));
+      return new Client(
+          uri,
+          fs,
+          names,
+          new Content(fs, names),
+          new Turns(Calls.Call::run, () -> fs.outage(config.masterDeadline())));
     }
 
     Client share() throws AshlarException {
@@ -100,7 +106,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
     }
   }
 
-  private record Client(URI uri, AshlarFileSystem fs, Names names, Content content) {
+  private record Client(URI uri, AshlarFileSystem fs, Names names, Content content, Turns turns) {
     long inode(Path path) throws IOException {
       return names.attr(path).inode();
     }
@@ -178,7 +184,8 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
 
   private <T> T run(Path path, Operation<T> operation) throws IOException {
     Path qualified = makeQualified(path);
-    return Errors.get(qualified, () -> operation.run(client(), qualified));
+    return Errors.get(
+        qualified, () -> client().turns.inTurn(() -> operation.run(client(), qualified)));
   }
 
   private void change(Path path, Change change) throws IOException {

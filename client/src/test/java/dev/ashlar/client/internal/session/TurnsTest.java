@@ -1,6 +1,6 @@
-package dev.ashlar.client.nio;
+package dev.ashlar.client.internal.session;
 
-import static dev.ashlar.client.nio.Requests.MAX_RUNNING;
+import static dev.ashlar.client.internal.session.Turns.MAX_RUNNING;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import dev.ashlar.client.FakeCluster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -18,18 +19,18 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
-class RequestTurnsTest {
+class TurnsTest {
   private final CompletableFuture<String> answer = new CompletableFuture<>();
   private final AtomicInteger started = new AtomicInteger();
   private volatile Optional<String> outage = Optional.empty();
-  private final Requests requests = new Requests(() -> outage);
+  private final Turns turns = new Turns(Calls.Call::run, () -> outage);
 
   /** Starts an operation that consists of another, and returns once it waits for something. */
   private Future<String> start() {
     FutureTask<String> operation =
         new FutureTask<>(() ->
-            requests.inTurn(() ->
-                requests.inTurn(() -> {
+            turns.inTurn(() ->
+                turns.inTurn(() -> {
                   started.incrementAndGet();
                   return answer.join();
                 })));
