@@ -277,6 +277,13 @@ class Names(Case):
                         file.write(new * 3)
                     self.assertEqual(new.encode() * 3, mapped[:])
 
+    def test_rename_by_another_process_keeps_the_path_of_an_open_file(self):
+        fd, directory = self.open(self.here), self.open(self.a, os.O_RDONLY)
+        os.stat("file", dir_fd=directory)
+        subprocess.run(["mv", self.here, self.a / "new"], check=True)
+        os.stat("new", dir_fd=directory)
+        self.assertEqual("new", Path(os.readlink(f"/proc/self/fd/{fd}")).name)
+
     def test_descriptor_of_a_renamed_directory_keeps_working(self):
         (self.a / "old").mkdir()
         directory = self.open(self.b / "old", os.O_RDONLY)

@@ -24,7 +24,8 @@ public final class GetCommand extends FileCommand {
         All data is verified against its checksums. A file gets its final name only after it has been
         completely written and synced. Holes in sparse files are preserved. An interrupted get of a large file is
         resumed. A file that is replaced keeps its owner, mode and ACL.
-        -r preserves symbolic links, modes and modification times. Local paths, including the 49-byte
+        -r preserves symbolic links, modification times, and the modes of new files.
+        Local paths, including the 49-byte
         temporary name of a file being written, are limited to 4095 bytes.
         """,
         "ashlar get /docs/report.pdf .",

@@ -35,8 +35,8 @@ public final class PutCommand extends FileCommand {
         and is resumed for a large file. A file that is replaced keeps its owner, mode and ACL.
         A file that shrinks or is modified while it is being read is not stored. A file that only grows is
         stored at its original length, with a warning. Holes in sparse files are preserved.
-        -r preserves symbolic links, modes and modification times (years 1678 to 2261). Names and link
-        targets keep their bytes. Local paths are limited to 4095 bytes.
+        -r preserves symbolic links, modification times (years 1678 to 2261), and the modes of new files.
+        Names and link targets keep their bytes. Local paths are limited to 4095 bytes.
         """,
         "ashlar put report.pdf /docs/",
         "ashlar put -r photos /backup",

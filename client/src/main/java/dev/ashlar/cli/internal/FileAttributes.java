@@ -16,7 +16,10 @@ public record FileAttributes(int mode, int uid, int gid, Map<String, byte[]> xat
 
   /** The attributes of S3 describe one content, and those of the system belong to one host. */
   public static boolean isCopied(String xattr) {
-    return Acl.isAttribute(xattr) || (xattr.startsWith("user.") && !xattr.startsWith("user.s3"));
+    return Acl.isAttribute(xattr)
+        || (xattr.startsWith("user.")
+            && !xattr.startsWith("user.s3.")
+            && !xattr.startsWith("user.s3-"));
   }
 
   /** The attributes of a file that is replaced. As after a write, it loses its set-ID bits. */
@@ -27,7 +30,8 @@ public record FileAttributes(int mode, int uid, int gid, Map<String, byte[]> xat
   /** Whether a file has the mode and the owner. */
   public boolean matches(Attr file) {
     return (file.mode() & 07777) == mode
-        && (uid == ANY || (uid == file.uid() && gid == file.gid()));
+        && (uid == ANY || uid == file.uid())
+        && (gid == ANY || gid == file.gid());
   }
 
   public boolean hasXattrs(Map<String, byte[]> other) {

@@ -113,12 +113,13 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
         options = options.withXattr(xattr.getKey(), xattr.getValue());
       }
     }
-    if (wanted.uid() == FileAttributes.ANY) {
-      return writer.commit(options);
-    }
-    Attr file = writer.commit(options.withOwner(new Owner(wanted.uid(), wanted.gid())));
+    Attr file =
+        writer.commit(
+            wanted.uid() == FileAttributes.ANY
+                ? options
+                : options.withOwner(new Owner(wanted.uid(), wanted.gid())));
     // The directory may have imposed its group, and a user may choose only the group.
-    return file.gid() == wanted.gid()
+    return file.gid() == wanted.gid() || wanted.gid() == FileAttributes.ANY
         ? file
         : Calls.orElse(
             () -> fs.setattr(file.inode(), AttrChange.NONE.gid(wanted.gid())),
@@ -229,6 +230,11 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
   @Override
   public List<TreeReply.Quota> quotas() throws AshlarException {
     return fs.quotas().list();
+  }
+
+  @Override
+  public long unnamedBytes(TreeReply.Quota quota) throws AshlarException {
+    return fs.quotas().pending(List.of(quota)).getFirst().unnamedBytes();
   }
 
   @Override

@@ -158,4 +158,9 @@ public interface RemoteFiles extends RemoteNames {
   default TreeReply.TreeUsage usage(long directory) throws AshlarException {
     return new TreeReply.TreeUsage(null, List.of());
   }
+
+  /** The part of a quota's used bytes that is in files without a name, such as parts. */
+  default long unnamedBytes(TreeReply.Quota quota) throws AshlarException {
+    return 0;
+  }
 }

@@ -26,7 +26,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The side of a {@link Sync} that is in the cluster, without the cluster's own directories. */
+/** The side of a {@link Sync} that is in the cluster. */
 record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements SyncTree {
   @Override
   public @Nullable Item find(String path) throws IOException {
@@ -41,12 +41,13 @@ record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements 
     List<Item> items = new ArrayList<>();
     files
         .listCurrent(directory.attr().inode())
-        .forEachRemaining(entry -> {
-          if (!ClusterDirectories.isReserved(directory.attr().inode(), entry.name())) {
-            items.add(directory.child(entry.name(), entry.attr()));
-          }
-        });
+        .forEachRemaining(entry -> items.add(directory.child(entry.name(), entry.attr())));
     return items;
+  }
+
+  @Override
+  public boolean isReserved(Item directory, String name) {
+    return ClusterDirectories.isReserved(directory.attr().inode(), name);
   }
 
   @Override
@@ -93,7 +94,11 @@ record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements 
     Place place = claim(parent, name, old == null ? null : old.attr());
     Path file = LocalPaths.of(source.path());
     if (source.type() != NodeType.SYMLINK) {
-      put.file(file, place, true, attributes);
+      SourceFile.Stat stat = SourceFile.Stat.of(file);
+      if (!stat.regular() || stat.inode() != source.attr().inode()) {
+        throw SourceFile.replaced(source.path());
+      }
+      put.file(file, stat, place, true, attributes);
       return;
     }
     long modifiedNs = source.attr().modifiedNs();
@@ -133,9 +138,8 @@ record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements 
       }
       change = change.mode(wanted.mode());
     }
-    files.setattr(
-        inode,
-        wanted.uid() == FileAttributes.ANY ? change : change.uid(wanted.uid()).gid(wanted.gid()));
+    change = wanted.uid() == FileAttributes.ANY ? change : change.uid(wanted.uid());
+    files.setattr(inode, wanted.gid() == FileAttributes.ANY ? change : change.gid(wanted.gid()));
   }
 
   @Override

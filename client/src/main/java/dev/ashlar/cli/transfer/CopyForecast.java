@@ -58,6 +58,10 @@ final class CopyForecast {
 
   private final List<TreeReply.Quota> top;
   private final Map<Long, Totals> growth = new HashMap<>();
+
+  /** The size of the sources that are large enough to have left a part. */
+  private long resumableBytes;
+
   private final Deque<Directory> pending = new ArrayDeque<>();
 
   /** Drops failures, which the copy itself reports. */
@@ -119,7 +123,10 @@ final class CopyForecast {
     for (TreeReply.Quota quota : quotas) {
       QuotaLimits.requireRoom(
           quota,
-          quota.used().allocatedBytes(),
+          quota.used().allocatedBytes()
+              - (exact && resumableBytes > 0
+                  ? Math.min(resumableBytes, files.unnamedBytes(quota))
+                  : 0),
           growth.getOrDefault(quota.directory(), Totals.NONE));
     }
   }
@@ -171,6 +178,8 @@ final class CopyForecast {
   }
 
   private void book(List<TreeReply.Quota> quotas, Totals amount) {
+    resumableBytes +=
+        amount.allocatedBytes() >= Put.MIN_RESUMED_BYTES ? amount.allocatedBytes() : 0;
     quotas.forEach(quota -> growth.merge(quota.directory(), amount, Totals::plus));
   }
 }

@@ -10,23 +10,31 @@ import java.util.regex.PatternSyntaxException;
 /** Patterns as rsync takes them. */
 final class Excludes {
   private static final Pattern TOKEN =
-      Pattern.compile("\\*\\*+|\\[[!^]?]?[^]]*]|\\\\?.", Pattern.DOTALL);
+      Pattern.compile("\\*\\*+|\\[[!^]?]?(?:\\[:\\w+:]|[^]])*]|\\\\?.", Pattern.DOTALL);
+
+  private static final Pattern MEMBER = Pattern.compile("\\[:(\\w+):]|[]\\[\\\\&^]");
 
   private final List<Pattern> patterns = new ArrayList<>();
 
   Excludes(List<String> globs) throws UsageException {
-    for (String glob : globs) {
+    for (String typed : globs) {
+      if (typed.startsWith("+ ")) {
+        throw new UsageException(
+            "--exclude '" + typed + "' is a rule to include, which sync does not have");
+      }
+      String glob = typed.replaceFirst("^- ", "").replaceFirst("/\\*{3}$", "/");
       try {
         patterns.add(
             Pattern.compile(
-                (glob.startsWith("/") ? "" : ".*/")
+                (glob.startsWith("/") || glob.startsWith("**") ? "" : ".*/")
                     + TOKEN
                         .matcher(glob)
                         .replaceAll(token -> Matcher.quoteReplacement(translate(token.group())))
                     + (glob.endsWith("/") ? "" : "(?<!/)/?"),
                 Pattern.DOTALL));
       } catch (PatternSyntaxException e) {
-        throw new UsageException("--exclude '" + glob + "' has an invalid range in [ ]", e);
+        throw new UsageException(
+            "--exclude '" + typed + "' has an invalid range or class in [ ]", e);
       }
     }
   }
@@ -38,7 +46,11 @@ final class Excludes {
     if (token.startsWith("[") && token.length() > 2) {
       boolean negated = "!^".indexOf(token.charAt(1)) >= 0;
       String members = token.substring(negated ? 2 : 1, token.length() - 1);
-      return (negated ? "(?!/)[^" : "[") + members.replaceAll("[]\\[\\\\&^]", "\\\\$0") + "]";
+      return (negated ? "(?!/)[^" : "[")
+          + MEMBER
+              .matcher(members)
+              .replaceAll(member -> member.group(1) == null ? "\\\\$0" : "\\\\p{Is$1}")
+          + "]";
     }
     return token.equals("?")
         ? "[^/]"

@@ -31,7 +31,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,7 +54,7 @@ public final class Get implements AutoCloseable {
   /** Directories with new entries, which are not durable until the directory is synced. */
   private final Set<Path> changed = ConcurrentHashMap.newKeySet();
 
-  private final AtomicBoolean lostXattrs = new AtomicBoolean();
+  private final Set<String> lostAttributes = ConcurrentHashMap.newKeySet();
   private Targets targets = new Targets(List.of());
 
   public Get(RemoteFiles files, Tasks tasks, Progress progress) {
@@ -257,11 +256,15 @@ public final class Get implements AutoCloseable {
 
   /** Thread-safe. */
   void apply(Path file, FileAttributes attributes) throws IOException {
-    if (!LocalAttributes.apply(file, attributes) && !lostXattrs.getAndSet(true)) {
-      progress.warn(
-          file.resolveSibling("")
-              + " is on a file system without extended attributes or ACLs, so they are left out");
-    }
+    LocalAttributes.apply(
+        file,
+        attributes,
+        lost -> {
+          if (lostAttributes.add(lost)) {
+            progress.warn(
+                "cannot set " + lost + " in " + file.resolveSibling("") + ", so they are left out");
+          }
+        });
   }
 
   /**
@@ -280,6 +283,9 @@ public final class Get implements AutoCloseable {
     requireFile(attr, path);
     Path file = LocalDestination.file(target, typed);
     try (FileReader reader = reader(attr, path, !keep)) {
+      if (given != null && reader.attr().inode() != attr.inode()) {
+        throw SourceFile.replaced(path);
+      }
       if (file == null) {
         try (FileChannel out =
             FileChannel.open(target, StandardOpenOption.WRITE, StandardOpenOption.APPEND)) {

@@ -4,6 +4,7 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -25,6 +26,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** Converts modes and times between local files and the cluster's format. */
@@ -85,7 +87,8 @@ final class LocalAttributes {
   static Map<String, byte[]> xattrs(Path file) throws IOException {
     Map<String, byte[]> xattrs = new TreeMap<>();
     for (String name : Libc.xattrs(file)) {
-      if (FileAttributes.isCopied(name)) {
+      // A file can be replaced without the permission to read it, which user.* needs.
+      if (FileAttributes.isCopied(name) && (Acl.isAttribute(name) || Files.isReadable(file))) {
         xattrs.put(name, Libc.xattr(file, name));
       }
     }
@@ -93,18 +96,19 @@ final class LocalAttributes {
   }
 
   /**
-   * Gives a file its attributes, and as much of its owner as this user may.
+   * Gives a file its attributes, as far as this user and the file system can.
    *
-   * @return false if the file system cannot store all extended attributes
+   * @param lost receives the name of each kind of attribute that is left out
    */
-  static boolean apply(Path file, FileAttributes wanted) throws IOException {
+  static void apply(Path file, FileAttributes wanted, Consumer<String> lost) throws IOException {
     Attr present = stat(file);
-    if (wanted.uid() != FileAttributes.ANY) {
-      setId(file, "unix:gid", present.gid(), wanted.gid());
-      setId(file, "unix:uid", present.uid(), wanted.uid());
+    boolean hasGroup = setId(file, "unix:gid", present.gid(), wanted.gid());
+    boolean hasOwner = setId(file, "unix:uid", present.uid(), wanted.uid()) && hasGroup;
+    if (!hasOwner) {
+      lost.accept("owners or groups");
     }
     if (present.type() == FileType.SYMLINK) {
-      return true;
+      return;
     }
     Set<String> names =
         new TreeSet<>(Comparator.reverseOrder()); // an ACL sets the mode, so it comes after user.*
@@ -113,24 +117,23 @@ final class LocalAttributes {
     if (!names.isEmpty() && (present.mode() & 0200) == 0) {
       setMode(file, present.mode() | 0200);
     }
-    boolean complete = true;
     for (String name : names) {
-      complete &= Libc.changeXattr(file, name, wanted.xattrs().get(name));
+      if (!Libc.changeXattr(file, name, wanted.xattrs().get(name))) {
+        lost.accept("extended attributes or ACLs");
+      }
     }
-    Files.setAttribute(file, "unix:mode", wanted.mode());
-    return complete;
+    Files.setAttribute(file, "unix:mode", hasOwner ? wanted.mode() : wanted.mode() & 01777);
   }
 
-  private static void setId(Path file, String attribute, int present, int wanted)
+  private static boolean setId(Path file, String attribute, int present, int wanted)
       throws IOException {
     try {
-      if (present != wanted) {
+      if (wanted != FileAttributes.ANY && wanted != present) {
         Files.setAttribute(file, attribute, wanted, LinkOption.NOFOLLOW_LINKS);
       }
+      return true;
     } catch (FileSystemException e) {
-      if (dev.ashlar.linux.Libc.isRoot()) {
-        throw e;
-      }
+      return false;
     }
   }
 

@@ -1,8 +1,10 @@
 package dev.ashlar.cli.transfer;
 
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.posix.LocalPaths;
+import dev.ashlar.cli.transfer.SyncTree.Item;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
@@ -84,9 +86,20 @@ final class LocalSyncTree implements SyncTree {
     }
   }
 
+  /** A name that was not listed. If it exists, the entry would later be deleted as surplus. */
+  private static Path vacant(Item parent, String name) throws IOException {
+    Path path = Get.below(path(parent), name);
+    if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+      throw new FailedException(
+          path
+              + " exists, but was not listed. If this file system ignores case, add --delete-before");
+    }
+    return path;
+  }
+
   @Override
   public Item mkdir(Item parent, String name) throws IOException {
-    Path directory = Get.below(path(parent), name);
+    Path directory = vacant(parent, name);
     get.prepareDirectory(directory);
     return parent.child(name, LocalAttributes.stat(directory));
   }
@@ -100,7 +113,7 @@ final class LocalSyncTree implements SyncTree {
   public void copy(
       Item source, Item parent, String name, @Nullable Item old, FileAttributes attributes)
       throws IOException {
-    Path target = Get.below(path(parent), name);
+    Path target = old == null ? vacant(parent, name) : Get.below(path(parent), name);
     if (old != null && old.type().isSpecial()) {
       remove(old); // get would write into it
     }

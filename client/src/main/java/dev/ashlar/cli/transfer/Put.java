@@ -198,7 +198,9 @@ public final class Put {
       entry(source, a, place);
     } else {
       tree.claim(place);
-      tasks.start(source.toString(), () -> file(source, place, false, kept(place)));
+      tasks.start(
+          source.toString(),
+          () -> file(source, SourceFile.Stat.of(source), place, false, kept(place)));
     }
   }
 
@@ -230,7 +232,9 @@ public final class Put {
     } else if (a.isRegularFile()) {
       tree.claim(place);
       progress.expect(1, a.size());
-      tasks.start(source.toString(), () -> file(source, place, true, kept(place)));
+      tasks.start(
+          source.toString(),
+          () -> file(source, SourceFile.Stat.of(source), place, true, kept(place)));
     } else {
       throw new FailedException(
           source + " was skipped: it is not a regular file, directory or symbolic link");
@@ -305,14 +309,19 @@ public final class Put {
    * @param keep whether it keeps its time
    * @param given null for the mode of the source
    */
-  void file(Path source, Place place, boolean keep, @Nullable FileAttributes given)
+  void file(
+      Path source, SourceFile.Stat seen, Place place, boolean keep, @Nullable FileAttributes given)
       throws IOException {
-    boolean small = Files.size(source) <= ClientConfig.PACK_BYTES; // mostly waits for a batch
+    boolean small = seen.size() <= ClientConfig.PACK_BYTES; // mostly waits for a batch
     if (!small) {
       large.acquireUninterruptibly(); // each holder's own calls have deadlines
     }
     try {
-      contents(source, place, keep, given);
+      SourceFile.Stat stat = small ? seen : SourceFile.Stat.of(source); // it may have waited
+      if (!stat.key().equals(seen.key())) {
+        throw SourceFile.replaced(source.toString());
+      }
+      contents(source, stat, place, keep, given);
     } finally {
       if (!small) {
         large.release();
@@ -320,9 +329,9 @@ public final class Put {
     }
   }
 
-  private void contents(Path source, Place place, boolean keep, @Nullable FileAttributes given)
+  private void contents(
+      Path source, SourceFile.Stat stat, Place place, boolean keep, @Nullable FileAttributes given)
       throws IOException {
-    SourceFile.Stat stat = SourceFile.Stat.of(source);
     if (!keep) {
       progress.expect(1, stat.size());
     }
@@ -386,7 +395,12 @@ public final class Put {
   /** Changes with the file and its options. A device may get another number at the next boot. */
   private static String identity(Path source, SourceFile.Stat stat, StageOptions options) {
     String text =
-        List.of(source.toAbsolutePath().normalize(), stat.modified(), stat.changed(), options)
+        List.of(
+                source.toAbsolutePath().normalize(),
+                stat.inode(),
+                stat.modified(),
+                stat.changed(),
+                options)
             .toString();
     return UUID.nameUUIDFromBytes(text.getBytes(UTF_8)).toString();
   }

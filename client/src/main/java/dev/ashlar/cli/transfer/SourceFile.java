@@ -42,14 +42,22 @@ final class SourceFile implements AutoCloseable {
 
   /** The attributes of a local file, from a single system call. */
   record Stat(
-      boolean regular, Object key, int mode, long size, FileTime modified, FileTime changed) {
+      boolean regular,
+      Object key,
+      long inode,
+      int mode,
+      long size,
+      FileTime modified,
+      FileTime changed) {
     static Stat of(Path path) throws IOException {
       Map<String, Object> values =
-          Files.readAttributes(path, "unix:isRegularFile,fileKey,mode,size,lastModifiedTime,ctime");
+          Files.readAttributes(
+              path, "unix:isRegularFile,fileKey,ino,mode,size,lastModifiedTime,ctime");
       Function<String, Object> value = name -> Objects.requireNonNull(values.get(name));
       return new Stat(
           (Boolean) value.apply("isRegularFile"),
           value.apply("fileKey"),
+          (Long) value.apply("ino"),
           (Integer) value.apply("mode") & 07777,
           (Long) value.apply("size"),
           (FileTime) value.apply("lastModifiedTime"),
@@ -220,6 +228,11 @@ final class SourceFile implements AutoCloseable {
       }
     }
     return true;
+  }
+
+  /** For a source whose listed attributes belong to another file. */
+  static FailedException replaced(String path) {
+    return new FailedException(path + " was replaced after it was listed: run the command again");
   }
 
   private FailedException changed(String change) {

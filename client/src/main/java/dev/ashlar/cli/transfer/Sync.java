@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,7 @@ final class Sync {
   /**
    * @param copies false for a pass that only deletes
    * @param owners whether the copies get the owners of their sources
+   * @param groups the groups that they may get
    * @param modeMask the bits of the mode that they get
    * @param log receives a line for each change, on any thread
    */
@@ -50,6 +52,7 @@ final class Sync {
       boolean checksum,
       boolean dryRun,
       boolean owners,
+      IntPredicate groups,
       int modeMask,
       Excludes excludes,
       Consumer<String> log) {}
@@ -143,19 +146,18 @@ final class Sync {
       Directory directory = unvisited.pop();
       tasks.guard(directory.target.path(), () -> compare(directory));
     }
-    tasks.join();
+    linkAll();
     if (tasks.failures() == 0) {
       delete();
       for (Pair pair : afterDeletion) {
         tasks.guard(pair.source.path(), () -> file(pair));
       }
-      tasks.join();
+      linkAll();
     } else if (!surplus.isEmpty()) {
       progress.warn(
           "nothing was deleted, because of the errors above"
               + (tasks.stopped() ? ". If space is short, add --delete-before" : ""));
     }
-    links.values().forEach(this::link);
     // Their times are set last, and a mode must not lock this process out of a subdirectory.
     for (List<Directory> level : byDepth(changed, directory -> directory.path)) {
       for (Directory directory : level) {
@@ -187,7 +189,9 @@ final class Sync {
       present.put(item.name(), item);
     }
     for (Item source : wanted) {
-      if (!isExcluded(directory, source) && !TemporaryFiles.isTemporary(source.name())) {
+      if (isReserved(directory, source)) {
+        progress.warn(source.path() + " was skipped: the cluster reserves its name");
+      } else if (!isExcluded(directory, source) && !TemporaryFiles.isTemporary(source.name())) {
         Item old = present.remove(source.name());
         tasks.guard(source.path(), () -> visit(directory, source.name(), source, old));
       }
@@ -198,7 +202,7 @@ final class Sync {
           change(directory);
           abandoned.add(item);
         }
-      } else if (isExcluded(directory, item)) {
+      } else if (isExcluded(directory, item) || isReserved(directory, item)) {
         for (Directory at = directory; at != null; at = at.parent) {
           at.isProtected = true;
         }
@@ -206,6 +210,11 @@ final class Sync {
         addSurplus(directory, item);
       }
     }
+  }
+
+  private boolean isReserved(Directory parent, Item item) {
+    return to.isReserved(parent.target, item.name())
+        || (parent.source != null && from.isReserved(parent.source, item.name()));
   }
 
   private boolean isExcluded(Directory parent, Item item) {
@@ -296,7 +305,7 @@ final class Sync {
     return new FileAttributes(
         source.mode() & settings.modeMask,
         settings.owners ? source.uid() : FileAttributes.ANY,
-        settings.owners ? source.gid() : FileAttributes.ANY,
+        settings.groups.test(source.gid()) ? source.gid() : FileAttributes.ANY,
         xattrs);
   }
 
@@ -327,12 +336,17 @@ final class Sync {
         return;
       }
     }
+    transfer(pair, group.wasCopied);
+  }
+
+  private void transfer(Pair pair, CompletableFuture<Boolean> wasCopied) throws IOException {
+    Item source = pair.source;
     Item old = pair.old;
     boolean isCandidate =
         old != null && old.type() == source.type() && old.attr().size() == source.attr().size();
     if (old != null && isCandidate && isSameTime(source, old) && !mayDiffer(source, old)) {
       counts.unchanged.increment();
-      group.wasCopied.complete(false);
+      wasCopied.complete(false);
       return;
     }
     if (old == null || !isCandidate || settings.checksum || !isSameTime(source, old)) {
@@ -352,7 +366,7 @@ final class Sync {
           } else {
             copy(pair);
           }
-          group.wasCopied.complete(!isSame);
+          wasCopied.complete(!isSame);
         });
   }
 
@@ -398,26 +412,40 @@ final class Sync {
     (differs ? counts.updated : counts.unchanged).increment();
   }
 
-  private void link(Links group) {
-    Pair first = group.names.getFirst();
-    for (Pair pair : group.names.subList(1, group.wasCopied.isDone() ? group.names.size() : 1)) {
-      tasks.guard(
-          pair.source.path(),
-          () -> {
-            if (!group.wasCopied.join()
-                && first.old != null
-                && pair.old != null
-                && first.old.attr().inode() == pair.old.attr().inode()) {
-              counts.unchanged.increment();
-              return;
-            }
-            settings.log.accept("link " + pair.path());
-            change(pair.parent);
-            if (!settings.dryRun && !tasks.stopped()) {
-              to.link(first.parent.target, first.name, pair.parent.target, pair.name);
-            }
-            counts.updated.increment();
-          });
+  /** Waits for the copies, and gives them the further names that have been found so far. */
+  private void linkAll() throws IOException {
+    tasks.join();
+    for (Links group : links.values()) {
+      List<Pair> further =
+          group.names.subList(1, group.wasCopied.isDone() ? group.names.size() : 1);
+      for (Pair pair : further) {
+        tasks.guard(
+            pair.source.path(), () -> link(group.names.getFirst(), group.wasCopied.join(), pair));
+      }
+      further.clear();
+    }
+    tasks.join();
+  }
+
+  private void link(Pair first, boolean wasCopied, Pair pair) throws IOException {
+    if (!wasCopied
+        && first.old != null
+        && pair.old != null
+        && first.old.attr().inode() == pair.old.attr().inode()) {
+      counts.unchanged.increment();
+      return;
+    }
+    settings.log.accept("link " + pair.path());
+    change(pair.parent);
+    try {
+      if (!settings.dryRun && !tasks.stopped()) {
+        to.link(first.parent.target, first.name, pair.parent.target, pair.name);
+      }
+      counts.updated.increment();
+    } catch (IOException e) {
+      progress.warn(
+          pair.source.path() + " becomes a copy instead of a hard link: " + e.getMessage());
+      transfer(pair, new CompletableFuture<>());
     }
   }
 

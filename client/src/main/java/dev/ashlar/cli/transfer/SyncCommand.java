@@ -16,11 +16,13 @@ import dev.ashlar.cli.transfer.SyncTree.Item;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.linux.Libc;
+import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.IntPredicate;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar sync}: brings a tree up to date, in the cluster or from it. */
@@ -43,16 +45,13 @@ public final class SyncCommand extends DescribedCommand {
 
   public SyncCommand() {
     super(
-        """
-        sync [OPTIONS] LOCAL :REMOTE
-        sync [OPTIONS] :REMOTE LOCAL\
-        """,
+        "sync [OPTIONS] (LOCAL :REMOTE | :REMOTE LOCAL)",
         "bring a tree up to date, in the cluster or from it",
         """
         The second directory gets the contents of the first, and is created if it is missing. A colon marks the one in
         the cluster, which is the second by default. A file is copied if its size or its modification time differs.
-        Links, holes, modes, times, ACLs and user.* attributes are preserved, and owners for root. Nothing is deleted
-        after an error. An interrupted run continues where it stopped, also within a large file.
+        Links, holes, modes, times, ACLs, user.* attributes and your groups are preserved, and owners for root. Nothing
+        is deleted after an error. An interrupted run continues where it stopped, also within a large file.
         """,
         "ashlar sync photos :/backup/photos --delete --exclude '*.tmp'",
         "ashlar sync :/backup/photos restored");
@@ -124,9 +123,11 @@ public final class SyncCommand extends DescribedCommand {
               down ? parallel : parallel * SMALL_PER_LARGE,
               sentence -> progress.say("ashlar sync: " + sentence));
       Credentials credentials = connection.fs().credentials();
-      boolean owners =
-          Libc.isRoot()
-              && (down || credentials == null || Caller.of(credentials.identity()).uid() == 0);
+      Caller caller = down || credentials == null ? null : Caller.of(credentials.identity());
+      boolean isLimited = caller != null && caller.uid() != 0;
+      boolean owners = Libc.isRoot() && !isLimited;
+      IntPredicate groups =
+          owners ? _ -> true : caller != null && isLimited ? caller::isMember : localGroups();
       try (Get get = new Get(files, tasks, progress)) {
         SyncTree here = new LocalSyncTree(get, progress);
         SyncTree there =
@@ -143,6 +144,7 @@ public final class SyncCommand extends DescribedCommand {
                   in.has("c"),
                   in.has("n"),
                   owners,
+                  groups,
                   down && !owners ? 01777 : 07777, // a set-ID program would run as this user
                   excludes,
                   line -> log(in, progress, line));
@@ -168,6 +170,11 @@ public final class SyncCommand extends DescribedCommand {
     }
     print(in, summary);
     return summary.errors == 0 ? ExitCode.GOOD : ExitCode.FAILED;
+  }
+
+  private static IntPredicate localGroups() throws IOException {
+    List<String> ids = List.of(Programs.output("id", "-G").strip().split(" ", -1));
+    return gid -> ids.contains(Integer.toUnsignedString(gid));
   }
 
   private static long rate(String text) throws UsageException {

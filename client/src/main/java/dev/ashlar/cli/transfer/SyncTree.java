@@ -32,6 +32,11 @@ interface SyncTree {
 
   List<Item> list(Item directory) throws IOException;
 
+  /** Whether a name belongs to the cluster itself, so that neither side's entry is touched. */
+  default boolean isReserved(Item directory, String name) {
+    return false;
+  }
+
   /** Is equal for the hard links of one file. */
   Object identity(Item file) throws IOException;
 

@@ -14,9 +14,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the tasks of a command on virtual threads, with bounded concurrency. A failed task is
- * reported and the others continue, but no more are started once the cluster is unusable or a local
- * disk is full. Only the owning thread may call {@link #start} and {@link #join}.
+ * Runs the tasks of a command with bounded concurrency. A failed task is reported and the others
+ * continue, but no more are started once the cluster is unusable or a local disk is full. Only the
+ * owning thread may call {@link #start} and {@link #join}.
  */
 public final class Tasks {
   private final int parallel;

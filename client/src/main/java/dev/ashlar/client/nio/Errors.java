@@ -35,7 +35,7 @@ final class Errors {
           case PERMISSION -> new AccessDeniedException(file, null, cause.getMessage());
           case EXISTS -> new FileAlreadyExistsException(file);
           case NOT_EMPTY -> new DirectoryNotEmptyException(file);
-          default -> failure(path, cause.getMessage());
+          default -> failure(path, String.valueOf(cause.getMessage()));
         };
     translated.initCause(cause);
     return translated;

@@ -24,6 +24,14 @@ class ExcludesTest {
     "d/*, /d/, false",
     "/d/*.o, /d/e/a.o, false",
     "/d/**.o, /d/e/a.o, true",
+    "**/.env, /.env, true",
+    "**/.env, /d/.env, true",
+    "**/.env, /d.env, false",
+    "cache/***, /cache/, true",
+    "- a, /a, true",
+    "f[[:digit:]x], /f1, true",
+    "f[[:digit:]], /fd, false",
+    "[![:upper:]], /a, true",
     "a?, /ab, true",
     "[a-c], /b, true",
     "[!a-c], /b, false",
@@ -38,7 +46,9 @@ class ExcludesTest {
   }
 
   @Test
-  void invalidRangeIsAUsageError() {
-    assertThrows(UsageException.class, () -> new Excludes(List.of("[z-a]")));
+  void unsupportedPatternIsAUsageError() {
+    for (String pattern : List.of("[z-a]", "[[:word1:]]", "+ a")) {
+      assertThrows(UsageException.class, () -> new Excludes(List.of(pattern)), pattern);
+    }
   }
 }

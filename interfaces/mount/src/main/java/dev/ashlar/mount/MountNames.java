@@ -124,7 +124,7 @@ record MountNames(
     long directory = inodes.inode(parent);
     volumes.checkEntry(directory, name);
     posix.unlink(directory, name);
-    inodes.recent().removed(FuseCaller.current().pid(), new Entry(parent, name));
+    inodes.recent().removed(new Entry(parent, name), System.nanoTime());
     handles.attributesChanged();
   }
 
@@ -156,8 +156,8 @@ record MountNames(
     handles.attributesChanged();
     Entry source = new Entry(parent, name);
     Entry target = new Entry(newParent, newName);
-    inodes.recent().removed(FuseCaller.current().pid(), source);
-    inodes.recent().removed(FuseCaller.current().pid(), target);
+    inodes.recent().removed(source, System.nanoTime());
+    inodes.recent().removed(target, System.nanoTime());
     inodes.moved().renamed(source, target, flags == RENAME_EXCHANGE);
     volumes.named(to, newName);
   }

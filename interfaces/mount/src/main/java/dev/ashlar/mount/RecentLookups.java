@@ -17,6 +17,7 @@ import java.util.SequencedMap;
  */
 final class RecentLookups {
   private static final int MAX_THREADS = 4_096;
+  private static final int MAX_REMOVALS = 4_096;
 
   /** The id of all threads outside the mount's PID namespace. Their lookups are interleaved. */
   private static final int UNKNOWN_THREAD = 0;
@@ -28,6 +29,9 @@ final class RecentLookups {
 
   private final SequencedMap<Integer, SequencedMap<Entry, Found>> threads =
       new BoundedMap<>(MAX_THREADS);
+
+  /** When this mount has removed or renamed each name. The kernel knows that itself. */
+  private final SequencedMap<Entry, Long> removals = new BoundedMap<>(MAX_REMOVALS);
 
   /**
    * Notes a lookup, and returns the other names under which the thread has just found the inode.
@@ -44,13 +48,15 @@ final class RecentLookups {
         .filter(name ->
             thread != UNKNOWN_THREAD
                 || startedNs - name.getValue().atNs < INTERLEAVED_WINDOW.toNanos())
+        .filter(name ->
+            name.getValue().atNs - removals.getOrDefault(name.getKey(), name.getValue().atNs - 1)
+                > 0)
         .map(Map.Entry::getKey)
         .toList();
   }
 
-  /** Forgets a name that the thread has removed itself. */
-  synchronized void removed(int thread, Entry entry) {
-    threads.getOrDefault(thread, new BoundedMap<>(0)).remove(entry);
+  synchronized void removed(Entry entry, long nowNs) {
+    removals.putLast(entry, nowNs);
   }
 
   /** Forgets an inode that the thread has gone on to use, so that a retry gets its own node. */

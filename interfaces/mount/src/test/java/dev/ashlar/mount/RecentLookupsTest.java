@@ -39,8 +39,10 @@ class RecentLookupsTest {
     found(7, "first", 10);
     recent.used(7, 10);
     assertEquals(List.of(), found(7, "second", 10));
-    recent.removed(7, new Entry(1, "second"));
+    recent.removed(new Entry(1, "second"), nowNs++);
     assertEquals(List.of(), found(7, "third", 10));
+    found(7, "second", 11);
+    assertEquals(List.of("second"), found(7, "third", 11));
   }
 
   @Test

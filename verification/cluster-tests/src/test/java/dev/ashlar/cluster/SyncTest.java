@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -248,6 +249,70 @@ class SyncTest {
 
     run("sync DIR/source REMOTE --delete-before");
     assertEquals("", run("ls REMOTE"));
+  }
+
+  @Test
+  void reservedNamesAreLeftAloneOnBothSides() {
+    sh("mkdir source/.s3-uploads; touch source/.s3-uploads/f source/g");
+    for (String line :
+        List.of("sync DIR/source REMOTE", "sync DIR/source REMOTE", "sync :REMOTE DIR/source")) {
+      run(line + " --delete");
+    }
+    assertEquals("g\n", run("ls REMOTE"));
+    assertEquals("f\n", sh("ls source/.s3-uploads"));
+  }
+
+  @Test
+  void hardLinkThatTheDestinationRefusesBecomesACopy() {
+    sh("mkdir source/a source/b; echo text >source/a/f; ln source/{a,b}/f");
+    run("mkdir -p REMOTE/a REMOTE/b");
+    run("quota set REMOTE/a --bytes 1m");
+    run("quota set REMOTE/b --bytes 1m");
+    assertEquals(2, count("sync DIR/source REMOTE", "copied"));
+    assertEquals(0, count("sync DIR/source REMOTE", "copied"));
+    assertEquals("text\ntext\n", run("cat REMOTE/a/f REMOTE/b/f"));
+  }
+
+  @Test
+  void sourceThatIsReplacedByALinkAfterTheListingIsNotFollowed() throws Exception {
+    sh("echo secret >secret; head -c 200k /dev/urandom | tee source/{001..100} >/dev/null");
+    kill(
+        "sync DIR/source REMOTE -v --parallel 1 --bwlimit 20m",
+        () -> {
+          if (Files.readString(dir.resolve("log")).contains("copy /")) {
+            sh("cd source; for f in *; do [ -L $f ] || ln -sf ../secret $f; done");
+          }
+          return false;
+        });
+    run("sync :REMOTE DIR/actual");
+    assertEquals("", sh("find actual -type f -size -2"));
+  }
+
+  @Test
+  void userOtherThanRootKeepsItsGroups() {
+    sh("chmod 777 .; touch source/{own,other}; chgrp 2000 source/own; chgrp 3000 source/other");
+    run("mkdir REMOTE");
+    for (String line : List.of("sync DIR/source :REMOTE", "sync :REMOTE DIR/actual")) {
+      List<String> command =
+          new ArrayList<>(
+              List.of(
+                  "setpriv --reuid=1000 --regid=100 --groups=2000 --inh-caps=+dac_read_search --ambient-caps=+dac_read_search"
+                      .split(" ", -1)));
+      command.addAll(Shell.command(words(line + " --cluster " + cluster.address())));
+      Shell.Result result = Shell.run(LIMIT, command);
+      assertEquals(0, result.exit(), result::err);
+    }
+    assertEquals("2000\n100\n", sh("stat -c %g actual/own actual/other"));
+  }
+
+  @Test
+  void partDoesNotKeepItsOwnUploadFromFittingAQuota() throws Exception {
+    sh("head -c 64M /dev/urandom >source/f");
+    run("mkdir REMOTE");
+    run("quota set REMOTE --bytes 70m");
+    OPERATIONS.clear();
+    kill("put -r DIR/source REMOTE", () -> OPERATIONS.contains("KeepPart"));
+    run("put -r DIR/source REMOTE");
   }
 
   @Test
