@@ -91,7 +91,7 @@ class SyncTest {
 
   private long count(String line, String field) {
     return Long.parseLong(
-        run(line + " --json").strip().replaceFirst(".*\"" + field + "\":(\\d+).*", "$1"));
+        run(line + " --json").strip().replaceFirst("(?s).*\"" + field + "\":(\\d+).*", "$1"));
   }
 
   /** Kills a real process once a condition holds, unless it has ended. */
