@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
@@ -16,6 +17,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -34,6 +36,7 @@ class SyncTest {
   private static final List<String> NAMES = List.of("a", "b c", "d", "ä", "x.tmp");
   private static final Queue<String> OPERATIONS = new ConcurrentLinkedQueue<>();
 
+  private static volatile Consumer<String> afterOperation = _ -> {};
   @TempDir static Path home;
   private static InProcessCluster cluster;
   private static AshlarFileSystem fs;
@@ -48,7 +51,12 @@ class SyncTest {
   static void start() throws IOException {
     VolumeRig.require("root, rsync and setfattr", "[ $UID = 0 ] && type rsync setfattr");
     cluster = new InProcessCluster(home, 1, 3);
-    cluster.startMaster(1).observe((operation, _, _, _) -> OPERATIONS.add(operation));
+    cluster
+        .startMaster(1)
+        .observe((operation, _, _, _) -> {
+          OPERATIONS.add(operation);
+          afterOperation.accept(operation);
+        });
     cluster.start();
     fs = cluster.connect();
   }
@@ -274,18 +282,21 @@ class SyncTest {
   }
 
   @Test
-  void sourceThatIsReplacedByALinkAfterTheListingIsNotFollowed() throws Exception {
-    sh("echo secret >secret; head -c 200k /dev/urandom | tee source/{001..100} >/dev/null");
-    kill(
-        "sync DIR/source REMOTE -v --parallel 1 --bwlimit 20m",
-        () -> {
-          if (Files.readString(dir.resolve("log")).contains("copy /")) {
-            sh("cd source; for f in *; do [ -L $f ] || ln -sf ../secret $f; done");
+  void sourceThatIsReplacedByALinkAfterTheListingIsNotFollowed() {
+    sh("echo secret >secret; echo text >source/f");
+    run("mkdir REMOTE");
+    afterOperation =
+        operation -> {
+          if (operation.equals("ReadDir")) { // the destination is listed after the source
+            sh("ln -sf ../secret source/f");
           }
-          return false;
-        });
-    run("sync :REMOTE DIR/actual");
-    assertEquals("", sh("find actual -type f -size -2"));
+        };
+    try {
+      var _ = attempt("sync DIR/source REMOTE");
+    } finally {
+      afterOperation = _ -> {};
+    }
+    assertNotEquals("secret\n", attempt("cat REMOTE/f").text());
   }
 
   @Test
@@ -309,9 +320,9 @@ class SyncTest {
   void partDoesNotKeepItsOwnUploadFromFittingAQuota() throws Exception {
     sh("head -c 64M /dev/urandom >source/f");
     run("mkdir REMOTE");
-    run("quota set REMOTE --bytes 70m");
+    run("quota set REMOTE --bytes 65m");
     OPERATIONS.clear();
-    kill("put -r DIR/source REMOTE", () -> OPERATIONS.contains("KeepPart"));
+    kill("sync DIR/source REMOTE/source --bwlimit 8m", () -> OPERATIONS.contains("KeepPart"));
     run("put -r DIR/source REMOTE");
   }
 
