@@ -25,6 +25,7 @@ import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 @SuppressWarnings("unchecked") // the SDK takes builders as varargs
@@ -275,6 +276,24 @@ class S3AccessTest extends S3Fixture {
                               .rule(r -> r.defaultRetention(d -> d.mode("COMPLIANCE").days(32))))));
       limited.putObjectLockConfiguration(
           b -> b.bucket(bucket).objectLockConfiguration(c -> c.objectLockEnabled("Enabled")));
+      String upload =
+          s3.createMultipartUpload(b ->
+                  b.bucket(bucket)
+                      .key("k")
+                      .objectLockMode("COMPLIANCE")
+                      .objectLockRetainUntilDate(later))
+              .uploadId();
+      String etag =
+          s3.uploadPart(b -> b.bucket(bucket).key("k").uploadId(upload).partNumber(1), TEXT).eTag();
+      fails(
+          "InvalidRequest",
+          () ->
+              limited.completeMultipartUpload(b ->
+                  b.bucket(bucket)
+                      .key("k")
+                      .uploadId(upload)
+                      .multipartUpload(
+                          m -> m.parts(CompletedPart.builder().partNumber(1).eTag(etag).build()))));
       assertTrue(fs.objects("/").versions().lockBuckets(attr("").inode()).getFirst().limited());
     }
     s3.putObjectRetention(

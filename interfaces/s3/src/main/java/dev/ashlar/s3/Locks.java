@@ -173,8 +173,13 @@ record Locks(Storage storage) {
               + Duration.ofMillis(target.maxComplianceMs()).toDays()
               + " days at most; the masters' setting is --max-lock");
     }
-    requireAllowed(call, retention.mode(), retention.untilMs() - storage.clock().millis());
-    return new ObjectLock(retention.mode(), retention.untilMs(), held);
+    return allowed(call, new ObjectLock(retention.mode(), retention.untilMs(), held));
+  }
+
+  /** Returns a lock, unless the key of a request may not set it. */
+  ObjectLock allowed(Call call, ObjectLock lock) throws AshlarException {
+    requireAllowed(call, lock.mode(), lock.untilMs() - storage.clock().millis());
+    return lock;
   }
 
   /** Applies --max-limited-lock. The masters apply --max-lock to all keys themselves. */

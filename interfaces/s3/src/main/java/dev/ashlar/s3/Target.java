@@ -69,7 +69,8 @@ final class Target {
     ObjectReply.ResolvedObject resolved = check();
     found = resolved.found();
     versioned = resolved.settings().versioning() == BucketSettings.Versioning.ENABLED;
-    lock = upload == null ? new Locks(storage).requested(call, resolved) : upload.lock();
+    Locks locks = new Locks(storage);
+    lock = upload == null ? locks.requested(call, resolved) : locks.allowed(call, upload.lock());
     policy =
         upload == null
             ? storage.classes().policy(request.header(StorageClasses.HEADER))
