@@ -51,7 +51,7 @@ final class ClusterFileSystem extends FileSystem {
     this.posix = new PosixFileSystem(client, PosixOptions.DEFAULT.withGrace(GRACE));
     this.owner = new Owner(config.uid(), config.gid());
     this.locks = new ChannelLocks(posix.locks());
-    this.turns = new Turns(Uninterruptible::call, () -> client.outage(config.masterDeadline()));
+    this.turns = new Turns(Turns.MAX_RUNNING, () -> client.outage(config.masterDeadline()));
   }
 
   AshlarFileSystem client() {

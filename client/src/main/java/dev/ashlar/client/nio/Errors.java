@@ -17,7 +17,7 @@ final class Errors {
   /** Runs an operation on a path when it is its turn. */
   static <T> T call(Path path, Calls.Call<T, IOException> call) throws IOException {
     try {
-      return ClusterPath.from(path).getFileSystem().turns().inTurn(call);
+      return ClusterPath.from(path).getFileSystem().turns().inTurn(Uninterruptible::call, call);
     } catch (AshlarException e) {
       throw translate(path, e);
     }

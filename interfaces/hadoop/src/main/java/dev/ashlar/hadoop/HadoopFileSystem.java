@@ -93,7 +93,7 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
           fs,
           names,
           new Content(fs, names),
-          new Turns(Calls.Call::run, () -> fs.outage(config.masterDeadline())));
+          new Turns(Turns.MAX_RUNNING, () -> fs.outage(config.masterDeadline())));
     }
 
     Client share() throws AshlarException {
@@ -185,7 +185,8 @@ public final class HadoopFileSystem extends FileSystem implements LeaseRecoverab
   private <T> T run(Path path, Operation<T> operation) throws IOException {
     Path qualified = makeQualified(path);
     return Errors.get(
-        qualified, () -> client().turns.inTurn(() -> operation.run(client(), qualified)));
+        qualified,
+        () -> client().turns.inTurn(Calls.Call::run, () -> operation.run(client(), qualified)));
   }
 
   private void change(Path path, Change change) throws IOException {

@@ -3,6 +3,7 @@ package dev.ashlar.client.internal.batch;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.ClientSettings;
 import dev.ashlar.client.internal.session.Failures;
+import dev.ashlar.client.internal.session.Turns;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * idle for a while.
  */
 public final class SmallFileCommitter {
-  /** Beyond this queue length, callers write their files themselves. */
+  /** Beyond this queue length, new files wait their turn, and others are written alone. */
   private static final int MAX_WAITING = 1_024;
 
   private static final int MAX_ATTEMPTS = 3;
@@ -41,6 +42,7 @@ public final class SmallFileCommitter {
 
   private final ClientServices services;
   private final Supplier<PackWriter> writers;
+  private final Turns turns;
   private final World.Signal arrival;
   private final ArrayDeque<SmallFile> waiting = new ArrayDeque<>();
   private boolean running;
@@ -59,6 +61,8 @@ public final class SmallFileCommitter {
   public SmallFileCommitter(ClientServices services, Supplier<PackWriter> writers) {
     this.services = services;
     this.writers = writers;
+    this.turns =
+        new Turns(MAX_WAITING, () -> services.masters().outage(services.config().masterDeadline()));
     this.arrival = services.world().signal();
   }
 
@@ -87,7 +91,13 @@ public final class SmallFileCommitter {
    * begun, the wait continues, bounded by the commit's deadlines.
    */
   public Optional<Attr> commit(SmallFile file) throws AshlarException {
-    submit(file);
+    try (Turns.Turn _ = turns.take()) {
+      submit(file);
+      return await(file);
+    }
+  }
+
+  private Optional<Attr> await(SmallFile file) throws AshlarException {
     ClientSettings config = services.config();
     long limitNs =
         config

@@ -51,6 +51,7 @@ public final class MasterClient implements AutoCloseable {
   private final LeaderFinder finder;
   private final FailoverWatch failover;
   private final OutageTracker outages;
+  private final Turns leaseTurns;
   private final Duration deadline;
   private final Duration tryTimeout;
   private final String host;
@@ -91,6 +92,7 @@ public final class MasterClient implements AutoCloseable {
     this.finder = finder;
     this.failover = new FailoverWatch(world, transport, finder);
     this.outages = new OutageTracker(world);
+    this.leaseTurns = new Turns(Turns.MAX_RUNNING, () -> outage(deadline));
     this.deadline = deadline;
     this.tryTimeout = tryTimeout;
     this.host = host;
@@ -166,7 +168,10 @@ public final class MasterClient implements AutoCloseable {
    */
   public <T extends MasterReply> T submit(Command command, Class<T> expected)
       throws AshlarException {
-    return submit(command, expected, deadline, plain -> plain);
+    // After a burst of new leases, their threads would not run in time to have them renewed.
+    try (Turns.Turn _ = expected == MasterReply.Opened.class ? leaseTurns.take() : null) {
+      return submit(command, expected, deadline, plain -> plain);
+    }
   }
 
   /** Like {@link #submit}, in a {@link MasterRequest.SubmitForKey}. */

@@ -9,48 +9,54 @@ import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 
 /**
- * Limits how many operations on the paths of one file system run at once. The others wait in order,
- * before their deadlines start. Open files need no turn, so a burst finishes its files as fast as
- * it opens them.
+ * Limits how many operations of one kind run at once. The others wait in order, before their
+ * deadlines start. The deadlines of those that run limit the wait. Thread-safe.
  */
 public final class Turns {
-  static final int MAX_RUNNING = 128;
-
-  private static final ScopedValue<Boolean> HAS_TURN = ScopedValue.newInstance();
+  public static final int MAX_RUNNING = 128;
 
   /** Runs an operation that has its turn, perhaps on another thread. */
   public interface Runner {
     <T> T run(Calls.Call<T, IOException> call) throws IOException;
   }
 
-  private final Runner runner;
-  private final Semaphore turns = new Semaphore(MAX_RUNNING, true);
+  public interface Turn extends AutoCloseable {
+    @Override
+    void close();
+  }
+
+  private final ScopedValue<Boolean> hasTurn = ScopedValue.newInstance();
+  private final Semaphore turns;
   private final Supplier<Optional<String>> outage;
 
   /**
    * @param outage why the masters have not answered for a whole deadline, if so
    */
-  public Turns(Runner runner, Supplier<Optional<String>> outage) {
-    this.runner = runner;
+  public Turns(int limit, Supplier<Optional<String>> outage) {
+    this.turns = new Semaphore(limit, true);
     this.outage = outage;
   }
 
-  public <T> T inTurn(Calls.Call<T, IOException> call) throws IOException {
-    if (HAS_TURN.isBound()) {
+  /** Runs an operation in its turn, which it shares with the operations that it consists of. */
+  public <T> T inTurn(Runner runner, Calls.Call<T, IOException> call) throws IOException {
+    if (hasTurn.isBound()) {
       return call.run();
     }
+    try (Turn _ = take()) {
+      return runner.run(() -> ScopedValue.where(hasTurn, true).call(call::run));
+    }
+  }
+
+  public Turn take() throws AshlarException {
     boolean waits = turns.availablePermits() == 0 || turns.hasQueuedThreads();
     turns.acquireUninterruptibly();
-    try {
-      // Otherwise the waiting operations would reach their deadlines one after another.
-      Optional<String> reason = waits ? outage.get() : Optional.empty();
-      if (reason.isPresent()) {
-        throw new AshlarException(
-            ErrorCode.UNAVAILABLE, "No master answers, so nothing was sent: " + reason.get());
-      }
-      return runner.run(() -> ScopedValue.where(HAS_TURN, true).call(call::run));
-    } finally {
+    // Otherwise the waiting operations would reach their deadlines one after another.
+    Optional<String> reason = waits ? outage.get() : Optional.empty();
+    if (reason.isPresent()) {
       turns.release();
+      throw new AshlarException(
+          ErrorCode.UNAVAILABLE, "No master answers, so nothing was sent: " + reason.get());
     }
+    return turns::release;
   }
 }

@@ -23,17 +23,21 @@ class TurnsTest {
   private final CompletableFuture<String> answer = new CompletableFuture<>();
   private final AtomicInteger started = new AtomicInteger();
   private volatile Optional<String> outage = Optional.empty();
-  private final Turns turns = new Turns(Calls.Call::run, () -> outage);
+  private final Turns turns = new Turns(MAX_RUNNING, () -> outage);
 
   /** Starts an operation that consists of another, and returns once it waits for something. */
   private Future<String> start() {
     FutureTask<String> operation =
         new FutureTask<>(() ->
-            turns.inTurn(() ->
-                turns.inTurn(() -> {
-                  started.incrementAndGet();
-                  return answer.join();
-                })));
+            turns.inTurn(
+                Calls.Call::run,
+                () ->
+                    turns.inTurn(
+                        Calls.Call::run,
+                        () -> {
+                          started.incrementAndGet();
+                          return answer.join();
+                        })));
     Thread thread = Thread.startVirtualThread(operation);
     FakeCluster.await("the operation to wait", () -> thread.getState() == Thread.State.WAITING);
     return operation;
