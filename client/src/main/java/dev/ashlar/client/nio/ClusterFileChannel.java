@@ -83,8 +83,18 @@ final class ClusterFileChannel extends FileChannel {
   <T> T io(boolean closeOnInterrupt, Calls.Call<T, IOException> call) throws IOException {
     check();
     closeIfInterrupted(closeOnInterrupt);
+    Calls.Call<T, IOException> retried =
+        () ->
+            path.getFileSystem()
+                .retry()
+                .call(() -> {
+                  if (!isOpen()) {
+                    throw new AsynchronousCloseException();
+                  }
+                  return call.run();
+                });
     try {
-      return closeOnInterrupt ? call.run() : Uninterruptible.repeatable(call);
+      return closeOnInterrupt ? retried.run() : Uninterruptible.repeatable(retried);
     } catch (AshlarException e) {
       closeIfInterrupted(closeOnInterrupt);
       throw isOpen() ? Errors.translate(path, e) : new AsynchronousCloseException();
@@ -308,7 +318,7 @@ final class ClusterFileChannel extends FileChannel {
 
     List<Closeable> steps = new ArrayList<>(path.getFileSystem().locks().releasesFor(this));
     if (file != null) {
-      steps.addFirst(file);
+      steps.addFirst(() -> flushAndClose(file));
     }
     try {
       Uninterruptible.run(() -> ClusterFileSystem.closeAll(steps));
@@ -317,5 +327,17 @@ final class ClusterFileChannel extends FileChannel {
     } finally {
       path.getFileSystem().untrack(this);
     }
+  }
+
+  private void flushAndClose(OpenFile open) throws AshlarException {
+    try {
+      if (options.contains(WRITE)) {
+        path.getFileSystem().retry().run(open::flush);
+      }
+    } catch (AshlarException e) {
+      open.closeInBackground();
+      throw e;
+    }
+    open.close();
   }
 }

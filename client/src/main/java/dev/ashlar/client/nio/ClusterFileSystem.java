@@ -6,6 +6,7 @@ import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.PosixOptions;
 import dev.ashlar.client.internal.session.Turns;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.Closeable;
 import java.io.IOException;
@@ -36,6 +37,7 @@ final class ClusterFileSystem extends FileSystem {
   private final Owner owner;
   private final ChannelLocks locks;
   private final Turns turns;
+  private final Retry retry;
   private final Set<Closeable> resources = ConcurrentHashMap.newKeySet();
   private volatile boolean open = true;
 
@@ -51,6 +53,7 @@ final class ClusterFileSystem extends FileSystem {
     this.posix = new PosixFileSystem(client, PosixOptions.DEFAULT.withGrace(GRACE));
     this.owner = new Owner(config.uid(), config.gid());
     this.locks = new ChannelLocks(posix.locks());
+    this.retry = Retry.whileServersAreAway(config.masterDeadline());
     this.turns = new Turns(Turns.MAX_RUNNING, () -> client.outage(config.masterDeadline()));
   }
 
@@ -66,6 +69,10 @@ final class ClusterFileSystem extends FileSystem {
 
   Owner owner() {
     return owner;
+  }
+
+  Retry retry() {
+    return retry;
   }
 
   Turns turns() {

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.protocol.FileNames;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -167,7 +168,9 @@ final class ClusterPath implements Path {
         uri.append("%%%02X".formatted(b));
       }
     }
-    return URI.create(uri.toString());
+    boolean needsSlash =
+        toAbsolutePath().getNameCount() > 0 && fs.isOpen() && Files.isDirectory(this);
+    return URI.create(uri + (needsSlash ? "/" : ""));
   }
 
   @Override

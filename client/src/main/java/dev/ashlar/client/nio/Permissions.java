@@ -11,6 +11,8 @@ final class Permissions {
   /** From 0400 down to 0001. */
   private static final List<PosixFilePermission> ORDER = List.of(PosixFilePermission.values());
 
+  private static final int MAX_FRAMES = 8;
+
   private Permissions() {}
 
   static Set<PosixFilePermission> of(int mode) {
@@ -28,7 +30,7 @@ final class Permissions {
   }
 
   static int initial(int defaultMode, FileAttribute<?>... attributes) {
-    int mode = defaultMode;
+    int mode = attributes.length == 0 && isForTemporaryFile() ? defaultMode & 0700 : defaultMode;
     for (FileAttribute<?> attribute : attributes) {
       if (!attribute.name().equals("posix:permissions")) {
         throw Errors.unsupported(attribute.name() + " as an initial attribute");
@@ -36,5 +38,14 @@ final class Permissions {
       mode = mode((Set<?>) attribute.value());
     }
     return mode;
+  }
+
+  /** The JDK makes temporary files private only on the default file system. */
+  private static boolean isForTemporaryFile() {
+    return StackWalker.getInstance()
+        .walk(frames ->
+            frames
+                .limit(MAX_FRAMES)
+                .anyMatch(frame -> frame.getClassName().equals("java.nio.file.TempFileHelper")));
   }
 }

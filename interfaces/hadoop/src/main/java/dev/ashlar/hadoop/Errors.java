@@ -1,7 +1,6 @@
 package dev.ashlar.hadoop;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retry;
 import java.io.FileNotFoundException;
@@ -16,12 +15,8 @@ import org.apache.hadoop.security.AccessControlException;
 
 /** Turns the errors of a cluster into the exceptions that Hadoop's callers expect. */
 final class Errors {
-  /**
-   * The library gives up on chunk servers within seconds. It waits for the masters itself, a little
-   * longer than this, so that wait is not repeated.
-   */
   private static final Retry WHILE_SERVERS_ARE_AWAY =
-      new Retry(RealWorld.INSTANCE, Duration.ofSeconds(55), Retry::lacksServers);
+      Retry.whileServersAreAway(Duration.ofMinutes(1));
 
   private Errors() {}
 

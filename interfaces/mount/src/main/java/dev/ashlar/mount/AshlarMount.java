@@ -12,8 +12,6 @@ import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.mount.linux.MountOptions;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.OperationObserver;
-import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
@@ -71,11 +69,7 @@ public final class AshlarMount implements Closeable {
             new MovedDirectories(temporary),
             new RecentLookups());
     HandleTable handles = new HandleTable();
-    // The library gives up on chunk servers within seconds, but waits for the masters itself. The
-    // margin keeps that wait from being repeated. A call that timed out may have taken effect.
-    Retry retry =
-        new Retry(
-            RealWorld.INSTANCE, timeout.minusMillis(Deadline.MAX_PAUSE_MS), Retry::lacksServers);
+    Retry retry = Retry.whileServersAreAway(timeout);
     MountVolumes volumes = new MountVolumes(new VolumeGuard(fs));
     RetriedCalls retried = new RetriedCalls(posix);
     MountXattrs xattrs = new MountXattrs(posix, inodes, handles, new AclExpiry(device), acls);

@@ -25,12 +25,15 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.client.nio.AshlarFileSystemProvider;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.lang.foreign.Arena;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -41,13 +44,16 @@ import java.nio.channels.FileLockInterruptionException;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.ClosedFileSystemException;
+import java.nio.file.FileSystem;
 import java.nio.file.FileSystemException;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.WatchKey;
 import java.nio.file.WatchService;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -56,6 +62,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.lucene.document.Field;
 import org.apache.lucene.document.TextField;
@@ -119,6 +126,46 @@ class JavaLibraryTest {
   @Test
   void randomOperationsMatchTheDefaultFileSystem(@TempDir Path temp) throws Exception {
     compare(temp, 200, true, seed -> RandomFileOperations.onFiles(dir, seed, true));
+  }
+
+  @Test
+  void temporaryFilesArePrivateAndDirectoryUrisEndWithASlash() throws IOException {
+    Path file = Files.createTempFile(dir, "a", "b");
+    assertEquals("rwx------", PosixFilePermissions.toString(Files.getPosixFilePermissions(dir)));
+    assertEquals("rw-------", PosixFilePermissions.toString(Files.getPosixFilePermissions(file)));
+    assertEquals(file.toUri(), dir.toUri().resolve(file.getFileName().toString()));
+  }
+
+  @Test
+  void readAndCloseWaitForChunkServers() throws Exception {
+    Files.writeString(dir.resolve("old"), "old");
+    ClientConfig config = ClientConfig.of(masters).withBlockTimeout(Duration.ofSeconds(1));
+    try (FileSystem fs =
+        new AshlarFileSystemProvider()
+            .newFileSystem(dir.getRoot().toUri(), Map.of("config", config))) {
+      OutputStream out = Files.newOutputStream(fs.getPath(dir + "/new"));
+      var read = new FutureTask<>(() -> Files.readString(fs.getPath(dir + "/old")));
+      var close = new FutureTask<>(Calls.asCall(out::close)::run);
+      IntStream.rangeClosed(1, 3).forEach(cluster::stopServer);
+      try {
+        out.write('n');
+        Stream.of(read, close).forEach(Thread.ofPlatform()::start);
+        InProcessCluster.await("the read to retry", () -> read.isDone() || isReadRetrying());
+
+      } finally {
+        cluster.start();
+      }
+      assertEquals("old", read.get());
+      close.get();
+    }
+    assertEquals("n", Files.readString(other.resolve("new")));
+  }
+
+  private static boolean isReadRetrying() {
+    return Thread.getAllStackTraces().values().stream()
+        .map(Arrays::toString)
+        .anyMatch(
+            stack -> stack.matches(".*Deadline.pause[^,]*, [^,]*Retry.call.*FileChannel.read.*"));
   }
 
   /** An interrupt can arrive at any step of an operation, as when a task is cancelled. */

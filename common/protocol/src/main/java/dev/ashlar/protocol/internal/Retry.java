@@ -2,6 +2,7 @@ package dev.ashlar.protocol.internal;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import java.io.IOException;
 import java.time.Duration;
@@ -13,6 +14,15 @@ public record Retry(World world, Duration timeout, Predicate<AshlarException> re
   /** Retries every temporary failure, so the calls must be idempotent. */
   public Retry(World world, Duration timeout) {
     this(world, timeout, Retry::isTemporary);
+  }
+
+  /**
+   * Waits for chunk servers, on which the library gives up within seconds. It waits for the masters
+   * itself, and the margin keeps that wait from being repeated.
+   */
+  public static Retry whileServersAreAway(Duration masterDeadline) {
+    return new Retry(
+        RealWorld.INSTANCE, masterDeadline.minusMillis(Deadline.MAX_PAUSE_MS), Retry::lacksServers);
   }
 
   /** Whether the failure usually ends without any action by the caller. */
@@ -34,13 +44,13 @@ public record Retry(World world, Duration timeout, Predicate<AshlarException> re
   }
 
   /** Throws the last failure after the timeout or an interrupt. */
-  public <T> T call(Calls.Call<T, AshlarException> attempt) throws AshlarException {
+  public <T, E extends IOException> T call(Calls.Call<T, E> attempt) throws E {
     Deadline deadline = new Deadline(world, timeout);
     while (true) {
       try {
         return attempt.run();
-      } catch (AshlarException e) {
-        if (!retryable.test(e) || !deadline.pause()) {
+      } catch (IOException e) {
+        if (!(e instanceof AshlarException known && retryable.test(known)) || !deadline.pause()) {
           throw e;
         }
       }
