@@ -172,7 +172,10 @@ class LockedSnapshotTest {
     VolumeName volume = createVolume("churn");
     PeerIdentity limited = PeerIdentity.of("churn", IdentityRole.CLIENT).withVolume("churn");
     try (AshlarFileSystem tenant = cluster.connect(cluster.issue(limited))) {
+      volumes.snapshot(new VolumeName("churn", "empty"));
       for (int i = 0; i < 3; i++) {
+        volumes.rollback(
+            new VolumeName("churn", "empty")); // each snapshot alone is below the bound
         try (AttachedVolume device = volumes.attach(volume, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
           device.write(0, ByteBuffer.wrap(FixtureFiles.bytes(i, 1 << 20)));
           device.flush();
