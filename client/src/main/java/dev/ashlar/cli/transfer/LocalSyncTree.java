@@ -6,8 +6,11 @@ import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.transfer.SyncTree.Item;
 import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
@@ -18,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 final class LocalSyncTree implements SyncTree {
   private final Get get;
   private final Progress progress;
+
+  /** Becomes impatient once a file has waited in vain, so that the others do not wait in turn. */
+  private volatile Retry retry = Retry.whileServersAreAway(Duration.ofMinutes(1));
 
   LocalSyncTree(Get get, Progress progress) {
     this.get = get;
@@ -120,7 +127,17 @@ final class LocalSyncTree implements SyncTree {
     if (source.type() == NodeType.SYMLINK) {
       get.link(source.attr(), target, attributes);
     } else {
-      get.file(source.attr(), source.path(), target, true, false, attributes);
+      try {
+        var _ =
+            retry.call(
+                Calls.asCall(
+                    () -> get.file(source.attr(), source.path(), target, true, false, attributes)));
+      } catch (AshlarException e) {
+        if (Retry.lacksServers(e)) {
+          retry = Retry.whileServersAreAway(Duration.ZERO);
+        }
+        throw e;
+      }
     }
   }
 

@@ -17,8 +17,10 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -257,6 +259,24 @@ class SyncTest {
 
     run("sync DIR/source REMOTE --delete-before");
     assertEquals("", run("ls REMOTE"));
+  }
+
+  @Test
+  void downloadWaitsForChunkServers() throws Exception {
+    sh("echo text >source/f");
+    run("sync DIR/source REMOTE");
+    IntStream.rangeClosed(1, 3).forEach(cluster::stopServer);
+    OPERATIONS.clear();
+    var download = new FutureTask<>(() -> run("sync :REMOTE DIR/actual"));
+    try {
+      Thread.ofPlatform().start(download);
+      InProcessCluster.await("its first read", () -> OPERATIONS.contains("GetExtents"));
+      assertEquals(1, attempt("cat REMOTE/f").exit()); // it starts later, and does not wait
+    } finally {
+      cluster.start();
+    }
+    download.get();
+    assertEquals("text\n", sh("cat actual/f"));
   }
 
   @Test

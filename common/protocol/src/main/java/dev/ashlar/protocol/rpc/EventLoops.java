@@ -74,7 +74,10 @@ public final class EventLoops implements AutoCloseable {
     }
   }
 
-  /** Releases one reference. The last release stops the threads without waiting for them. */
+  /**
+   * Releases one reference. The last release stops the threads, and waits briefly for them, because
+   * an application may close their class loader next.
+   */
   @Override
   public void close() {
     synchronized (EventLoops.class) {
@@ -86,6 +89,11 @@ public final class EventLoops implements AutoCloseable {
       }
     }
     var _ = group.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+    try {
+      var _ = isCaller() || group.awaitTermination(5, TimeUnit.SECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   public boolean isEpoll() {
