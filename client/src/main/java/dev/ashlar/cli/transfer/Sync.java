@@ -49,6 +49,7 @@ final class Sync {
   record Settings(
       boolean copies,
       boolean deletes,
+      int maxDeletions,
       boolean checksum,
       boolean dryRun,
       boolean owners,
@@ -147,6 +148,15 @@ final class Sync {
       tasks.guard(directory.target.path(), () -> compare(directory));
     }
     linkAll();
+    if (tasks.failures() == 0 && surplus.size() > settings.maxDeletions) {
+      tasks.failed(
+          source.path(),
+          new FailedException(
+              source.path()
+                  + " lacks "
+                  + surplus.size()
+                  + " entries of the destination: check it, or raise --max-delete"));
+    }
     if (tasks.failures() == 0) {
       delete();
       for (Pair pair : afterDeletion) {
@@ -349,7 +359,11 @@ final class Sync {
       wasCopied.complete(false);
       return;
     }
-    if (old == null || !isCandidate || settings.checksum || !isSameTime(source, old)) {
+    if (old == null
+        || !isCandidate
+        || settings.checksum
+        || !isSameTime(source, old)
+        || old.attr().links() > source.attr().links()) {
       change(pair.parent);
     }
     tasks.start(
@@ -361,12 +375,11 @@ final class Sync {
                   && (settings.checksum
                       ? Arrays.equals(digest(from, source), digest(to, old))
                       : isSameTime(source, old));
-          if (old != null && isSame) {
-            update(pair, old);
-          } else {
+          boolean isKept = old != null && isSame && update(pair, old);
+          if (!isKept) {
             copy(pair);
           }
-          wasCopied.complete(!isSame);
+          wasCopied.complete(!isKept);
         });
   }
 
@@ -393,12 +406,16 @@ final class Sync {
     counts.copied.increment();
   }
 
-  private void update(Pair pair, Item old) throws IOException {
+  /** Returns false if the file must be copied, because its other names must not change. */
+  private boolean update(Pair pair, Item old) throws IOException {
     FileAttributes wanted = attributes(pair.source);
     boolean differs =
         !isSameTime(pair.source, old)
             || !wanted.matches(old.attr())
             || (old.type() == NodeType.FILE && !wanted.hasXattrs(to.xattrs(old)));
+    if (differs && old.attr().links() > pair.source.attr().links()) {
+      return false;
+    }
     Calls.Action<IOException> update =
         () -> to.update(old, wanted, pair.source.attr().modifiedNs());
     if (differs) {
@@ -410,6 +427,7 @@ final class Sync {
       var _ = Calls.attempt(update, ErrorCode.PERMISSION); // so that the next run need not look
     }
     (differs ? counts.updated : counts.unchanged).increment();
+    return true;
   }
 
   /** Waits for the copies, and gives them the further names that have been found so far. */

@@ -77,6 +77,9 @@ public final class SyncCommand extends DescribedCommand {
             CommandOptions.flag(
                 "delete-before", "delete it first, unless a directory cannot be listed"))
         .addOption(
+            CommandOptions.value(
+                "max-delete", "N", "fail, and delete nothing, if more than N entries would go"))
+        .addOption(
             CommandOptions.repeated(
                 "exclude",
                 "PATTERN",
@@ -111,6 +114,7 @@ public final class SyncCommand extends DescribedCommand {
     Excludes excludes =
         new Excludes(in.has("exclude") ? List.of(in.line().getOptionValues("exclude")) : List.of());
     int parallel = in.integer("parallel", PARALLEL, 1, MAX_PARALLEL);
+    int maxDeletions = in.integer("max-delete", Integer.MAX_VALUE, 0, Integer.MAX_VALUE);
     long rate = rate(in.text("bwlimit", "0"));
     Sync.Counts counts = new Sync.Counts();
     Summary summary;
@@ -141,6 +145,7 @@ public final class SyncCommand extends DescribedCommand {
               new Sync.Settings(
                   copies,
                   in.has("delete") || in.has("delete-before"),
+                  maxDeletions,
                   in.has("c"),
                   in.has("n"),
                   owners,
@@ -242,13 +247,13 @@ public final class SyncCommand extends DescribedCommand {
     in.terminal()
         .out()
         .printf(
-            "%s%d copied (%s), %d updated, %d deleted, %d unchanged, %s.%n",
+            "%s%d copied, %d updated, %d deleted, %d unchanged, %s; %s transferred.%n",
             s.dryRun ? "Dry run: " : "",
             s.copied,
-            Sizes.human(s.bytes),
             s.updated,
             s.deleted,
             s.unchanged,
-            Plural.of(s.errors, "error"));
+            Plural.of(s.errors, "error"),
+            Sizes.human(s.bytes));
   }
 }

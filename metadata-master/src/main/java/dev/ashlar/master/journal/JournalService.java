@@ -55,7 +55,7 @@ public final class JournalService {
   private static final long MAX_RETRY_NS = 2_000_000_000L;
 
   private static final String AWAY_REMEDY =
-      "Bring back its disks that are away; 'ashlar health' names them";
+      "Bring back its disks that are away, or their servers; the journal is then recovered by itself";
   private static final String REMEDY =
       "Add disks if none has space. If its disks or records are lost for good, 'ashlar journal salvage PATH' gives up the unreadable writes";
 

@@ -49,7 +49,7 @@ public final class SpaceHolders {
     all.add(versions, "old S3 versions (delete some by their ids, or with a lifecycle rule)");
     all.add(
         t.cluster().dataBytes() - named,
-        "open files without a name (end the programs that have them open)");
+        "open files without a name (unfinished uploads, or deleted files that programs still have open)");
     all.add(uploads, "unfinished S3 uploads (abort them)");
     long locked = lockedBytes(t);
     all.add(

@@ -254,6 +254,7 @@ class SyncTest {
     assertEquals(1, attempt("sync DIR/source REMOTE --delete-before").exit());
     assertEquals(1, attempt("sync DIR/missing REMOTE --delete").exit());
     sh("rm -r source/0*");
+    assertEquals(1, attempt("sync DIR/source REMOTE --delete --max-delete 1").exit());
     run("sync DIR/source REMOTE --delete -n");
     run("stat REMOTE/d/f");
 
@@ -277,6 +278,16 @@ class SyncTest {
     }
     download.get();
     assertEquals("text\n", sh("cat actual/f"));
+  }
+
+  @Test
+  void splitHardLinkGetsAModeOfItsOwn() {
+    sh("echo text >source/a; ln source/a source/b");
+    run("sync DIR/source REMOTE");
+    sh("cd source; cp -p a copy; mv copy b; chmod 600 b");
+    run("sync DIR/source REMOTE");
+    run("sync :REMOTE DIR/actual");
+    assertSameTrees("source", "actual");
   }
 
   @Test
