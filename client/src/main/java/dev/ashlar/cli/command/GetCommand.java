@@ -25,8 +25,7 @@ public final class GetCommand extends FileCommand {
         completely written and synced. Holes in sparse files are preserved. An interrupted get of a large file is
         resumed. A file that is replaced keeps its owner, mode and ACL.
         -r preserves symbolic links, modification times, and the modes of new files.
-        Local paths, including the 49-byte
-        temporary name of a file being written, are limited to 4095 bytes.
+        Local paths, including the 49-byte temporary name of a file being written, are limited to 4095 bytes.
         """,
         "ashlar get /docs/report.pdf .",
         "ashlar get -r /backup/photos restored",
