@@ -5,6 +5,8 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpaceReserve;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.NarrowPolicy;
@@ -70,6 +72,26 @@ public final class StatusChecks {
     status.servers().forEach(checks::checkServer);
     checks.checkDisks();
     return checks.reasons;
+  }
+
+  /**
+   * Removed disks and servers stay listed while a placement group names them, but need no more
+   * attention.
+   */
+  public static boolean isAboutRemoved(Problem problem, Topology topology) {
+    Lifecycle lifecycle = topology.lifecycle();
+    return switch (problem.code()) {
+      case "DISK_FAILED" ->
+          topology.disks().keySet().stream()
+              .anyMatch(
+                  disk -> lifecycle.removed(disk) && DiskName.id(disk).equals(problem.subject()));
+      case "SERVER_DOWN" ->
+          topology.servers().values().stream()
+              .anyMatch(s ->
+                  lifecycle.serverRemoved(s.server(), s.startedMs())
+                      && s.server().equals(problem.subject()));
+      default -> false;
+    };
   }
 
   /** The status as it would be with this default policy, and with the disks of its class only. */

@@ -246,6 +246,7 @@ public final class HealthMonitor {
     reasons.addAll(
         StatusChecks.reasons(
             current, view, metadata.level(), topology::isSsd, ssdPolicies, this::replacement));
+    reasons.removeIf(problem -> StatusChecks.isAboutRemoved(problem, topology));
     if (Narrowing.isPreferred(topology, view)) {
       reasons.add(
           StatusChecks.writesNarrow(

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.internal.Drive;
@@ -151,6 +152,21 @@ final class LeaderTest {
     DiskDetails disk =
         ((MonitorReply.Disks) c.call(new MonitorRequest.GetDiskDetails())).disks().getFirst();
     assertEquals(List.of("failed", drives), List.of(disk.condition(), disk.drives()));
+  }
+
+  /** No other disk can take their place in the groups, so the removed ones stay listed. */
+  @Test
+  void removalEndsTheWarningsOfAFailedDiskAndADeadServer() throws Exception {
+    var _ = c.new Client(9).submit(new Command.Stage(1, 0644, 0, 0, "mirror-3", 1, new long[0]));
+    String disk = DiskName.id(servers.getFirst().disk);
+    c.call(new MasterRequest.Administer("disk-fail", List.of(disk)));
+    silent = servers.getLast();
+    await("the disk's remedy", () -> remedy("DISK_FAILED").contains("ashlar disk remove " + disk));
+    await("the server's remedy", () -> remedy("SERVER_DOWN").contains("ashlar server remove s3"));
+    c.call(new MasterRequest.Administer("disk-remove", List.of(disk)));
+    c.call(new MasterRequest.Administer("server-remove", List.of("s3")));
+    await("both to end", () -> (remedy("DISK_FAILED") + remedy("SERVER_DOWN")).isEmpty());
+    assertEquals(3, status().disks().size());
   }
 
   /** The file is replaced continually, even between the lookups of a single request. */
