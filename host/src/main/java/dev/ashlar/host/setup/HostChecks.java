@@ -156,9 +156,9 @@ final class HostChecks {
 
   private String replaceMaster() {
     return Host.isMarked(host.etc)
-        ? "run 'systemctl stop %s' here, and '%s --master-disk DISK' on another server. If no majority of the masters is left, run 'ashlar init --master-disk DISK' here instead, which recovers the last backup"
-            .formatted(Host.MASTER_UNIT, joinAgain())
-        : "start a master with a new name and an empty directory, and run 'ashlar masters replace'";
+        ? "run 'systemctl stop %s' here, and '%s --master-disk DISK' on another server. If no majority of the masters is left, %s"
+            .formatted(Host.MASTER_UNIT, joinAgain(), Recovery.REMEDY)
+        : "start a master with a new name, an empty directory and --join, and run 'ashlar masters replace'";
   }
 
   private void checkCredentials() throws IOException {
@@ -360,7 +360,7 @@ final class HostChecks {
     if (host.requiresEncryption(terminal) && !host.machine.isEncrypted(directory)) {
       problem(
           directory + " is not encrypted",
-          "Unlock and mount its device. If that has no LUKS, set require-encryption=false in the servers' files. To encrypt this host, run 'ashlar leave', erase its devices, and join with --encrypt");
+          "Unlock and mount its device. If that has no LUKS, set require-encryption=false in the servers' files. To encrypt this host, run 'ashlar leave', erase its devices with 'wipefs --all', and join with --encrypt");
     }
   }
 

@@ -18,6 +18,13 @@ import java.util.List;
 /** The steps with which {@code init} restores the metadata from the backup on a cluster's disks. */
 record Recovery(Host host, Invocation in) {
 
+  /**
+   * A master that still runs would pass for a standby, and the newest backup may need the disks of
+   * other hosts.
+   */
+  static final String REMEDY =
+      "run 'systemctl stop ashlar-master' on all hosts, and 'ashlar init --master-disk DISK --servers HOSTS' here, which recovers the last backup. Name all other hosts in --servers, or leave it out if there are none";
+
   /** The chunk servers of --servers. */
   List<String> otherServers() throws UsageException {
     List<String> servers = new ArrayList<>();

@@ -481,9 +481,9 @@ final class ServerSetup {
       host.edit(host.masterConfig, "join=true"::equals, "join=true");
       if (founder && !cluster.hasLeader()) {
         throw new FailedException(
-            "The master runs, but finds no majority. Start the other masters, and run 'ashlar init' again. If they are lost, run 'systemctl stop %s', move %s away, and run 'ashlar init --master-disk DISK', which recovers the last backup"
+            "The master runs, but finds no majority. Start the other masters, and run 'ashlar init' again. If they are lost, stop this one and move %s away. Then %s"
                 .formatted(
-                    Host.MASTER_UNIT, Objects.requireNonNull(host.master(in.terminal())).dir()));
+                    Objects.requireNonNull(host.master(in.terminal())).dir(), Recovery.REMEDY));
       }
       if (cluster.masters().isHeld()) {
         cluster.awaitService(

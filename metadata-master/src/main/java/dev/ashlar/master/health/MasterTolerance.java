@@ -5,6 +5,7 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ClusterStatus.Master;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -93,11 +94,22 @@ public record MasterTolerance(ClusterStatus status, Map<String, String> machines
               : "Add a third host with 'ashlar invite', or a third master with 'ashlar masters add'");
     }
     long domains = status.servers().stream().map(ClusterStatus.Server::domain).distinct().count();
-    return enoughHosts && domains >= REDUNDANT_HOSTS && tolerated(_ -> true, this::domain) == 0
-        ? warn(
-            "Too many masters share a domain, so the cluster stops if that domain fails",
-            "Run the masters in three domains: see 'ashlar masters replace --help'")
-        : List.of();
+    if (!enoughHosts || domains < REDUNDANT_HOSTS || tolerated(_ -> true, this::domain) > 0) {
+      return List.of();
+    }
+    Master crowded =
+        Collections.max(status.masters(), Comparator.comparingLong(this::mastersInDomainOf));
+    return warn(
+        "Too many masters share the domain %s, so the cluster stops if that domain fails"
+            .formatted(domain(crowded)),
+        ("Start a master with --join in a domain without one, and run 'ashlar masters replace %s NEW RAFT-ADDRESS CLIENT-ADDRESS'. "
+                + "A host from 'join' runs one already, which its /etc/ashlar/master.conf describes. "
+                + "Then repeat 'ashlar invite NAME | ssh NAME ashlar join -' for the host of %1$s")
+            .formatted(crowded.name()));
+  }
+
+  private long mastersInDomainOf(Master master) {
+    return status.masters().stream().filter(other -> domain(other).equals(domain(master))).count();
   }
 
   private static List<Problem> warn(String message, String remedy) {

@@ -52,7 +52,7 @@ public final class SecurityChecks {
                 "The cluster runs without credentials beyond loopback ("
                     + address
                     + "): anyone who reaches it can read and delete data",
-                "Turn on TLS: see 'ashlar security --help' and docs/operate/SECURITY.md"))
+                "Turn on TLS: see 'ashlar security --help', and \"Turning security on\" in docs/operate/BY-HAND.md"))
         .toList();
   }
 

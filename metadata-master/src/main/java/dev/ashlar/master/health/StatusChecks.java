@@ -29,6 +29,9 @@ import java.util.stream.Stream;
 
 /** Derives health reasons from the state of masters, servers, disks and chunks. */
 public final class StatusChecks {
+  static final String REPLACE_MASTER =
+      "run 'systemctl stop ashlar-master' on its host, and 'ashlar invite HOST | ssh HOST ashlar join - --master-disk DISK' on another server. For a host that was set up by hand, see 'ashlar masters replace --help'";
+
   private static final int NEARLY_FULL_PERCENT = 90;
 
   private final ClusterStatus status;
@@ -250,7 +253,7 @@ public final class StatusChecks {
           master.name(),
           "Master %s (%s) does not answer the leader"
               .formatted(master.name(), master.raftAddress()),
-          "Start it, and check its network. If its directory is lost, stop it and run 'ashlar invite HOST | ssh HOST ashlar join - --master-disk DISK', or 'ashlar masters replace' for a host that was set up by hand");
+          "Start it, and check its network. If its directory is lost, " + REPLACE_MASTER);
     }
   }
 

@@ -86,7 +86,8 @@ public final class StorageChecks {
                         "MASTER_DISK_SLOW",
                         "Master %s needs about %d ms for each sync of its log in %s"
                             .formatted(name, master.slowDisk.syncMs(), master.slowDisk.directory()),
-                        "Check that disk, and replace the master if it is failing. It leads only while the others have no faster majority")
+                        "Check the kernel's log on its host. If that disk is failing, "
+                            + changeDisk(master.slowDisk, members.size()))
                     .about(name));
           }
         });
@@ -96,10 +97,18 @@ public final class StorageChecks {
             Problem.warn(
                     "ENCRYPTION_MIXED",
                     who + " does not require encryption, but others do",
-                    "Move it to encrypted disks, and start it with --require-encryption")
+                    "Move it to encrypted disks, and start it with --require-encryption. On a host from 'init' or 'join', run 'ashlar leave', erase its devices with 'wipefs --all', and join with --encrypt")
                 .about(who));
       }
     });
     return reasons;
+  }
+
+  /** A new master copies the metadata from the others, which must have a majority without it. */
+  private static String changeDisk(SlowDisk disk, int masters) {
+    return masters > 2
+        ? StatusChecks.REPLACE_MASTER
+        : "run 'systemctl stop ashlar-master' there, move %s to another disk, set dir= in its master.conf to the new path, and run 'systemctl start ashlar-master'"
+            .formatted(disk.directory());
   }
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReport.Tolerance;
@@ -71,7 +72,8 @@ final class MasterToleranceTest {
   @Test
   void threeDomainsNeedThreeMastersApart() {
     domains = "aabc";
-    assertEquals(1, cluster(4, "10.0.0.", 1, 2, 3).reasons().size());
+    String remedy = cluster(4, "10.0.0.", 3, 1, 2).reasons().getFirst().remedy();
+    assertTrue(remedy.contains("'ashlar masters replace m1 "), remedy);
     assertVerdict(1, false, cluster(4, "10.0.0.", 1, 3, 4));
     assertEquals(List.of(), cluster(3, "10.0.0.", 1, 2, 3).reasons(), "two domains allow no more");
   }

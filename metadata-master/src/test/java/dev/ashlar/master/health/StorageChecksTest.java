@@ -44,6 +44,15 @@ class StorageChecksTest {
   }
 
   @Test
+  void slowMasterIsReplacedOnlyIfTheOthersHaveAMajority() {
+    checks.recordMaster("m", false, false, new SlowDisk("/srv/m", 3_000), "");
+    String ofThree = checks.reasons(List.of("m", "n", "o"), List.of()).getFirst().remedy();
+    assertTrue(ofThree.contains("ashlar join - --master-disk DISK"), ofThree);
+    String ofTwo = checks.reasons(List.of("m", "n"), List.of()).getFirst().remedy();
+    assertTrue(ofTwo.contains("move /srv/m to another disk"), ofTwo);
+  }
+
+  @Test
   void slowDiskIsNamedUntilItHasRecovered() {
     checks.recordMaster("m", false, false, new SlowDisk("/srv/m", 3_000), "");
     assertEquals(List.of("MASTER_DISK_SLOW"), codes());
