@@ -10,6 +10,8 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.testing.JavaProcess;
+import dev.ashlar.testing.Ports;
+import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.net.URISyntaxException;
 import java.nio.ByteBuffer;
@@ -28,7 +30,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Runs the clients of earlier releases, and programs written for them, against the current cluster.
+ * Runs the clients of earlier releases, and programs written for them, against the current cluster,
+ * and the current client against the first master.
  */
 @Tag("extended")
 final class ReleasedClientTest {
@@ -115,6 +118,48 @@ final class ReleasedClientTest {
               .out();
       assertTrue(listing.contains(" " + FixtureJournal.content().length + " "), listing);
       fs.abort(file);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void healthOfTheFirstMasterIsCheckedOnceItIsUpgraded() throws Exception {
+    String client = "127.0.0.1:" + Ports.free();
+    String raft = "127.0.0.1:" + Ports.free();
+    String[] master = {
+      "master",
+      "--name",
+      "m",
+      "--dir",
+      dir + "/old",
+      "--client",
+      client,
+      "--raft",
+      raft,
+      "--peers",
+      "m=" + raft + "/" + client
+    };
+    // That master replaces a class of Ratis, so its jar must come first.
+    String released = jars("0.1.0").replace("*", "metadata-master-0.1.0.jar:") + jars("0.1.0");
+    awaitRemedy(command(released, MAIN, master), client, "Upgrade the masters");
+    awaitRemedy(Shell.command(master), client, "Start 'ashlar chunk-server'");
+  }
+
+  private static void awaitRemedy(List<String> master, String address, String remedy)
+      throws Exception {
+    Process process =
+        new ProcessBuilder(master)
+            .redirectErrorStream(true)
+            .redirectOutput(dir.resolve("master.log").toFile())
+            .start();
+    try {
+      Duration limit = Duration.ofMinutes(1);
+      Await.until(
+          remedy,
+          limit,
+          () -> Shell.quickly(limit, "health", "--cluster", address).out().contains(remedy));
+    } finally {
+      process.destroyForcibly().waitFor();
     }
   }
 
@@ -206,9 +251,13 @@ final class ReleasedClientTest {
   }
 
   private static Shell.Result java(String classPath, String main, String... arguments) {
+    return Shell.run(Duration.ofMinutes(2), command(classPath, main, arguments));
+  }
+
+  private static List<String> command(String classPath, String main, String... arguments) {
     List<String> command = JavaProcess.command(main, "-XX:TieredStopAtLevel=1");
     command.set(command.indexOf("-cp") + 1, classPath);
     command.addAll(List.of(arguments));
-    return Shell.run(Duration.ofMinutes(2), command);
+    return command;
   }
 }
