@@ -13,8 +13,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [modules, crashes, xfs, volumes, guests, clusters, torture, csi, bench, packages, hosts, seeds,
-               cluster-seeds, simulation, plants]
+        part: [modules, crashes, xfs, volumes, guests, clusters, torture, csi, bench, packages, hosts, scenarios,
+               remedies, disk-remedies, seeds, cluster-seeds, simulation, plants]
     uses: ./.github/workflows/debian.yaml
     with:
       command: .ci/long ${{ matrix.part }}
