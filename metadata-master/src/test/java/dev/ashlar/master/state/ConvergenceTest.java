@@ -236,8 +236,36 @@ final class ConvergenceTest {
     c.setHost("h2", Health.DOWN);
     c.setHost("h3", Health.DOWN);
     assertStalled(Stall.Reason.TOO_FEW_SOURCES, 15, c);
-    c.health.clear();
+    c.setHost("h2", Health.UP);
+    c.setHost("h3", Health.UP);
+    assertStalled(Stall.Reason.NO_SPACE, 5, c);
+    c.addDisks("large", "", 1, GIB);
     assertEquals(List.of(), c.settle().stalls());
+    assertEquals(5, c.settle().totals().whole());
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"UP", "LOST"})
+  void rebuildGoesOnOnceItsTargetIsBackOrHasFailed(Health remedy) throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("rs-3-2", 5, 1);
+    c.setHost("h1", Health.SUSPECT);
+    c.write(5);
+    assertStalled(Stall.Reason.TARGET_UNAVAILABLE, 5, c);
+    c.addDisks("h6", "", 1, GIB);
+    c.setHost("h1", remedy);
+    assertEquals(List.of(), c.settle().stalls());
+    assertEquals(5, c.settle().totals().whole());
+  }
+
+  @Test
+  void blockedSpreadGoesOnOnceTheFullHostsGetDisks() throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("xor-2-1", 1, 3);
+    c.write(20);
+    List.of("h2", "h3").forEach(host -> c.addDisks(host, "", 1, 1 << 20));
+    assertTrue(c.settle().movement().unevenWithoutSpace() > 0);
+    List.of("h2", "h3").forEach(host -> c.addDisks(host, "", 1, 4 * GIB));
+    assertEquals(0, c.settle().movement().unevenWithoutSpace());
+    assertEquals(1, c.mostBlocksOnOneHost());
   }
 
   private static void assertStalled(Stall.Reason reason, long blocks, PlannedCluster c) {
