@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.internal.JournalReader;
+import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ManifestRequest;
@@ -18,6 +19,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +29,7 @@ final class ChunkHandler implements RpcHandler {
   /** The maximum number of blocks in a reply to ListBlocks. */
   private static final int LIST_LIMIT = 10_000;
 
+  volatile LongFunction<AlertReply.Told> told = _ -> AlertReply.Told.NOBODY;
   private final String server;
   private final TokenVerifier gate;
   private final DiskSet disks;
@@ -130,6 +133,7 @@ final class ChunkHandler implements RpcHandler {
       case ManifestRequest m -> runner.lookUp(request, m.disk(), () -> answer(request, m));
       case ChunkRequest.StatBlock s -> runner.lookUp(request, s.disk(), () -> stat(request, s));
       case ChunkRequest.ListBlocks l -> runner.lookUp(request, l.disk(), () -> list(request, l));
+      case ChunkRequest.GetServerTold m -> request.reply(told.apply(m.sinceMs()));
       case ChunkRequest.GetServerState _ ->
           runner.run(
               request,

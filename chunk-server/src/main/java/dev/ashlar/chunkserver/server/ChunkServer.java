@@ -14,6 +14,7 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.internal.WorkerThread;
+import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -37,6 +38,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongFunction;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -97,7 +99,7 @@ public final class ChunkServer implements AutoCloseable {
   private List<BlankDisk> reportedBlank = List.of();
 
   private volatile @Nullable List<DiskReport> lastReports;
-  private volatile @Nullable RpcHandler handler;
+  private volatile @Nullable ChunkHandler handler;
   private volatile @Nullable MasterLink link;
 
   /**
@@ -260,6 +262,11 @@ public final class ChunkServer implements AutoCloseable {
   /** Reports every later request to the observer. */
   public void observe(OperationObserver observer) {
     port.observe().accept(observer);
+  }
+
+  /** Lets other notifiers ask the one of this process whom it has told of an outage. */
+  public void announceTold(LongFunction<AlertReply.Told> told) {
+    Objects.requireNonNull(handler).told = told;
   }
 
   /** The bound RPC address. */

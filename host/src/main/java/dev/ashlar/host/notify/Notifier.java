@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,8 +23,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Sends the messages that the leader assigns to this server. It remembers the targets, also across
  * restarts, so that it can report by itself that there is no leader. The first of the notifiers
- * that still runs does that at once, and the others in turn, in case it cannot send. Not
- * thread-safe.
+ * that still runs does that at once, and the others in turn for the targets that none has reached.
+ * Only {@link #told} is thread-safe.
  */
 final class Notifier {
   private static final Logger LOG = LoggerFactory.getLogger(Notifier.class);
@@ -49,6 +50,9 @@ final class Notifier {
 
     boolean isRunning(AlertReply.Notifier other);
 
+    /** Nobody, if the other notifier does not answer. */
+    AlertReply.Told told(AlertReply.Notifier other, long sinceMs);
+
     /** The result is the error, or an empty string. It completes within a limited time. */
     CompletableFuture<String> send(NotifyTarget target, Notice notice);
   }
@@ -69,7 +73,7 @@ final class Notifier {
   private final Peers peers;
   private final World world;
   private final Consumer<Memory> store;
-  private Memory memory;
+  private volatile Memory memory;
   private List<AlertRequest.Result> results = List.of();
   private long heardNs;
   private boolean heard;
@@ -124,6 +128,14 @@ final class Notifier {
     }
   }
 
+  /** The targets that know of an outage, unless it began before this time. */
+  AlertReply.Told told(long sinceMs) {
+    Memory now = memory;
+    return now.outageSinceMs < sinceMs
+        ? AlertReply.Told.NOBODY
+        : new AlertReply.Told(now.told.stream().mapToLong(NotifyTarget::id).toArray());
+  }
+
   private Duration silence() {
     return Duration.ofNanos(world.nanoTime() - heardNs);
   }
@@ -133,11 +145,12 @@ final class Notifier {
       return OUTAGE;
     }
     long before =
-        roster.all().stream()
-            .takeWhile(other -> other.master() != master || !other.name().equals(name))
-            .filter(peers::isRunning)
-            .count();
+        roster.all().stream().takeWhile(other -> !isSelf(other)).filter(peers::isRunning).count();
     return OUTAGE.plus(TURN.multipliedBy(before)).plus(heard ? Duration.ZERO : START_DELAY);
+  }
+
+  private boolean isSelf(AlertReply.Notifier other) {
+    return other.master() == master && other.name().equals(name);
   }
 
   private Duration deliver(AlertReply.Deliveries orders) {
@@ -164,8 +177,21 @@ final class Notifier {
     if (memory.outageSinceMs == 0) {
       remember(new Memory(roster, world.wallMs() - silence().toMillis(), List.of()));
     }
-    List<NotifyTarget> targets =
-        roster.targets().stream().filter(target -> !memory.told.contains(target)).toList();
+    List<NotifyTarget> targets = new ArrayList<>(roster.targets());
+    targets.removeAll(memory.told);
+    // Notifiers lose the leader at slightly different times.
+    long sinceMs = memory.outageSinceMs - OUTAGE.toMillis();
+    List<NotifyTarget> told = new ArrayList<>(memory.told);
+    for (AlertReply.Notifier other : roster.all()) {
+      if (!targets.isEmpty() && !isSelf(other)) {
+        long[] ids = peers.told(other, sinceMs).targets();
+        targets.stream()
+            .filter(target -> LongStream.of(ids).anyMatch(id -> id == target.id()))
+            .forEach(told::add);
+        targets.removeAll(told);
+      }
+    }
+    remember(new Memory(roster, memory.outageSinceMs, List.copyOf(told)));
     if (targets.isEmpty()) {
       return;
     }
@@ -176,7 +202,6 @@ final class Notifier {
             List.of(Event.problem(memory.outageSinceMs, outage(roster), "")));
     List<CompletableFuture<String>> errors =
         targets.stream().map(target -> send(target, notice)).toList();
-    List<NotifyTarget> told = new ArrayList<>(memory.told);
     for (int i = 0; i < targets.size(); i++) {
       if (errors.get(i).join().isEmpty()) {
         told.add(targets.get(i));

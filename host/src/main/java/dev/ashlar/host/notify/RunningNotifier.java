@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.ChecksummedFile;
 import dev.ashlar.protocol.internal.NotifyTarget;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.AlertRequest.PollDeliveries;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.FeatureReply;
@@ -49,6 +50,7 @@ public final class RunningNotifier implements AutoCloseable {
   private final Supplier<List<String>> masters;
   private final Transports transports = Transports.of(System.getenv());
   private final WorkerThread thread = new WorkerThread("notifier");
+  private final Notifier notifier;
   private String leader = "";
 
   /**
@@ -68,7 +70,7 @@ public final class RunningNotifier implements AutoCloseable {
     ChecksummedFile<Memory> file =
         directory == null ? null : new ChecksummedFile<>(directory.resolve(FILE), Memory.class);
     String host = ProcFs.read(Path.of("/proc/sys/kernel/hostname"));
-    Notifier notifier =
+    notifier =
         new Notifier(
             master,
             name,
@@ -78,6 +80,11 @@ public final class RunningNotifier implements AutoCloseable {
             load(file),
             memory -> save(file, memory));
     thread.repeat(PollDeliveries.INTERVAL, notifier::round);
+  }
+
+  /** See {@link AlertRequest.GetMasterTold}. */
+  public AlertReply.Told told(long sinceMs) {
+    return notifier.told(sinceMs);
   }
 
   private static Memory load(@Nullable ChecksummedFile<Memory> file) {
@@ -155,6 +162,18 @@ public final class RunningNotifier implements AutoCloseable {
         return true;
       } catch (AshlarException e) {
         return e.code() == ErrorCode.NOT_LEADER; // it is starting
+      }
+    }
+
+    @Override
+    public AlertReply.Told told(AlertReply.Notifier other, long sinceMs) {
+      try (RpcReply reply =
+          other.master()
+              ? toMasters.call(other.address(), new AlertRequest.GetMasterTold(sinceMs), TIMEOUT)
+              : toServers.call(other.address(), new ChunkRequest.GetServerTold(sinceMs), TIMEOUT)) {
+        return reply.message() instanceof AlertReply.Told told ? told : AlertReply.Told.NOBODY;
+      } catch (AshlarException e) {
+        return AlertReply.Told.NOBODY;
       }
     }
 

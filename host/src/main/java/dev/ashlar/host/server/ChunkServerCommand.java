@@ -143,6 +143,7 @@ public final class ChunkServerCommand extends DescribedCommand {
                   server::masters,
                   credentials,
                   mastersFile == null ? null : mastersFile.toAbsolutePath().getParent());
+          server.announceTold(notifier::told);
           return () -> {
             notifier.close();
             server.close();

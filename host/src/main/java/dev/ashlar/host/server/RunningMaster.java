@@ -58,6 +58,7 @@ public record RunningMaster(MasterConfig config, MasterServer server, Runnable s
             () -> List.of(config.clientAddress()),
             config.credentials(),
             config.dir());
+    server.announceTold(notifier::told);
     RunningMaster running =
         new RunningMaster(
             config,

@@ -1,5 +1,6 @@
 package dev.ashlar.host.notify;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.protocol.AshlarException;
@@ -35,6 +36,7 @@ final class NotifierTest {
   private final List<AlertReply.Delivery> assigned = new ArrayList<>();
   private Set<String> running = Set.of("b", "c");
   private Set<NotifyTarget> failing = Set.of();
+  private AlertReply.Told toldByA = AlertReply.Told.NOBODY;
   private boolean leader = true;
   private long nowMs = 1_000;
   private Notifier.Memory file = Notifier.Memory.EMPTY;
@@ -64,6 +66,11 @@ final class NotifierTest {
           @Override
           public boolean isRunning(AlertReply.Notifier other) {
             return running.contains(other.name());
+          }
+
+          @Override
+          public AlertReply.Told told(AlertReply.Notifier other, long sinceMs) {
+            return other.name().equals("a") ? toldByA : AlertReply.Told.NOBODY;
           }
 
           @Override
@@ -115,7 +122,7 @@ final class NotifierTest {
   }
 
   @Test
-  void laterNotifierSendsAnOutageOnlyAsAReminder() {
+  void laterNotifierSendsAnOutageOnlyToTheTargetsThatNoneHasReached() {
     run(1);
     leader = false;
     running = Set.of("a", "b");
@@ -124,8 +131,13 @@ final class NotifierTest {
     run(120);
     assertEquals(List.of(), sent, "a has probably sent it");
     running = Set.of("a", "b");
+    toldByA = new AlertReply.Told(new long[] {MAIL.id()});
     run(120);
-    assertEquals(2, sent.size(), "a may be unable to send");
+    toldByA = AlertReply.Told.NOBODY;
+    run(600);
+    assertEquals(List.of("2 [NO_LEADER]"), sent);
+    assertArrayEquals(new long[] {1, 2}, notifier.told(0).targets());
+    assertArrayEquals(new long[0], notifier.told(nowMs).targets(), "a later outage");
   }
 
   @Test

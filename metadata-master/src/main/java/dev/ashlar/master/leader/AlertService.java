@@ -66,6 +66,8 @@ public final class AlertService {
       case AlertRequest.ListAcknowledgements _ ->
           new AlertReply.Acknowledgements(read(AlertTables::acknowledgements));
       case PollDeliveries m -> poll(m);
+      case AlertRequest.GetMasterTold _ ->
+          throw new IllegalArgumentException("Every master answers this itself");
     };
   }
 

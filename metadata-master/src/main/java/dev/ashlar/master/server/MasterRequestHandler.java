@@ -13,6 +13,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -39,6 +41,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -66,6 +69,7 @@ final class MasterRequestHandler implements RpcHandler {
   private volatile ConsoleLinks console = (_, _) -> "";
   private final RequestAudit audit;
   private final IdentityService identities;
+  volatile LongFunction<AlertReply.Told> told = _ -> AlertReply.Told.NOBODY;
   private final QueryDispatcher queries;
   private final Supplier<@Nullable MasterNode> nodes;
 
@@ -109,6 +113,8 @@ final class MasterRequestHandler implements RpcHandler {
       pooled(r, () -> identities.answer(i, node));
     } else if (request instanceof MonitorRequest.AnnounceMaster other && node != null) {
       pooled(r, () -> identities.answer(other));
+    } else if (request instanceof AlertRequest.GetMasterTold m) {
+      pooled(r, () -> told.apply(m.sinceMs()));
     } else if (node == null) {
       r.fail(
           ErrorCode.NOT_LEADER,

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.internal.WorkerThread;
+import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
@@ -21,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -194,6 +196,11 @@ public final class MasterServer implements AutoCloseable {
   /** Reports each later request. */
   public void observe(OperationObserver observer) {
     rpc.observe(observer);
+  }
+
+  /** Lets other notifiers ask the one of this process whom it has told of an outage. */
+  public void announceTold(LongFunction<AlertReply.Told> told) {
+    requestHandler.told = told;
   }
 
   /** Makes the console of this process known to clients that ask. */

@@ -7,6 +7,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.ChunkRequest;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.rpc.Role;
+import dev.ashlar.protocol.rpc.RpcClient;
+import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -49,13 +57,30 @@ class NotificationTest {
     Await.until(change, LIMIT, () -> received.contains(change));
   }
 
+  private static int told(RpcClient client, String address, Message request) throws IOException {
+    try (RpcReply reply = client.call(address, request, LIMIT)) {
+      return ((AlertReply.Told) reply.message()).targets().length;
+    }
+  }
+
   @Test
   void eachChangeArrivesOnce() throws IOException {
     HttpServer hook =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     hook.createContext("/", this::accept);
     hook.start();
-    try (LocalCluster cluster = LocalCluster.start(3, 4, "rs-2-1")) {
+    try (LocalCluster cluster = LocalCluster.start(3, 4, "rs-2-1");
+        AshlarFileSystem fs = cluster.connect();
+        RpcClient toMasters = new RpcClient("test", Role.MASTER, null);
+        RpcClient toServers = new RpcClient("test", Role.CHUNK_SERVER, null)) {
+      String sender =
+          fs.admin().inventory().servers().stream()
+              .filter(server -> server.name().equals("server-2"))
+              .findAny()
+              .orElseThrow()
+              .address();
+      String master = cluster.address().split(",", -1)[0];
+      assertEquals(0, told(toMasters, master, new AlertRequest.GetMasterTold(1)));
       cluster
           .run(
               "notify",
@@ -82,6 +107,10 @@ class NotificationTest {
       await("problem MASTER_DOWN " + leader);
       Stream.of("master-1", "master-2", "master-3").filter(cluster::runs).forEach(cluster::kill);
       await("problem NO_LEADER");
+      Await.until(
+          "the sender to know it",
+          LIMIT,
+          () -> told(toServers, sender, new ChunkRequest.GetServerTold(1)) == 1);
       cluster.up();
       await("recovery NO_LEADER");
       await("recovery SERVER_DOWN server-1");

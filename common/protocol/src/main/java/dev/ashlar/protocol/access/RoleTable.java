@@ -259,7 +259,11 @@ public final class RoleTable {
         MasterRequest.BlockReport.class,
         ScrubRequest.Locate.class,
         ScrubRequest.CorrectParity.class);
-    require(Privilege.SERVER, AlertRequest.PollDeliveries.class);
+    require(
+        Privilege.SERVER,
+        AlertRequest.PollDeliveries.class,
+        AlertRequest.GetMasterTold.class,
+        ChunkRequest.GetServerTold.class);
   }
 
   private RoleTable() {}

@@ -59,4 +59,10 @@ public sealed interface AlertReply extends MonitorReply.Alert {
   record Notifiers(long cluster, List<Notifier> all, List<NotifyTarget> targets) {}
 
   record Notifier(boolean master, String name, String address) {}
+
+  /** The ids of the targets that have received a notifier's report of an outage. */
+  @Tag(5124)
+  record Told(long[] targets) implements AlertReply {
+    public static final Told NOBODY = new Told(new long[0]);
+  }
 }

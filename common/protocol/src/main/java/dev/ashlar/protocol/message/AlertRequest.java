@@ -57,6 +57,13 @@ public sealed interface AlertRequest extends MonitorRequest.Alert {
   }
 
   /**
+   * Asks a master's notifier, also without a leader, whom it has told of an outage that began at or
+   * after a time. Answered by {@link AlertReply.Told}.
+   */
+  @Tag(5118)
+  record GetMasterTold(long sinceMs) implements AlertRequest {}
+
+  /**
    * @param error empty after a success
    */
   record Result(long target, boolean test, long lastEvent, String error) {}

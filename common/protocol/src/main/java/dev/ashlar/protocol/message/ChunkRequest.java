@@ -106,4 +106,8 @@ public sealed interface ChunkRequest extends Message {
   /** Answered by {@link ChunkReply.ServerState}. */
   @Tag(505)
   record GetServerState() implements ChunkRequest {}
+
+  /** Like {@link AlertRequest.GetMasterTold}. */
+  @Tag(5119)
+  record GetServerTold(long sinceMs) implements ChunkRequest {}
 }

@@ -100,12 +100,13 @@ class RoleTableTest {
             + SCAN
             + OBJECTS
             + "Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
-            + " FoldJournal ListEvents PollDeliveries AnnounceMaster"
+            + " FoldJournal ListEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
         ANY
-            + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic PollDeliveries");
+            + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic PollDeliveries"
+            + " GetMasterTold GetServerTold");
   }
 
   @Test
