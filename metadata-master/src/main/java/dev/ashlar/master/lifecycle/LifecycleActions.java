@@ -286,7 +286,7 @@ public final class LifecycleActions {
       refuse(
           "drain " + subject,
           forecast.obstacle(),
-          "Add disks first, or resume those that are in maintenance");
+          "Add disks first, or resume those that are in maintenance. A default policy that 'init' chose widens with each disk, unless you fix it with 'ashlar policy default POLICY'");
       return "\nWarning: the drain cannot finish yet: " + forecast.obstacle();
     }
     return forecast.lessEvenGroups() == 0
