@@ -1,6 +1,7 @@
 package dev.ashlar.mount;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Paths;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.PosixOptions;
 import dev.ashlar.client.VolumeGuard;
@@ -51,6 +52,7 @@ public final class AshlarMount implements Closeable {
   private AshlarMount(
       AshlarFileSystem fs,
       long root,
+      String remote,
       FuseDevice device,
       Duration timeout,
       boolean writeBack,
@@ -98,7 +100,7 @@ public final class AshlarMount implements Closeable {
             inodes,
             handles,
             device,
-            new WorkingDirectories(inodes, device.kernelMount().target()));
+            new WorkingDirectories(inodes.moved(), remote, device.kernelMount().target()));
   }
 
   /**
@@ -135,6 +137,7 @@ public final class AshlarMount implements Closeable {
         new AshlarMount(
             fs,
             root.inode(),
+            Paths.normalize(remote),
             FuseDevice.mount(target, options),
             timeout,
             writeBack,

@@ -2,11 +2,10 @@ package dev.ashlar.mount;
 
 import dev.ashlar.client.FileChange;
 import dev.ashlar.linux.Programs;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -18,15 +17,18 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps getcwd right in directories that other clients move. The kernel moves its own entry of a
  * directory only when it looks up the new path, so this class has that path looked up.
+ *
+ * @param remote the mounted directory's path in the cluster
  */
-record WorkingDirectories(Inodes inodes, Path mountPoint) {
+record WorkingDirectories(MovedDirectories moved, String remote, Path mountPoint) {
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
   private static final Logger LOG = LoggerFactory.getLogger(WorkingDirectories.class);
 
-  void follow(List<FileChange> changes) throws AshlarException {
+  void follow(List<FileChange> changes) {
     Map<String, Long> oldNames = new HashMap<>();
     Map<Long, String> newPaths = new HashMap<>();
     for (FileChange change : changes) {
-      if (change.kind() == FileChange.Kind.MOVED_FROM && inodes.moved().isKnown(change.inode())) {
+      if (change.kind() == FileChange.Kind.MOVED_FROM && moved.isKnown(change.inode())) {
         oldNames.put(change.name(), change.inode());
       } else if (change.kind() == FileChange.Kind.MOVED_TO) {
         newPaths.put(change.inode(), change.path());
@@ -57,14 +59,17 @@ record WorkingDirectories(Inodes inodes, Path mountPoint) {
     return names;
   }
 
-  private void lookUp(String clusterPath) throws AshlarException {
-    String relative = clusterPath.substring(1);
-    for (long at = inodes.root(); at != Attr.ROOT; at = inodes.posix().parent(at).inode()) {
-      relative = relative.substring(relative.indexOf('/') + 1);
+  private void lookUp(String clusterPath) {
+    String prefix = remote.equals("/") ? remote : remote + "/";
+    if (!clusterPath.startsWith(prefix)) {
+      return;
     }
     try {
       // In another process: one that is killed while it waits for its own mount never ends.
-      var _ = Programs.run(List.of("stat", "--", mountPoint + "/" + relative));
+      var _ =
+          Programs.run(
+              List.of("stat", "--", mountPoint + "/" + clusterPath.substring(prefix.length())),
+              TIMEOUT);
     } catch (IOException e) {
       LOG.debug("Cannot look up {}: {}", clusterPath, e.getMessage());
     }
