@@ -276,6 +276,11 @@ final class HostChecks {
         .orElse(true);
   }
 
+  private String replaceOrRemove(DiskDir disk) {
+    return "If that is dead, run 'ashlar disk replace %s NEW'. After an 'ashlar disk remove' instead, delete its lines in %s and %s, and run 'systemctl reload %s'"
+        .formatted(disk.path(), host.serverConfig, host.fstab, Host.SERVER_UNIT);
+  }
+
   private void checkDirectories() throws UsageException, IOException {
     advice.checkBootEntries();
     advice.checkClasses(server == null ? List.of() : server.disks());
@@ -291,17 +296,14 @@ final class HostChecks {
           || (failedDisks.contains(disk.path()) && DiskHome.exists(disk.path()))) {
         problem(
             disk.path() + " has failed, or does not answer",
-            "See 'dmesg' for errors of its device. If that is dead, run 'ashlar disk replace "
-                + disk.path()
-                + " NEW'");
+            "See 'dmesg' for errors of its device. " + replaceOrRemove(disk));
       } else if (DiskHome.exists(disk.path())) {
         checkDirectory(disk.path(), Host.SERVER_UNIT);
       } else if (host.machine.isMounted(disk.path())) {
         problem(
             disk.path() + " is mounted, but holds no disk",
-            "See its state in 'ashlar disk list', and 'dmesg' for errors of the device. If that is dead, run 'ashlar disk replace "
-                + disk.path()
-                + " NEW'");
+            "See its state in 'ashlar disk list', and 'dmesg' for errors of the device. "
+                + replaceOrRemove(disk));
       } else {
         problem(
             disk.path() + " holds no disk: its device is missing, locked or dead",
