@@ -2,10 +2,10 @@ package dev.ashlar.client;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.client.internal.session.Turns;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Turns;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterRequest;
 import java.time.Duration;

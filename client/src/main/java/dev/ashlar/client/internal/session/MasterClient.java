@@ -6,6 +6,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Backoff;
+import dev.ashlar.protocol.internal.Turns;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentReply;

@@ -1,8 +1,7 @@
-package dev.ashlar.client.internal.session;
+package dev.ashlar.protocol.internal;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
