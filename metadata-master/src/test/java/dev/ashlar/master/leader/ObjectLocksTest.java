@@ -5,7 +5,6 @@ import static dev.ashlar.master.leader.BucketFixture.HOUR;
 import static dev.ashlar.master.leader.BucketFixture.KEY;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.state.table.Refusal;
@@ -34,9 +33,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ObjectLocksTest {
   private static final long YEAR = 365 * DAY;
 
-  private final BucketFixture b;
+  private BucketFixture b;
 
   ObjectLocksTest(int level) throws AshlarException {
+    startAt(level);
+  }
+
+  private void startAt(int level) throws AshlarException {
     b = new BucketFixture(level);
     b.versioning(true);
   }
@@ -90,7 +93,7 @@ class ObjectLocksTest {
 
   @Test
   void loweredLimitedMaximumBindsOnlyTheDefaultRetentionOfALimitedKey() throws AshlarException {
-    assumeTrue(b.level() >= FeatureLevel.TENANT_GUARDS);
+    startAt(FeatureLevel.TENANT_GUARDS);
     var lock =
         new ObjectCommand.SetBucketLock(b.bucket, new DefaultRetention(Mode.COMPLIANCE, 4, 0));
     b.submit(new ObjectCommand.SetLimitedBucketLock(lock));
@@ -105,7 +108,7 @@ class ObjectLocksTest {
 
   @Test
   void loweredMaximumBindsAFolderWhichThenExpiresAsAnOldVersion() throws AshlarException {
-    assumeTrue(b.level() >= FeatureLevel.TENANT_GUARDS);
+    startAt(FeatureLevel.TENANT_GUARDS);
     defaultRetention(Mode.COMPLIANCE, 10);
     restartWith(2, 31);
     var digest = new CommitFiles.Xattr(ObjectCommand.DIGEST, new byte[1]);
