@@ -10,6 +10,7 @@ import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.Paths;
 import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
@@ -31,6 +32,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -299,8 +301,12 @@ public final class Get implements AutoCloseable {
   }
 
   private static @Nullable FileAttributes kept(Path file) throws IOException {
+    // A file can be replaced without the permission to read it, which user.* needs.
+    Predicate<String> readable =
+        name -> Files.isReadable(file) ? FileAttributes.isCopied(name) : Acl.isAttribute(name);
     return Files.exists(file) && Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
-        ? FileAttributes.keptFrom(LocalAttributes.stat(file), LocalAttributes.xattrs(file))
+        ? FileAttributes.keptFrom(
+            LocalAttributes.stat(file), LocalAttributes.xattrs(file, readable))
         : null;
   }
 

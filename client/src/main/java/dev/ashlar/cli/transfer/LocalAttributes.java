@@ -4,7 +4,6 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.client.StageOptions;
-import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -28,6 +27,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /** Converts modes and times between local files and the cluster's format. */
 final class LocalAttributes {
@@ -83,12 +83,10 @@ final class LocalAttributes {
     return Math.max(time.to(TimeUnit.NANOSECONDS), StageOptions.NOW + 1); // to() saturates
   }
 
-  /** The extended attributes that {@link FileAttributes#isCopied}. */
-  static Map<String, byte[]> xattrs(Path file) throws IOException {
+  static Map<String, byte[]> xattrs(Path file, Predicate<String> wanted) throws IOException {
     Map<String, byte[]> xattrs = new TreeMap<>();
     for (String name : Libc.xattrs(file)) {
-      // A file can be replaced without the permission to read it, which user.* needs.
-      if (FileAttributes.isCopied(name) && (Acl.isAttribute(name) || Files.isReadable(file))) {
+      if (wanted.test(name)) {
         xattrs.put(name, Libc.xattr(file, name));
       }
     }
@@ -133,7 +131,7 @@ final class LocalAttributes {
       }
       return true;
     } catch (FileSystemException e) {
-      return false;
+      return false; // not permitted for this user or file system; the caller warns
     }
   }
 

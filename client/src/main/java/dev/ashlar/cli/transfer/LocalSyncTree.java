@@ -33,7 +33,7 @@ final class LocalSyncTree implements SyncTree {
   private final Get get;
   private final Progress progress;
 
-  /** Becomes impatient once a file has waited in vain, so that the others do not wait in turn. */
+  /** Its timeout becomes zero after the first wait has expired, so later files fail at once. */
   private volatile Retry retry = Retry.whileServersAreAway(Duration.ofMinutes(1));
 
   LocalSyncTree(Get get, Progress progress) {
@@ -80,7 +80,7 @@ final class LocalSyncTree implements SyncTree {
 
   @Override
   public Map<String, byte[]> xattrs(Item item) throws IOException {
-    return LocalAttributes.xattrs(path(item));
+    return LocalAttributes.xattrs(path(item), FileAttributes::isCopied);
   }
 
   @Override

@@ -333,6 +333,7 @@ class SyncTest {
   @Test
   void userOtherThanRootKeepsItsGroups() {
     sh("chmod 777 .; touch source/{own,other}; chgrp 2000 source/own; chgrp 3000 source/other");
+    sh("setfattr -n user.a -v 1 source/own; chmod 700 source"); // access(2) ignores the capability
     run("mkdir REMOTE");
     for (String line : List.of("sync DIR/source :REMOTE", "sync :REMOTE DIR/actual")) {
       List<String> command =
@@ -345,6 +346,7 @@ class SyncTest {
       assertEquals(0, result.exit(), result::err);
     }
     assertEquals("2000\n100\n", sh("stat -c %g actual/own actual/other"));
+    assertEquals("1", sh("getfattr --only-values -n user.a actual/own"));
   }
 
   @Test
