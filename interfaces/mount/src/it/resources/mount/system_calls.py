@@ -170,7 +170,7 @@ class TwoMounts(Case):
             except (FileNotFoundError, FileExistsError):
                 return False
 
-        kinds = [(os.mknod, os.rename), (linked, os.rename), (os.mkdir, os.rename), (os.mknod, exclusive), (os.mknod, relink)]
+        kinds = [(make, os.rename) for make in (os.mknod, linked, os.mkdir, os.mkfifo)] + [(os.mknod, exclusive), (os.mknod, relink)]
         delays = random.Random(1)
         for name in "new", "taken":
             (self.a / name).mkdir()
@@ -186,6 +186,29 @@ class TwoMounts(Case):
                 delay = delays.random() * (time.monotonic() - start)
                 results = [pool.submit(work, *worker, take, source, target) for worker in ((self.a, 0), (self.b, delay))]
                 self.assertEqual(1, sum(result.result() for result in results), (make, take, target))
+
+    def test_rename_of_a_name_that_was_just_seen_fails_after_the_other_mount_has_taken_it(self):
+        looks = [lambda source, target: os.lstat(source), lambda source, target: os.listdir(source.parent)]
+        between = [lambda target: None, os.lstat, lambda target: os.listdir(target.parent)]
+        for job, (make, before, after) in enumerate(itertools.product([os.mknod, os.mkdir, os.mkfifo], looks, between)):
+            source, target = Path(f"{job}/new/job"), Path(f"{job}/taken")
+            (self.b / source.parent).mkdir(parents=True)
+            make(self.b / source)
+            before(self.a / source, self.a / target)
+            os.rename(self.b / source, self.b / target)
+            after(self.a / target)
+            with self.subTest(job):
+                self.fails(errno.ENOENT, os.rename, self.a / source, self.a / target)
+
+    def test_fifo_stays_one_pipe_after_the_other_mount_has_renamed_it(self):
+        os.mkfifo(self.here)
+        reader, directory = self.open(self.here, os.O_RDONLY | os.O_NONBLOCK), self.open(self.a, os.O_RDONLY)
+        os.stat("file", dir_fd=directory)
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(os.rename, self.there, self.b / "new").result()
+        with open(os.open("new", os.O_WRONLY | os.O_NONBLOCK, dir_fd=directory), "w") as writer:
+            writer.write("text")
+        self.assertEqual(b"text", os.read(reader, 4))
 
     def test_more_lock_waiters_than_reader_threads(self):
         def increment(path):

@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
@@ -18,6 +19,11 @@ public final class ProcFs {
   private static final long RWF_NOAPPEND = 0x20;
   private static final String PWRITEV2 =
       System.getProperty("os.arch").equals("amd64") ? "328" : "287";
+
+  private static final Set<String> RENAMES =
+      System.getProperty("os.arch").equals("amd64")
+          ? Set.of("82", "264", "316")
+          : Set.of("38", "276");
 
   /** How often to poll a thread that is still running. It sleeps soon after sending a request. */
   private static final int MAX_READS = 100;
@@ -38,15 +44,26 @@ public final class ProcFs {
 
   /** Whether a thread waits in pwritev2(2) with RWF_NOAPPEND. Needs the right to trace it. */
   public static boolean writesWithoutAppend(int pid) {
+    String[] words = systemCall(pid);
+    return words.length > 6
+        && words[0].equals(PWRITEV2)
+        && (Long.parseUnsignedLong(words[6].substring(2), 16) & RWF_NOAPPEND) != 0;
+  }
+
+  /** False if the thread is known to wait in another system call. */
+  public static boolean mayBeRenaming(int pid) {
+    String[] words = systemCall(pid);
+    return words.length <= 6 || RENAMES.contains(words[0]);
+  }
+
+  /** The number of the call in which a thread waits, and then its six arguments. */
+  private static String[] systemCall(int pid) {
     String call = read(pid, "syscall");
     for (int i = 1; i < MAX_READS && call.equals("running"); i++) {
       LockSupport.parkNanos(PAUSE_NS);
       call = read(pid, "syscall");
     }
-    String[] words = call.split(" ", -1); // the number, then six arguments
-    return words.length > 6
-        && words[0].equals(PWRITEV2)
-        && (Long.parseUnsignedLong(words[6].substring(2), 16) & RWF_NOAPPEND) != 0;
+    return call.split(" ", -1);
   }
 
   private static Stream<String> status(int pid, String field) {

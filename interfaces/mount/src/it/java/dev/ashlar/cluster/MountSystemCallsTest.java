@@ -83,6 +83,8 @@ class MountSystemCallsTest {
 
   @Test
   void cachedNames() {
-    runCases("--cache-names", "Rights MovedDirectories TwoMounts.test_close_to_open");
+    runCases(
+        "--cache-names",
+        "-k Rights -k MovedDirectories -k close_to_open -k each_job -k other_mount_has -k right_after");
   }
 }

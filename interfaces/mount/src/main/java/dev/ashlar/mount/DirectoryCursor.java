@@ -82,7 +82,8 @@ final class DirectoryCursor implements DirectoryOperations.Cursor {
       if (!reply.fits(entry.name())) {
         return;
       }
-      NodeInfo info = inodes.describeEntry(volumes.seen(inode, entry.name(), entry.attr()));
+      NodeInfo info =
+          inodes.describeEntry(node, entry.name(), volumes.seen(inode, entry.name(), entry.attr()));
       if (entry.attr().isDirectory() && inodes.nameTtl().isPositive()) { // READDIRPLUS
         info = inodes.temporary().current(info);
         var name = new MovedDirectories.Entry(node, entry.name());

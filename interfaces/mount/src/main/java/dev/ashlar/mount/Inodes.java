@@ -3,6 +3,7 @@ package dev.ashlar.mount;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.linux.Errno;
 import dev.ashlar.linux.FileStat;
+import dev.ashlar.mount.MovedDirectories.Entry;
 import dev.ashlar.mount.fuse.FuseFileSystem;
 import dev.ashlar.mount.fuse.NodeInfo;
 import dev.ashlar.protocol.AshlarException;
@@ -53,8 +54,11 @@ record Inodes(
   }
 
   /** Like {@link #describe(Attr)}, but also lets the kernel cache its name for {@code nameTtl}. */
-  NodeInfo describeEntry(Attr attr) throws AshlarException {
-    return describe(attr, nameTtl, TTL);
+  NodeInfo describeEntry(long parent, String name, Attr attr) throws AshlarException {
+    boolean cached =
+        nameTtl.isPositive()
+            && recent.cache(new Entry(parent, name), attr.inode(), System.nanoTime());
+    return describe(attr, cached ? nameTtl : Duration.ZERO, TTL);
   }
 
   NodeInfo describe(Attr a, Duration entryTtl, Duration attributeTtl) throws AshlarException {

@@ -23,6 +23,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.locks.LockSupport;
 
 /** Reads and sets attributes. The kernel has checked the caller's permissions. */
 record MountAttributes(
@@ -46,9 +47,23 @@ record MountAttributes(
   public NodeInfo getattr(long node) throws IOException {
     inodes.moved().attributesRead(FuseCaller.current().pid(), node);
     long inode = inodes.inode(node);
+    if (inodes.temporary().isNew(node)) {
+      // Until a cached name has expired, a rename can still take it as its source.
+      LockSupport.parkNanos(inodes.recent().cachedForNs(inode, System.nanoTime()));
+      inodes.recent().expired(inode);
+    }
     if (node < 0) {
       inodes.recent().used(FuseCaller.current().pid(), inode);
     }
+    NodeInfo info = attributes(node, inode);
+    if (node < 0 && NodeType.ofMode(info.stat().mode()).isSpecial()) {
+      // The kernel opens these itself, and a FIFO must have only one node.
+      throw new Errno(Errno.ESTALE, "temporary node");
+    }
+    return info;
+  }
+
+  private NodeInfo attributes(long node, long inode) throws IOException {
     HandleTable.RecentOpen open = handles.recentOpen(inode);
     Duration age = open == null ? RECENT : Duration.ofNanos(System.nanoTime() - open.startedNs());
     if (open != null && age.compareTo(RECENT) < 0) {

@@ -57,7 +57,8 @@ record MountFiles(
                     xattrs.permissions(node),
                     MountNames.owner(node),
                     true));
-    return new CreateReply(inodes.describeEntry(file.attr()), register(file, flags));
+    return new CreateReply(
+        inodes.describeEntry(node.parent(), node.name(), file.attr()), register(file, flags));
   }
 
   @Override

@@ -3,6 +3,7 @@ package dev.ashlar.mount;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.linux.Errno;
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.mount.MovedDirectories.Entry;
 import dev.ashlar.mount.fuse.FuseCaller;
 import dev.ashlar.mount.fuse.NameOperations;
@@ -14,6 +15,8 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 
 /** Implements the FUSE namespace operations. */
 record MountNames(
@@ -37,26 +40,30 @@ record MountNames(
     }
     long startedNs = System.nanoTime();
     Attr attr = volumes.seen(directory, name, retried.lookup(directory, name));
-    NodeInfo found = inodes.describeEntry(attr);
     int thread = FuseCaller.current().pid();
     Entry entry = new Entry(parent, name);
-    for (Entry other :
-        inodes.recent().found(thread, entry, attr.inode(), startedNs, System.nanoTime())) {
-      if (wasMoved(other, attr)) {
+    List<Entry> sources =
+        new ArrayList<>(
+            inodes.recent().found(thread, entry, attr.inode(), startedNs, System.nanoTime()));
+    inodes
+        .recent()
+        .cachedElsewhere(entry, attr.inode())
+        .filter(
+            _ -> !attr.isDirectory() || ProcFs.mayBeRenaming(thread)) // it would keep the new id
+        .ifPresent(sources::add);
+    for (Entry source : sources) {
+      if (wasMoved(source, attr)) {
         // With two different nodes, the kernel sends the rename, and the masters refuse it.
         return attr.isDirectory()
-            ? inodes.moved().substitute(entry, found)
-            : inodes.temporary().create(found);
+            ? inodes.moved().substitute(entry, inodes.describe(attr))
+            : inodes.temporary().create(inodes.describe(attr));
       }
     }
+    NodeInfo found = inodes.describeEntry(parent, name, attr);
     return attr.isDirectory() ? inodes.moved().lookedUp(thread, entry, found, startedNs) : found;
   }
 
-  /** Leaves out special files: the kernel opens them itself, and a FIFO must have only one node. */
   private boolean wasMoved(Entry from, Attr attr) throws AshlarException {
-    if (NodeType.of(attr).isSpecial()) {
-      return false;
-    }
     if (attr.isDirectory() || attr.links() == 1) {
       return true;
     }
@@ -85,12 +92,15 @@ record MountNames(
             .moved()
             .noteUnlessMoved(
                 new Entry(node.parent(), node.name()), attr.inode(), System.nanoTime());
-    return inodes.describeEntry(volumes.seen(parent, node.name(), attr));
+    return inodes.describeEntry(
+        node.parent(), node.name(), volumes.seen(parent, node.name(), attr));
   }
 
   @Override
   public NodeInfo mknod(NewNode node, int rdev) throws IOException {
     return inodes.describeEntry(
+        node.parent(),
+        node.name(),
         posix.mknod(
             inodes.inode(node.parent()),
             node.name(),
@@ -103,6 +113,8 @@ record MountNames(
   @Override
   public NodeInfo symlink(NewNode node, String target) throws IOException {
     return inodes.describeEntry(
+        node.parent(),
+        node.name(),
         posix.symlink(inodes.inode(node.parent()), node.name(), target, owner(node)));
   }
 
@@ -116,7 +128,8 @@ record MountNames(
   @Override
   public NodeInfo link(long node, long parent, String name) throws IOException {
     volumes.checkFile(inodes.inode(node)); // the other name would not be guarded
-    return inodes.describeEntry(posix.link(inodes.inode(node), inodes.inode(parent), name));
+    return inodes.describeEntry(
+        parent, name, posix.link(inodes.inode(node), inodes.inode(parent), name));
   }
 
   @Override

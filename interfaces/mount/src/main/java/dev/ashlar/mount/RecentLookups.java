@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SequencedMap;
 
 /**
@@ -13,11 +14,17 @@ import java.util.SequencedMap;
  *
  * <p>The kernel looks up the source, and then the target. If both are one node, it takes them for
  * hard links and reports success without a request. A lookup does not name its system call, so any
- * two consecutive names of a thread may be those of a rename.
+ * two consecutive names of a thread may be those of a rename. A source that the kernel has cached
+ * is not looked up at all.
  */
 final class RecentLookups {
   private static final int MAX_THREADS = 4_096;
   private static final int MAX_REMOVALS = 4_096;
+
+  private static final int MAX_CACHED = 65_536;
+
+  /** How long the kernel may use a cached name, with a margin for the reply that gave it. */
+  private static final Duration CACHED_WINDOW = Inodes.TTL.multipliedBy(3).dividedBy(2);
 
   /** The id of all threads outside the mount's PID namespace. Their lookups are interleaved. */
   private static final int UNKNOWN_THREAD = 0;
@@ -26,6 +33,11 @@ final class RecentLookups {
   private static final Duration INTERLEAVED_WINDOW = Duration.ofSeconds(5);
 
   private record Found(long inode, long atNs) {}
+
+  private record Cached(Entry entry, long atNs) {}
+
+  /** The name under which the kernel has last cached each inode. */
+  private final SequencedMap<Long, Cached> cached = new BoundedMap<>(MAX_CACHED);
 
   private final SequencedMap<Integer, SequencedMap<Entry, Found>> threads =
       new BoundedMap<>(MAX_THREADS);
@@ -48,11 +60,41 @@ final class RecentLookups {
         .filter(name ->
             thread != UNKNOWN_THREAD
                 || startedNs - name.getValue().atNs < INTERLEAVED_WINDOW.toNanos())
-        .filter(name ->
-            name.getValue().atNs - removals.getOrDefault(name.getKey(), name.getValue().atNs - 1)
-                > 0)
+        .filter(name -> !wasRemoved(name.getKey(), name.getValue().atNs))
         .map(Map.Entry::getKey)
         .toList();
+  }
+
+  private boolean wasRemoved(Entry entry, long sinceNs) {
+    return removals.getOrDefault(entry, sinceNs - 1) - sinceNs >= 0;
+  }
+
+  /**
+   * The other name of the inode that the kernel may have taken from its cache, however long ago.
+   */
+  synchronized Optional<Entry> cachedElsewhere(Entry entry, long inode) {
+    return Optional.ofNullable(cached.get(inode))
+        .filter(old -> !old.entry.equals(entry) && !wasRemoved(old.entry, old.atNs))
+        .map(Cached::entry);
+  }
+
+  /** How much longer the kernel may have a name for the inode. */
+  synchronized long cachedForNs(long inode, long nowNs) {
+    Cached name = cached.get(inode);
+    return name == null ? 0 : name.atNs + CACHED_WINDOW.toNanos() - nowNs;
+  }
+
+  /** Notes a name that the kernel is to cache. Returns false while it may have another one. */
+  synchronized boolean cache(Entry entry, long inode, long nowNs) {
+    if (cachedElsewhere(entry, inode).isPresent() && cachedForNs(inode, nowNs) > 0) {
+      return false;
+    }
+    cached.putLast(inode, new Cached(entry, nowNs));
+    return true;
+  }
+
+  synchronized void expired(long inode) {
+    cached.remove(inode);
   }
 
   synchronized void removed(Entry entry, long nowNs) {

@@ -331,6 +331,40 @@ class SyncTest {
   }
 
   @Test
+  void entryThatTheListingLackedIsNotReplaced() {
+    // To sync, a file system that ignores case looks like this: "f" exists although only "F" is
+    // listed.
+    sh("mkdir actual; echo a >source/a; echo new >source/f");
+    run("sync DIR/source REMOTE");
+    afterOperation =
+        operation -> {
+          if (operation.equals("GetExtents")) {
+            sh("echo old >actual/f");
+          }
+        };
+    try {
+      CommandRun result = attempt("sync :REMOTE DIR/actual --parallel 1");
+      assertEquals(1, result.exit());
+      assertTrue(result.err().contains("--delete-before"), result::err);
+    } finally {
+      afterOperation = _ -> {};
+    }
+    assertEquals("old\n", sh("cat actual/f"));
+  }
+
+  @Test
+  void rootThatCannotChangeOwnersStillReplacesAFile() {
+    sh("echo new >source/f; echo old >f; chown 1234:56 f; chmod 4755 f");
+    run("sync DIR/source REMOTE");
+    List<String> command = new ArrayList<>(List.of("setpriv", "--bounding-set=-chown"));
+    command.addAll(Shell.command(words("get REMOTE/f DIR/f --cluster " + cluster.address())));
+    Shell.Result result = Shell.run(LIMIT, command);
+    assertEquals(0, result.exit(), result::err);
+    assertTrue(result.err().contains("owners or groups"), result::err);
+    assertEquals("0 755\nnew\n", sh("stat -c '%u %a' f; cat f"));
+  }
+
+  @Test
   void userOtherThanRootKeepsItsGroups() {
     sh("chmod 777 .; touch source/{own,other}; chgrp 2000 source/own; chgrp 3000 source/other");
     sh("setfattr -n user.a -v 1 source/own; chmod 700 source"); // access(2) ignores the capability
