@@ -2,6 +2,8 @@ package dev.ashlar.cli;
 
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.Description;
+import dev.ashlar.cli.internal.ErrorReport;
+import dev.ashlar.cli.internal.TimeLimit;
 import dev.ashlar.cli.internal.TypoMatcher;
 import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.posix.LocalPaths;
@@ -133,7 +135,7 @@ public final class Program {
     List<String> unexpected =
         leading.stream().filter(o -> !o.equals("--help") && !o.equals("-h")).toList();
     if (!unexpected.isEmpty()) {
-      return usage(NAME, "No command given, only " + String.join(" ", unexpected), NAME + " help");
+      return usage("No command given, only " + String.join(" ", unexpected));
     }
     List<String> words = arguments.isEmpty() ? arguments : arguments.subList(1, arguments.size());
     if (words.isEmpty() || words.getFirst().startsWith("-")) {
@@ -160,7 +162,7 @@ public final class Program {
     String hint =
         TypoMatcher.hint(
             word, Stream.concat(commands().map(CliCommand::name), Stream.of("help", "version")));
-    return usage(NAME, "Unknown command '" + word + "'" + hint, NAME + " help");
+    return usage("Unknown command '" + word + "'" + hint);
   }
 
   private void overview(PrintStream out) {
@@ -189,8 +191,9 @@ public final class Program {
 
   private int run(CliCommand command, List<String> arguments) {
     String label = "ashlar " + command.name();
+    boolean json = hasFlag(arguments, "--json");
     try {
-      if (asksForHelp(arguments)) {
+      if (hasFlag(arguments, "--help")) {
         return help(command, arguments);
       }
       CommandLine line = parse(command, LocalPaths.arguments(arguments));
@@ -202,31 +205,31 @@ public final class Program {
           throw new UsageException("The argument " + argument + " is not UTF-8");
         }
       }
-      return command.run(new Invocation(line, terminal));
+      return TimeLimit.run(command, new Invocation(line, terminal));
     } catch (UsageException e) {
       if (e.getCause() instanceof UnrecognizedOptionException u && u.getOption().equals("-h")) {
         return help(command, arguments);
       }
       if (e.getCause() instanceof IOException && terminal.variable(SERVICE) != null) {
         // A name may not resolve yet at a boot, or a file system may still be missing.
-        return failed(label, new FailedException(String.valueOf(e.getMessage()), e));
+        return failed(label, json, new FailedException(String.valueOf(e.getMessage()), e));
       }
       String name =
           command instanceof CompoundCommand compound
               ? compound.fullName(operands(command, arguments))
               : command.name();
-      return usage(label, e.getMessage(), NAME + " " + name + " --help");
+      return usage(label, json, e, NAME + " " + name + " --help");
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
-      return failed(label, e);
+      return failed(label, json, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      return failed(label, new FailedException("Interrupted", e));
+      return failed(label, json, new FailedException("Interrupted", e));
     }
   }
 
-  private static boolean asksForHelp(List<String> arguments) {
+  private static boolean hasFlag(List<String> arguments, String flag) {
     int end = arguments.indexOf("--");
-    return (end < 0 ? arguments : arguments.subList(0, end)).contains("--help");
+    return (end < 0 ? arguments : arguments.subList(0, end)).contains(flag);
   }
 
   private int help(CliCommand command, List<String> arguments) {
@@ -249,7 +252,7 @@ public final class Program {
   public static CommandLine parse(CliCommand command, List<String> arguments)
       throws UsageException {
     Options options = new Options();
-    for (Option o : command.options().getOptions()) {
+    for (Option o : TimeLimit.addTo(command.options().getOptions())) {
       options.addOption((Option) o.clone()); // commons-cli keeps parsed values inside
     }
     if (!options.hasLongOption("credentials")) { // so that a script can pass it to every command
@@ -285,17 +288,18 @@ public final class Program {
     }
   }
 
-  private int usage(String label, @org.jspecify.annotations.Nullable String message, String hint) {
-    terminal.out().flush();
-    terminal
-        .err()
-        .println(label + ": " + sentence(String.valueOf(message)) + " Try '" + hint + "'.");
+  private int usage(String message) {
+    return usage(NAME, false, new UsageException(message), NAME + " help");
+  }
+
+  private int usage(String label, boolean json, UsageException e, String hint) {
+    String line = label + ": " + sentence(String.valueOf(e.getMessage())) + " Try '" + hint + "'.";
+    ErrorReport.print(terminal, json, line, e);
     return ExitCode.USAGE;
   }
 
-  private int failed(String label, Throwable e) {
-    terminal.out().flush();
-    terminal.err().println(label + ": " + sentence(explain(e)));
+  private int failed(String label, boolean json, Throwable e) {
+    ErrorReport.print(terminal, json, label + ": " + sentence(explain(e)), e);
     if ("1".equals(terminal.variable("ASHLAR_DEBUG"))) {
       e.printStackTrace(terminal.err());
     }

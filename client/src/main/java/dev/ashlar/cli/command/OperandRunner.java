@@ -4,9 +4,11 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.internal.ErrorReport;
 import dev.ashlar.cli.transfer.Tasks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs an action for each operand of a command. A failure is reported, and the remaining operands
@@ -30,15 +32,15 @@ final class OperandRunner {
     }
   }
 
-  private void report(String sentence) {
+  private void report(String sentence, @Nullable Throwable cause) {
     failed = true;
-    in.terminal().out().flush();
-    in.terminal().err().println("ashlar " + command + ": " + Terminal.harmless(sentence));
+    String line = "ashlar " + command + ": " + Terminal.harmless(sentence);
+    ErrorReport.print(in.terminal(), in.has("json"), line, cause);
   }
 
   private void reportFailure(String operand, Exception e) {
     String sentence = Program.explain(e);
-    report(sentence.contains(operand) ? sentence : operand + ": " + sentence);
+    report(sentence.contains(operand) ? sentence : operand + ": " + sentence, e);
     if ("1".equals(in.terminal().variable("ASHLAR_DEBUG"))) {
       e.printStackTrace(in.terminal().err());
     }
@@ -46,7 +48,7 @@ final class OperandRunner {
 
   /** Tasks that run one at a time and report failures in the same way. */
   Tasks tasks() {
-    return new Tasks(1, this::report);
+    return new Tasks(1, sentence -> report(sentence, null));
   }
 
   int exitCode() {

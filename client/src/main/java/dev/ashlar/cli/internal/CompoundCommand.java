@@ -106,7 +106,7 @@ public abstract class CompoundCommand extends DescribedCommand {
   Description describe(List<String> operands) {
     Optional<Action> selected = match(operands).map(Match::action);
     List<Option> options = new ArrayList<>(Connection.options().getOptions());
-    selected.ifPresent(action -> options.addAll(action.options()));
+    selected.ifPresent(action -> options.addAll(TimeLimit.addTo(action.options())));
     return selected
         .filter(action -> !action.name().isEmpty())
         .map(action -> actionPage(action, options))

@@ -19,7 +19,7 @@ public record Description(
             (command.name() + " " + command.arguments()).strip(),
             command.summary(),
             command.details(),
-            List.copyOf(command.options().getOptions()),
+            TimeLimit.addTo(command.options().getOptions()),
             command.examples());
   }
 }

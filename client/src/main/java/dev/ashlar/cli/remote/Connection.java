@@ -79,6 +79,13 @@ public final class Connection implements AutoCloseable {
     }
   }
 
+  /** Whether the arguments, the environment or client.conf name a cluster. */
+  public static boolean isChosen(Invocation in) {
+    return in.has(OPTION)
+        || in.terminal().variable(VARIABLE) != null
+        || HostDefaults.load(in.terminal()) != null;
+  }
+
   private static int ownId(String attribute) {
     try {
       return (Integer) Files.getAttribute(Path.of("/proc/self"), attribute);

@@ -24,10 +24,16 @@ final class CommandFiles {
   /** The options that the reference explains once, with patterns of their descriptions. */
   private static final Map<String, String> COMMON =
       Map.of(
-          "json", "print (a |one )?JSON( array| object)?",
-          "dry-run", "check, print the steps, and change nothing",
-          "http", "serve /metrics.*",
-          "http-names", "further host names.*");
+          "json",
+          "print (a |one )?JSON( array| object)?|report an error as JSON",
+          "timeout",
+          "fail if the command has not ended after this time",
+          "dry-run",
+          "check, print the steps, and change nothing",
+          "http",
+          "serve /metrics.*",
+          "http-names",
+          "further host names.*");
 
   private CommandFiles() {}
 
@@ -90,7 +96,8 @@ final class CommandFiles {
 
             | Option | Meaning |
             |---|---|
-            | `--json` | print [JSON](JSON.md) |
+            | `--json` | print [JSON](JSON.md), also for [errors](JSON.md#errors) |
+            | `--timeout TIME` | fail if the command has not ended after this time |
             | `--dry-run` | check, print the steps, and change nothing |
             | `--http HOST:PORT` | serve [/metrics, /healthz and /readyz](../operate/MONITORING.md), and on a master the console (default off) |
             | `--http-names NAME,...` | further host names under which --http is reached |
