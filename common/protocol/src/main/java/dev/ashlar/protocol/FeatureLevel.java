@@ -147,6 +147,9 @@ public final class FeatureLevel {
   /** An exclusive write lease shares the grace period of its client's hold on the file. */
   public static final int EXCLUSIVE_LEASE_GRACE = 6;
 
+  /** The volume limit of credentials can be a prefix. */
+  public static final int VOLUME_PREFIXES = 6;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 6;
 

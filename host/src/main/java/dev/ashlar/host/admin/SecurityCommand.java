@@ -15,6 +15,7 @@ import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.SecurityReply;
 import dev.ashlar.protocol.security.Credentials;
@@ -84,7 +85,9 @@ public final class SecurityCommand extends CompoundCommand {
             CommandOptions.value("groups", "N,...", "client: the user's supplementary groups"),
             CommandOptions.value("path", "PATH", "client: limit to this directory tree"),
             CommandOptions.value(
-                "volume", "NAME", "client: limit to this volume and its snapshots"),
+                "volume",
+                "NAME",
+                "client: limit to this volume and its snapshots, or with 'PREFIX*' to all such volumes"),
             CommandOptions.flag("read-only", "client: refuse all changes"),
             days),
         Action.of(
@@ -196,7 +199,7 @@ public final class SecurityCommand extends CompoundCommand {
   private static String volume(Invocation in) throws UsageException {
     String name = in.text("volume", "");
     try {
-      if (VolumeName.parse(name).isSnapshot()) {
+      if (VolumeName.parse(VolumeFiles.prefixOf(name)).isSnapshot()) {
         throw new UsageException("--volume takes the name of a volume, not of a snapshot");
       }
     } catch (AshlarException e) {

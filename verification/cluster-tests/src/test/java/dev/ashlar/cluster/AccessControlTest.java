@@ -439,6 +439,26 @@ class AccessControlTest {
   }
 
   @Test
+  void prefixCredentialsManageAllVolumesWithThatPrefix() throws Exception {
+    Credentials site = cluster.issue(client("site").withVolume("site-*"));
+    run(admin.credentials(), "volume create sites 1M", "volume snapshot sites@one");
+    run(
+        site,
+        "volume create site-a 1M",
+        "volume snapshot site-a@one",
+        "volume clone site-a@one site-b",
+        "volume rename site-b site-c",
+        "volume rm site-a --with-snapshots");
+    assertEquals(
+        List.of("NAME", "site-c"),
+        run(site, "volume list").lines().map(line -> line.split(" ", 2)[0]).toList());
+    for (String line :
+        List.of("info sites", "create site 1M", "clone sites@one site-d", "rename site-c b")) {
+      assertTrue(attempt(site, "volume " + line + " --json").err().contains("\"denied\""), line);
+    }
+  }
+
+  @Test
   void serversRefuseEveryRequestOfAWrongRole() throws Exception {
     RandomRecords random = new RandomRecords(22);
     for (PeerIdentity identity :

@@ -22,6 +22,22 @@ public final class VolumeFiles {
     return TEMPORARY_PREFIX + volume + "@";
   }
 
+  /**
+   * Like {@link #belongsTo}, for the volume limit of credentials. One that ends with {@code *}
+   * covers all volumes whose names begin with the text before.
+   */
+  public static boolean isCovered(String name, String limit) {
+    String prefix = prefixOf(limit);
+    return prefix.equals(limit)
+        ? belongsTo(name, limit)
+        : name.startsWith(prefix) || name.startsWith(TEMPORARY_PREFIX + prefix);
+  }
+
+  /** What the names of all volumes within the limit of credentials begin with. */
+  public static String prefixOf(String limit) {
+    return limit.endsWith("*") ? limit.substring(0, limit.length() - 1) : limit;
+  }
+
   /** Whether an entry of {@link #DIRECTORY} is this volume, a snapshot of it or a temporary log. */
   public static boolean belongsTo(String name, String volume) {
     return name.equals(volume)

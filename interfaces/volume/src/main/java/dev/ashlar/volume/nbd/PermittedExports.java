@@ -1,8 +1,10 @@
 package dev.ashlar.volume.nbd;
 
+import dev.ashlar.cli.internal.Description;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.volume.VolumeDiff;
 import java.util.List;
@@ -56,7 +58,7 @@ record PermittedExports(Exports all, PeerIdentity client, Consumer<String> refus
       case CLIENT ->
           volume == null
               ? !Caller.of(client).isRestricted()
-              : export.equals(volume) || export.startsWith(volume + "@");
+              : VolumeFiles.isCovered(export, volume);
     };
   }
 

@@ -42,7 +42,9 @@ public final class Permissions {
   public Permissions(Tables t, Caller caller) {
     this.t = t;
     this.caller = caller;
-    scope = new Scope(caller, t.level() >= FeatureLevel.GUARDS);
+    scope =
+        new Scope(
+            caller, t.level() >= FeatureLevel.GUARDS, t.level() >= FeatureLevel.VOLUME_PREFIXES);
   }
 
   Scope scope() {

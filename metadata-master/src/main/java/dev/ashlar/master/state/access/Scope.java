@@ -10,8 +10,9 @@ import java.util.List;
  * Compares absolute paths with the path and volume limits of a caller.
  *
  * @param guarded whether the feature level closes the {@link ClusterDirectories}
+ * @param volumePrefixes whether the feature level has volume limits that are prefixes
  */
-record Scope(Caller caller, boolean guarded) {
+record Scope(Caller caller, boolean guarded, boolean volumePrefixes) {
   boolean contains(String path) {
     return !caller.path().isEmpty() && isWithin(path, caller.path()) && !isClosed(path);
   }
@@ -42,8 +43,11 @@ record Scope(Caller caller, boolean guarded) {
 
   boolean isVolumeFile(String path) {
     int slash = path.lastIndexOf('/');
+    String name = path.substring(slash + 1);
     return isVolumeDirectory(path.substring(0, slash))
-        && VolumeFiles.belongsTo(path.substring(slash + 1), caller.volume());
+        && (volumePrefixes
+            ? VolumeFiles.isCovered(name, caller.volume())
+            : VolumeFiles.belongsTo(name, caller.volume()));
   }
 
   /** Prefixes of the entries of a directory that lead to the subtree or the volume. */
@@ -53,7 +57,7 @@ record Scope(Caller caller, boolean guarded) {
       prefixes.add(nextName(directory, caller.path()));
     }
     if (isVolumeDirectory(directory)) {
-      prefixes.addAll(List.of(caller.volume(), VolumeFiles.TEMPORARY_PREFIX));
+      prefixes.addAll(List.of(VolumeFiles.prefixOf(caller.volume()), VolumeFiles.TEMPORARY_PREFIX));
     } else if (leadsToVolume(directory)) {
       prefixes.add(nextName(directory, VolumeFiles.DIRECTORY));
     }
@@ -63,6 +67,9 @@ record Scope(Caller caller, boolean guarded) {
   /** The limits, for messages. */
   String describe() {
     String volume = caller.volume().isEmpty() ? "" : "volume " + caller.volume();
+    if (!volumePrefixes && volume.endsWith("*")) {
+      volume += ", which needs 'ashlar upgrade'";
+    }
     return caller.path() + (caller.path().isEmpty() || volume.isEmpty() ? "" : " and ") + volume;
   }
 
