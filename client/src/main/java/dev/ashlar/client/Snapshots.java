@@ -138,7 +138,7 @@ public final class Snapshots {
   }
 
   /**
-   * Holds a snapshot while it is being sent, for which read-only credentials suffice. Holds nothing
+   * Holds a snapshot while it is being read, for which read-only credentials suffice. Holds nothing
    * below feature level 5, in a read-only cluster, or if the credentials cover only a part of it.
    */
   public Hold holdWhileOpen(long directory, String name) throws AshlarException {

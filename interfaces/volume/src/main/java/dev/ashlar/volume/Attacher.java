@@ -13,19 +13,27 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.attachment.Claim;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Takes the leases of volumes and opens their logs. Thread-safe.
  *
  * @param process describes this process to others while it writes a volume
  * @param ioTimeout how long I/O waits for unavailable servers before it fails
+ * @param claim null unless this attaches for a movable mapping
  */
-record Attacher(Catalog catalog, String process, Duration ioTimeout, GatewayEndpoint endpoint) {
+record Attacher(
+    Catalog catalog,
+    String process,
+    Duration ioTimeout,
+    GatewayEndpoint endpoint,
+    @Nullable Claim claim) {
   /** Long enough for a gateway to detach after its last client has disconnected. */
   static final Duration DETACH_WAIT = Duration.ofSeconds(4);
 
@@ -33,12 +41,26 @@ record Attacher(Catalog catalog, String process, Duration ioTimeout, GatewayEndp
   static final Duration TAKEOVER_WAIT = Duration.ofSeconds(35);
 
   Attacher(Catalog catalog, String process, Duration ioTimeout) {
-    this(catalog, process, ioTimeout, GatewayEndpoint.NONE);
+    this(catalog, process, ioTimeout, GatewayEndpoint.NONE, null);
   }
 
   /** Returns an attacher for a gateway, which breaks the leases of its dead predecessor at once. */
   Attacher at(GatewayEndpoint listening) {
-    return new Attacher(catalog, process, ioTimeout, listening);
+    return new Attacher(catalog, process, ioTimeout, listening, claim);
+  }
+
+  Attacher claiming(Claim own) {
+    return new Attacher(catalog, process, ioTimeout, endpoint, own);
+  }
+
+  /** Breaks the lease of an earlier movable mapping, which must have had time to see the claim. */
+  void preempt(Claim published) throws AshlarException {
+    WriterToken holder = LeasedLog.storedToken(catalog, published.inode());
+    if (holder.id().endsWith(WriterToken.MOVABLE)
+        && catalog.fs.leaseHolder(published.inode()).isPresent()
+        && !published.isSuperseded()) {
+      var _ = tryBreak(published.inode(), holder);
+    }
   }
 
   Retry retry() {
@@ -187,7 +209,7 @@ record Attacher(Catalog catalog, String process, Duration ioTimeout, GatewayEndp
 
   /** Takes the lease of a log that has not been published under {@code name} yet. */
   LeasedLog leaseNew(VolumeName name, long inode) throws AshlarException {
-    return LeasedLog.acquire(catalog, name, inode, process, endpoint);
+    return LeasedLog.acquire(catalog, name, inode, process, endpoint, claim);
   }
 
   /** The error for a volume that another process uses. */

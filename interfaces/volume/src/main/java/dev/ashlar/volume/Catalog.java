@@ -20,8 +20,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the log files of volumes and snapshots by name, and manages their extended attributes. */
@@ -44,10 +42,10 @@ final class Catalog {
   /** When a snapshot was received, in nanoseconds of the cluster's time. */
   static final String RECEIVED_AT = "system.volume.received-at";
 
-  /** A size that the current writer is asked to grow the volume to. */
+  /** The size that the volume was last asked to grow to. It also alerts the other gateways. */
   static final String GROW_TO = "system.volume.grow-to";
 
-  /** The length of the log of a clone's origin, for a writer whose credentials hide the origin. */
+  /** The length of the log of a clone's origin. */
   static final String ORIGIN_BYTES = "system.volume.origin-bytes";
 
   private static final long ABANDONED_AFTER_NS = Duration.ofMinutes(1).toNanos();
@@ -56,9 +54,6 @@ final class Catalog {
   final AshlarFileSystem fs;
   final World world;
   final SpaceGauge gauge;
-
-  /** Origins that the credentials do not cover. Asking again would fill the audit log. */
-  private final Set<VolumeName> hidden = ConcurrentHashMap.newKeySet();
 
   Catalog(AshlarFileSystem fs, World world) {
     this.fs = fs;
@@ -186,34 +181,9 @@ final class Catalog {
     return entries(name + "@");
   }
 
-  /** How much of a volume's log existed when its newest snapshot, or its origin, was taken. */
-  long sharedLogBytes(VolumeName name, long inode) throws AshlarException {
-    long shared = snapshots(name).stream().mapToLong(entry -> entry.attr().size()).max().orElse(0);
-    return Math.max(frozenLogBytes(inode), shared > 0 ? shared : originLogBytes(inode));
-  }
-
   /** The length of a log in the newest snapshot of a directory above it. */
   long frozenLogBytes(long inode) throws AshlarException {
     return fs.snapshots().newestFrozen(inode).map(Attr::size).orElse(0L);
-  }
-
-  /** The length of the log of a clone's origin, or 0 if there is none any more. */
-  long originLogBytes(long inode) throws AshlarException {
-    Optional<VolumeName> origin = attribute(inode, ORIGIN).flatMap(VolumeName::tryParse);
-    if (origin.isEmpty()) {
-      return 0;
-    }
-    if (!hidden.contains(origin.get())) {
-      try {
-        return findAnywhere(origin.get()).map(Attr::size).orElse(0L);
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.PERMISSION) {
-          throw e;
-        }
-        hidden.add(origin.get());
-      }
-    }
-    return attribute(inode, ORIGIN_BYTES).map(Long::parseLong).orElse(0L);
   }
 
   /** Describes the process that holds the lease of a log, unless it is the background cleaner. */
@@ -226,6 +196,10 @@ final class Catalog {
     return token.filter(WriterToken::isCleaner).isPresent()
         ? Optional.empty()
         : Optional.of(token.map(WriterToken::process).orElse("a client") + " on " + host.get());
+  }
+
+  long requestedSize(long inode) throws AshlarException {
+    return attribute(inode, GROW_TO).map(Long::parseLong).orElse(0L);
   }
 
   String newToken() {

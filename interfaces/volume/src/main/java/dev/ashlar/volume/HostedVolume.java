@@ -6,6 +6,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
+import dev.ashlar.volume.internal.attachment.Claim;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -58,13 +59,17 @@ final class HostedVolume {
       @Nullable SharedVolume shared,
       @Nullable AttachedVolume fixed) {}
 
-  HostedVolume(VolumeHost host, VolumeName name, long inode, Mode mode, long attachment) {
-    this.attachment = attachment;
+  HostedVolume(VolumeHost host, VolumeName name, VolumeHost.Key key) {
     this.host = host;
     this.name = name;
-    this.inode = inode;
-    this.mode = mode;
-    attacher = host.attacher();
+    inode = key.inode();
+    mode = key.mode();
+    attachment = key.attachment();
+    Attacher plain = host.attacher();
+    attacher =
+        key.claim() == 0
+            ? plain
+            : plain.claiming(new Claim(plain.catalog().fs, inode, key.claim()));
     fragmented = host.defragmenter.rangesOf(inode);
     closing = attacher.catalog().world.signal();
     lastChangeNs = attacher.catalog().world.nanoTime() - BUSY_NS;

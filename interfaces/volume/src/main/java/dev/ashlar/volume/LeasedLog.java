@@ -7,6 +7,7 @@ import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.internal.attachment.Claim;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.PipelinedLogFile;
 import java.nio.ByteBuffer;
@@ -25,7 +26,8 @@ import org.slf4j.LoggerFactory;
  * and the failed call reports RETRY. Otherwise this writer is fenced permanently.
  *
  * <p>A lease can also be broken before it expires. {@link #checkLease} therefore trusts the token
- * only for {@link #TOKEN_TRUST}, and a forced detach waits that long after replacing it.
+ * only for {@link #TOKEN_TRUST}, and a forced detach waits that long after replacing it. A later
+ * {@link Claim} counts as another token.
  */
 final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeasedLog.class);
@@ -36,6 +38,7 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   private final AshlarFileSystem fs;
   private final VolumeName name;
   private final WriterToken token;
+  private final @Nullable Claim claim;
   private final ReentrantLock renewal = new ReentrantLock();
 
   /** Makes testing the size of a handle and appending to it one step. */
@@ -62,13 +65,20 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
     void run(FileHandle handle) throws AshlarException;
   }
 
-  private LeasedLog(Catalog catalog, VolumeName name, FileHandle handle, WriterToken token) {
+  private LeasedLog(
+      Catalog catalog,
+      VolumeName name,
+      FileHandle handle,
+      WriterToken token,
+      @Nullable Claim claim) {
+    this.claim = claim;
     this.catalog = catalog;
     this.name = name;
     this.handle = handle;
     fs = catalog.fs;
     this.token = token;
-    tokenSeenNs = catalog.world.nanoTime();
+    // A claim may have been superseded since its last check.
+    tokenSeenNs = catalog.world.nanoTime() - (claim == null ? 0 : 2 * TOKEN_TRUST.toNanos());
     committedSize = handle.size();
     writtenSize = committedSize;
     syncSize = committedSize;
@@ -77,7 +87,12 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   /** Takes the lease of a log. Fails with LEASE_LOST if another client holds it. */
   @SuppressWarnings("deprecation")
   static LeasedLog acquire(
-      Catalog catalog, VolumeName name, long inode, String writer, GatewayEndpoint place)
+      Catalog catalog,
+      VolumeName name,
+      long inode,
+      String writer,
+      GatewayEndpoint place,
+      @Nullable Claim claim)
       throws AshlarException {
     FileHandle handle = catalog.fs.open(inode, OpenMode.WRITE);
     try {
@@ -85,12 +100,9 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
           writer.equals(WriterToken.CLEANER)
               ? storedToken(catalog, inode).lastWriter()
               : place.detail();
+      String id = place.writerId(catalog.newToken()) + (claim == null ? "" : WriterToken.MOVABLE);
       LeasedLog log =
-          new LeasedLog(
-              catalog,
-              name,
-              handle,
-              new WriterToken(place.writerId(catalog.newToken()), detail, writer));
+          new LeasedLog(catalog, name, handle, new WriterToken(id, detail, writer), claim);
       catalog.setAttribute(inode, Catalog.WRITER, log.token.toString());
       catalog.fs.checkLease(handle);
       return log;
@@ -317,6 +329,9 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   private boolean ownsToken() throws AshlarException {
     long askedNs = catalog.world.nanoTime();
     WriterToken stored = storedToken(catalog, inode());
+    if (claim != null && claim.isSuperseded()) {
+      return false;
+    }
     if (stored.equals(token)) {
       tokenSeenNs = askedNs;
       return true;

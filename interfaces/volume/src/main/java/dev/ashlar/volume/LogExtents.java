@@ -21,12 +21,20 @@ final class LogExtents {
       long to,
       BiConsumer<ExtentReply.Extent, ExtentReply.Chunk> visitor)
       throws AshlarException {
-    long end = Math.min(to, file.size());
+    forEach(fs, file.inode(), file.version(), from, Math.min(to, file.size()), visitor);
+  }
+
+  static void forEach(
+      AshlarFileSystem fs,
+      long inode,
+      long version,
+      long from,
+      long end,
+      BiConsumer<ExtentReply.Extent, ExtentReply.Chunk> visitor)
+      throws AshlarException {
     for (long at = from; at < end; ) {
       ExtentReply.Extents page =
-          fs.extents(
-              new ExtentRequest.GetExtents(
-                  file.inode(), file.version(), at, end - at, PAGE_EXTENTS, 0));
+          fs.extents(new ExtentRequest.GetExtents(inode, version, at, end - at, PAGE_EXTENTS, 0));
       page.extents().forEach(extent -> visitor.accept(extent, page.chunks().get(extent.chunk())));
       at = page.end();
     }

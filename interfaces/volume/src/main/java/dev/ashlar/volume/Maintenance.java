@@ -23,6 +23,7 @@ final class Maintenance {
    */
   private static final long INTERVAL_NS = 1_000_000_000;
 
+  private static final int REFRESHES_PER_CONFIRMATION = 10;
   private static final long CLEANER_POLL_NS = 100_000_000;
 
   /** While clients use the volume, defragmentation handles one unit in this time. */
@@ -36,12 +37,14 @@ final class Maintenance {
   private final Policy policy;
   private final LeasedLog log;
   private final Volume volume;
+  private final SharedLog sharing;
   private final FragmentedRanges fragmented;
   private final WorkerThread writer;
   private final WorkerThread cleaner;
   private volatile long lastWriteNs;
   private volatile long lastFlushNs;
   private long lastRefreshNs;
+  private long refreshes;
   private long lastDefragmentNs;
 
   Maintenance(
@@ -58,6 +61,7 @@ final class Maintenance {
     this.policy = policy;
     this.log = log;
     this.volume = volume;
+    sharing = new SharedLog(catalog, log.inode());
     world = catalog.world;
     writer = new WorkerThread(world, "volume-writer-" + name, batchFull);
     cleaner = new WorkerThread(world, "volume-cleaner-" + name);
@@ -67,9 +71,7 @@ final class Maintenance {
   }
 
   void start() throws AshlarException {
-    volume.setClonedLogBytes(
-        catalog.attribute(log.inode(), Catalog.ORIGIN_BYTES).map(Long::parseLong).orElse(0L));
-    refresh();
+    refresh(false);
     writer.start(() -> repeat("Writing", this::write, writer, INTERVAL_NS));
     cleaner.start(() -> repeat("Cleaning", this::clean, cleaner, CLEANER_POLL_NS));
   }
@@ -95,7 +97,7 @@ final class Maintenance {
   private boolean clean() throws AshlarException {
     boolean idle = world.nanoTime() - lastWriteNs >= INTERVAL_NS;
     if (world.nanoTime() - lastRefreshNs >= INTERVAL_NS) {
-      refresh();
+      refresh(refreshes++ % REFRESHES_PER_CONFIRMATION == 0);
       if (idle) {
         volume.releaseMemory();
       }
@@ -115,14 +117,13 @@ final class Maintenance {
   }
 
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */
-  private void refresh() throws AshlarException {
-    volume.setSharedLogBytes(catalog.sharedLogBytes(name, log.inode()));
+  private void refresh(boolean confirmClones) throws AshlarException {
+    sharing.bounds(name, confirmClones).applyTo(volume);
     // The policy may change while the volume is attached. Unlike a stat, this folds no journal.
     Policy current =
         catalog.attribute(log.inode(), "ashlar.policy").map(Policy::parse).orElse(policy);
     volume.setFreeSpace(catalog.gauge.measure(current));
-    long requested =
-        catalog.attribute(log.inode(), Catalog.GROW_TO).map(Long::parseLong).orElse(0L);
+    long requested = catalog.requestedSize(log.inode());
     if (requested > volume.size()) {
       volume.resize(requested);
       LOG.info("Volume {} grew to {} bytes", name, requested);

@@ -36,6 +36,7 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
               VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}))
           .skipLogTo(longestLog(name, old == null ? 0 : old.size(), policy));
       if (old != null) {
+        new SharedLog(catalog, old.inode()).passOn(log.inode());
         Optional<String> origin = catalog.attribute(old.inode(), Catalog.ORIGIN);
         if (origin.isPresent()) {
           catalog.setAttribute(log.inode(), Catalog.ORIGIN, origin.get());

@@ -4,10 +4,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.volume.FollowingVolume.Query;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
+import dev.ashlar.volume.internal.attachment.Claim;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -25,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * following --first write--> writing --the last client that wrote leaves--> following
  * writing   --only the background cleaner took over, and nothing is unflushed--> following
  * writing   --it takes turns, and another gateway waits--> following
- * any       --fenced, detached by force, or removed--> revoked, which is final
+ * any       --fenced, superseded, detached by force, or removed--> revoked, which is final
  * </pre>
  */
 final class SharedVolume implements BlockDevice {
@@ -50,6 +52,9 @@ final class SharedVolume implements BlockDevice {
 
   /** Guarded by {@code transition}. */
   private int writingClients;
+
+  /** When earlier movable mappings have seen the claim. Guarded by {@code transition}. */
+  private @Nullable Deadline claimSeen;
 
   // Guarded by this object's monitor, so that a writer is never dropped with unflushed changes.
   private long changes;
@@ -212,7 +217,13 @@ final class SharedVolume implements BlockDevice {
         return true;
       }
       requireAttached();
-
+      Claim claim = attacher.claim();
+      if (claim != null && claimSeen == null) {
+        claim.publish();
+        claimSeen = new Deadline(attacher.catalog().world, LeasedLog.TOKEN_TRUST);
+      } else if (claim != null && claimSeen != null && claimSeen.expired()) {
+        attacher.preempt(claim);
+      }
       LeasedLog log = attacher.tryLease(name, inode).orElse(null);
       if (log == null) {
         if (takesTurns && !isWanted()) {
@@ -238,7 +249,15 @@ final class SharedVolume implements BlockDevice {
   private void requireAttached() throws AshlarException {
     if (registration.wasDetached()) {
       revoked.complete(VolumeHost.DETACHED);
-      requireNotRevoked();
+    }
+    revokeIfSuperseded();
+    requireNotRevoked();
+  }
+
+  private void revokeIfSuperseded() throws AshlarException {
+    Claim claim = attacher.claim();
+    if (claim != null && claim.isSuperseded()) {
+      revoked.complete("it has moved to a later mapping");
     }
   }
 
@@ -287,11 +306,15 @@ final class SharedVolume implements BlockDevice {
     return writer != null;
   }
 
-  /** Notices a takeover while the clients are idle, and another gateway's request for the lease. */
+  /** Notices a takeover, growth, and another gateway's request for the lease. */
   void poll() throws AshlarException, InterruptedException {
+    revokeIfSuperseded();
     AttachedVolume current = writer;
     if (current != null && !wasReplaced(current) && takesTurns && isWanted()) {
       handOver();
+    }
+    if (current == null && attacher.catalog().requestedSize(inode) > size) {
+      refresh();
     }
     follower.releaseIfIdle();
   }

@@ -33,7 +33,11 @@ record SnapshotSavings(Catalog catalog, PinnedLog volume, List<MasterReply.Entry
             .filter(other -> !other.name().equals(snapshot.name()))
             .mapToLong(other -> other.attr().size())
             .max()
-            .orElse(catalog.originLogBytes(volume.reader().attr().inode()));
+            .orElse(
+                catalog
+                    .attribute(volume.reader().attr().inode(), Catalog.ORIGIN_BYTES)
+                    .map(Long::parseLong)
+                    .orElse(0L));
     if (others >= snapshot.attr().size()) {
       return 0;
     }

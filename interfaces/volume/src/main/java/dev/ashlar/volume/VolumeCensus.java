@@ -12,7 +12,6 @@ import dev.ashlar.volume.log.Footer;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -39,8 +38,8 @@ final class VolumeCensus {
     VolumeName name;
     Attr file;
 
-    /** The length of the log prefix that is shared with a snapshot or the clone's origin. */
-    long sharedBytes;
+    final SharedLog sharing;
+    SharedLog.Bounds shared = SharedLog.Bounds.UNKNOWN;
 
     long sizeBytes;
     long usedBytes;
@@ -55,13 +54,16 @@ final class VolumeCensus {
     /** Why the last attempt to read or clean it has failed. */
     @Nullable Exception failure;
 
-    private String origin = "";
+    /** A hash of what {@code shared} depends on. */
+    private long sharedInputs;
+
     private long logSizeAtLastRead = NEVER_READ;
     private long nextReadNs;
     private long refreshedNs;
     private boolean unleased;
 
-    private Entry(VolumeName name, Attr file, long now) {
+    private Entry(Catalog catalog, VolumeName name, Attr file, long now) {
+      sharing = new SharedLog(catalog, file.inode());
       this.name = name;
       this.file = file;
       nextReadNs = now;
@@ -95,17 +97,15 @@ final class VolumeCensus {
   /** Stops after a few seconds and leaves the remaining logs to the next update. */
   void update() throws AshlarException {
     Map<Long, Entry> present = new LinkedHashMap<>();
-    Map<String, Long> sharedBytes = new HashMap<>();
+    long allFiles = 0;
     for (MasterReply.Entry listed : catalog.entries("")) {
       Optional<VolumeName> name = VolumeName.tryParse(listed.name());
       Attr file = listed.attr();
-      if (name.isPresent() && name.get().isSnapshot()) {
-        sharedBytes.merge(name.get().volume(), file.size(), Math::max);
-        sharedBytes.put(listed.name(), file.size());
-      } else if (name.isPresent() && file.type() == FileType.FILE) {
+      allFiles = 31 * allFiles + file.inode();
+      if (name.isPresent() && !name.get().isSnapshot() && file.type() == FileType.FILE) {
         Entry entry =
             entries.getOrDefault(
-                file.inode(), new Entry(name.get(), file, catalog.world.nanoTime()));
+                file.inode(), new Entry(catalog, name.get(), file, catalog.world.nanoTime()));
         entry.name = name.get();
         entry.file = file;
         present.put(file.inode(), entry);
@@ -121,12 +121,14 @@ final class VolumeCensus {
         if (!entry.isSettled() && !deadline.expired()) {
           refresh(entry);
         }
-        entry.sharedBytes =
-            sharedBytes.getOrDefault(
-                entry.name.volume(), sharedBytes.getOrDefault(entry.origin, 0L));
-        if (entry.garbageBytes > 0 && entry.isSettled()) {
-          entry.sharedBytes =
-              Math.max(entry.sharedBytes, catalog.frozenLogBytes(entry.file.inode()));
+        if (entry.garbageBytes > 0 && entry.isSettled() && !deadline.expired()) {
+          long inputs =
+              31 * (31 * allFiles + entry.file.size()) + catalog.frozenLogBytes(entry.file.inode());
+          if (inputs != entry.sharedInputs) {
+            entry.shared = entry.sharing.bounds(entry.name, true);
+            entry.sharedInputs = inputs;
+            entry.refreshedNs = catalog.world.nanoTime();
+          }
         }
       } catch (AshlarException | RuntimeException e) {
         entry.logSizeAtLastRead = READ_FAILED;
@@ -160,7 +162,6 @@ final class VolumeCensus {
       entry.usedBytes = last.mappedBlocks() * BLOCK_BYTES;
       entry.garbageBytes = (last.logBlocks() - last.mappedBlocks()) * BLOCK_BYTES;
       entry.endsWithCheckpoint = last.endsCheckpoint();
-      entry.origin = catalog.attribute(entry.file.inode(), Catalog.ORIGIN).orElse("");
       entry.logSizeAtLastRead = log.size();
     }
   }

@@ -46,8 +46,9 @@ public final class VolumeHost {
 
   /**
    * @param attachment see {@link #connectMapping}
+   * @param claim see {@link #connectMovable}; 0 for none
    */
-  private record Key(long inode, HostedVolume.Mode mode, long attachment) {}
+  record Key(long inode, HostedVolume.Mode mode, long attachment, long claim) {}
 
   /**
    * @param writeThrough whether a change returns only once it is durable
@@ -78,7 +79,7 @@ public final class VolumeHost {
   public VolumeConnection connect(VolumeName name, boolean readOnly, String client)
       throws AshlarException {
     long inode = attacher.catalog().get(name).inode();
-    Key key = new Key(inode, mode(inode, readOnly), 0);
+    Key key = new Key(inode, mode(inode, readOnly), 0, 0);
     try {
       return connect(name, key, client);
     } catch (AshlarException e) {
@@ -109,7 +110,19 @@ public final class VolumeHost {
   public VolumeConnection connectMapping(
       VolumeName name, boolean shared, long attachment, String client) throws AshlarException {
     HostedVolume.Mode mode = shared ? HostedVolume.Mode.SHARED : HostedVolume.Mode.WRITABLE;
-    return connect(name, new Key(attacher.catalog().get(name).inode(), mode, attachment), client);
+    return connect(
+        name, new Key(attacher.catalog().get(name).inode(), mode, attachment, 0), client);
+  }
+
+  /**
+   * Like {@link #connectMapping}, for a writer whose first change fences those with a lower claim.
+   *
+   * @param claim the number that {@code volume map --movable} has issued
+   */
+  public VolumeConnection connectMovable(
+      VolumeName name, long claim, long attachment, String client) throws AshlarException {
+    long inode = attacher.catalog().get(name).inode();
+    return connect(name, new Key(inode, HostedVolume.Mode.WRITABLE, attachment, claim), client);
   }
 
   private HostedVolume.Mode mode(long inode, boolean readOnly) throws AshlarException {
@@ -128,7 +141,7 @@ public final class VolumeHost {
   }
 
   private synchronized @Nullable Revocation recentRevocation(long inode) {
-    noteRevocation(inode, hosted.get(new Key(inode, HostedVolume.Mode.WRITABLE, 0)));
+    noteRevocation(inode, hosted.get(new Key(inode, HostedVolume.Mode.WRITABLE, 0, 0)));
     return revocations.get(inode);
   }
 
@@ -152,7 +165,7 @@ public final class VolumeHost {
               + " volumes; raise its --memory or start another gateway");
     }
     if (volume == null || volume.isRevoked()) {
-      volume = new HostedVolume(this, name, key.inode, key.mode, key.attachment);
+      volume = new HostedVolume(this, name, key);
       hosted.put(key, volume);
     }
     volume.connections++;

@@ -29,6 +29,12 @@ public final class VolumeIdentity {
     return earlier.startsWith(current.substring(0, current.lastIndexOf('/') + 1));
   }
 
+  /** Whether two identities differ by nothing but a writer that is a movable mapping. */
+  public static boolean continuesMovable(String earlier, String current) {
+    return current.equals(earlier)
+        || (continuesShared(earlier, current) && current.endsWith(WriterToken.MOVABLE));
+  }
+
   /** Whether two identities differ by nothing but a writer that listened on {@code gateway}. */
   public static boolean continues(String earlier, String current, SocketAddress gateway) {
     int writer = current.lastIndexOf('/') + 1;

@@ -205,6 +205,9 @@ final class VolumeReceiver implements Replica.Receiver {
       if (!policy.equals(catalog.fs.getattr(inode).policy())) {
         var _ = catalog.fs.setPolicy(inode, policy);
       }
+      if (old != null && base != null) {
+        new SharedLog(catalog, old.inode()).passOn(inode);
+      }
       work = attacher.serve(name, attacher.leaseNew(name, inode), base == null);
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       if (old != null) {
@@ -280,8 +283,9 @@ final class VolumeReceiver implements Replica.Receiver {
         throw new AshlarException(
             ErrorCode.CONFLICT, "Another receive or replicate has taken over volume " + name);
       }
-      var _ = replica.volumes().cloneLog(marker, file.name);
+      long received = replica.volumes().cloneLog(marker, file.name);
       if (old != null) {
+        new SharedLog(catalog, old.inode()).passOn(received);
         old.checkLease();
       }
       file.publish(name, old != null);

@@ -49,7 +49,7 @@ public final class VolumeReclaimer {
   private static final long MIN_GARBAGE_BYTES = 1 << 20;
 
   /** The values that decide whether a volume needs cleaning. */
-  private record Inputs(long logBytes, long sharedBytes, long freePercent) {}
+  private record Inputs(long logBytes, SharedLog.Bounds shared, long freePercent) {}
 
   private final Catalog catalog;
   private final World world;
@@ -126,7 +126,7 @@ public final class VolumeReclaimer {
       Policy policy = Policy.parse(entry.file.policy());
       FreeSpace space = catalog.gauge.measure(policy);
       long freePercent = 100 * space.freeBytes() / Math.max(1, space.capacityBytes());
-      Inputs inputs = new Inputs(entry.file.size(), entry.sharedBytes, Math.min(5, freePercent));
+      Inputs inputs = new Inputs(entry.file.size(), entry.shared, Math.min(5, freePercent));
       if (inputs.equals(clean.get(inode))) {
         return false;
       }
@@ -166,7 +166,8 @@ public final class VolumeReclaimer {
         volume.markDetached();
       }
       volume.setFreeSpace(space);
-      return log.size() == entry.file.size() && volume.needsCleaning(entry.sharedBytes);
+      volume.setClonedLogBytes(entry.shared.keptBytes());
+      return log.size() == entry.file.size() && volume.needsCleaning(entry.shared.sharedBytes());
     }
   }
 
@@ -187,7 +188,12 @@ public final class VolumeReclaimer {
         volume.markDetached();
       }
       volume.setFreeSpace(space);
-      volume.setSharedLogBytes(catalog.sharedLogBytes(entry.name, log.inode()));
+      SharedLog.Bounds shared = entry.sharing.bounds(entry.name, false);
+      if (!shared.equals(entry.shared)) {
+        entry.shared = shared;
+        throw new AshlarException(ErrorCode.LEASE_LOST, "Its snapshots or clones have changed");
+      }
+      shared.applyTo(volume);
       Deadline deadline = new Deadline(world, SLICE);
       // Finish the current segment even after the deadline, or the next slice would restart it.
       boolean more = true;

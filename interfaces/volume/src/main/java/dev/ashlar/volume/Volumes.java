@@ -27,9 +27,11 @@ import dev.ashlar.volume.log.RangeSet;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -83,7 +85,14 @@ public final class Volumes {
 
   /** All volumes and snapshots. */
   public List<VolumeName> names() throws AshlarException {
-    return catalog.entries("").stream()
+    return names("");
+  }
+
+  /** The volumes and snapshots whose names begin with a prefix. */
+  public List<VolumeName> names(String prefix) throws AshlarException {
+    // A listing starts after its prefix, which may itself be a name.
+    return catalog.entries(prefix.substring(0, Math.max(0, prefix.length() - 1))).stream()
+        .filter(entry -> entry.name().startsWith(prefix))
         .flatMap(entry -> VolumeName.tryParse(entry.name()).stream())
         .toList();
   }
@@ -252,8 +261,9 @@ public final class Volumes {
         }
       } while (deadline.pause());
       throw attacher.attached(name);
-    } finally {
+    } catch (AshlarException e) {
       catalog.removeAttribute(inode, Catalog.GROW_TO);
+      throw e;
     }
   }
 
@@ -277,10 +287,32 @@ public final class Volumes {
   public void remove(VolumeName name) throws AshlarException {
     catalog.removeAbandoned();
     if (name.isSnapshot()) {
+      long inode = identity(name);
       fs.unlink(catalog.directoryOf(name), name.toString());
-      return;
+      noteInVolumeOf(name, log -> log.noteRemoved(name, inode));
+    } else {
+      remove(name, false);
     }
+  }
+
+  /** Removes a detached volume and its snapshots, or nothing if one is locked, held or mapped. */
+  public void removeWithSnapshots(VolumeName name) throws AshlarException {
+    catalog.removeAbandoned();
+    remove(name, true);
+  }
+
+  private void remove(VolumeName name, boolean withSnapshots) throws AshlarException {
     try (LeasedLog _ = attacher.lease(name, Attacher.DETACH_WAIT)) {
+      if (withSnapshots) {
+        // The protected ones come first, so that the masters refuse before anything is removed.
+        Set<String> snapshots = new LinkedHashSet<>();
+        catalog.protections(name + "@").keySet().forEach(each -> snapshots.add(each.toString()));
+        catalog.snapshots(name).forEach(entry -> snapshots.add(entry.name()));
+        long directory = catalog.directory();
+        for (String snapshot : snapshots) {
+          Calls.attempt(() -> fs.unlink(directory, snapshot), ErrorCode.NOT_FOUND);
+        }
+      }
       requireNoSnapshots(name);
       // A concurrent snapshot either appears in the second check, or finds the volume gone.
       try (UnfinishedLog hidden = new UnfinishedLog(catalog, name)) {
@@ -296,6 +328,20 @@ public final class Volumes {
     }
   }
 
+  @FunctionalInterface
+  private interface Note {
+    void addTo(SharedLog log) throws AshlarException;
+  }
+
+  /** A snapshot may have outlived its volume, and a full cluster must still let it be removed. */
+  private void noteInVolumeOf(VolumeName snapshot, Note note) throws AshlarException {
+    Calls.attempt(
+        () -> note.addTo(new SharedLog(catalog, identity(snapshot.withoutSnapshot()))),
+        ErrorCode.NOT_FOUND,
+        ErrorCode.PERMISSION,
+        ErrorCode.NO_SPACE);
+  }
+
   private void requireNoSnapshots(VolumeName name) throws AshlarException {
     List<MasterReply.Entry> snapshots = catalog.snapshots(name);
     if (!snapshots.isEmpty()) {
@@ -304,7 +350,7 @@ public final class Volumes {
           name.title()
               + " has snapshots; remove them first, starting with 'ashlar volume rm "
               + snapshots.getFirst().name()
-              + "'");
+              + "', or add --with-snapshots");
     }
   }
 
@@ -431,8 +477,9 @@ public final class Volumes {
     renamer.requireFinished(name);
     long originBytes = catalog.get(snapshot).size();
     long inode = cloneLog(snapshot, name.toString());
-    catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());
     catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, Long.toString(originBytes));
+    catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());
+    noteInVolumeOf(snapshot, log -> log.noteCloned(originBytes));
   }
 
   /**
@@ -493,6 +540,7 @@ public final class Volumes {
             catalog.setAttribute(copy.inode(), attribute, value.get());
           }
         }
+        new SharedLog(catalog, old.inode()).passOn(copy.inode());
         copy.endChunk();
         old.checkLease();
         file.publish(name, true);

@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
  * Identifies the latest writer of a volume, in an extended attribute of its log file. Stored as
  * {@code ID[:DETAIL] PROCESS}; older releases compare the whole text and show only PROCESS.
  *
- * @param id random
+ * @param id random; that of a movable mapping ends with {@link #MOVABLE}
  * @param detail for a gateway its {@link GatewayEndpoint}; for the background cleaner the id of the
  *     last other writer; otherwise empty
  * @param process a description for operators
@@ -16,6 +16,7 @@ record WriterToken(String id, String detail, String process) {
   /** The process that reclaims the garbage of detached volumes. Every other writer preempts it. */
   static final String CLEANER = "background cleaner";
 
+  static final String MOVABLE = ".movable";
   private static final String DETACHED_PREFIX = "detached-";
 
   private static final Pattern FORMAT = Pattern.compile("([^: ]*):?([^ ]*) ?(.*)", Pattern.DOTALL);

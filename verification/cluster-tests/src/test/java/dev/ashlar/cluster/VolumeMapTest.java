@@ -1,9 +1,12 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.torture.Await;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -322,6 +325,98 @@ class VolumeMapTest {
               .formatted(here, there));
     } finally {
       rig.attempt("sh elsewhere volume unmap --force turns");
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void movableMappingMovesThereAndBackAndFencesAFrozenHost() {
+    rig.volume("create moving 8m");
+    rig.sh("sed 's|$d/m |$d/n |' ashlar > elsewhere");
+    String here = map("moving --movable");
+    try {
+      rig.mustFail("sh elsewhere volume map --json --driver loop moving --shared", "in-use");
+      rig.sh(
+          """
+          put() { dd if=data of=$1 bs=64k skip=$2 seek=$2 count=$3 oflag=direct conv=notrunc,nocreat; }
+          here=%s; exec 5< $here; put $here 0 1
+          there=$(sh elsewhere volume map --driver loop moving --movable); exec 6< $there
+          put $here 1 1; put $there 2 1
+          if put $here 3 1; then exit 1; fi
+          exec 5<&-
+          here=$(./ashlar volume map --driver loop moving --movable)
+          frozen=$(sh elsewhere volume mapped --json | jq -r '.[] | .pid, .gatewayPid')
+          trap 'kill -CONT $frozen' EXIT; kill -STOP $frozen
+          put $here 3 61
+          kill -CONT $frozen
+          if dd if=/dev/zero of=$there bs=4k count=1 oflag=direct conv=notrunc,nocreat; then exit 1; fi
+          dd if=$here bs=1M count=4 iflag=direct | cmp - data
+          """
+              .formatted(here));
+    } finally {
+      rig.attempt("sh elsewhere volume unmap --force moving");
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void mappedShowsAFrozenProcess() {
+    rig.volume("create frozen 8m");
+    var _ = map("frozen");
+    for (String pid : List.of(mapped("pid"), mapped("gatewayPid"))) {
+      rig.sh("kill -STOP " + pid);
+      try {
+        assertEquals("hung", mapped("state"));
+        assertTrue(mapped("problem").contains(pid));
+      } finally {
+        rig.sh("kill -CONT " + pid);
+      }
+    }
+    assertEquals("active", mapped("state"));
+  }
+
+  @Test
+  void mappingGrowsHoldsItsSnapshotAndBelongsToItsCluster() {
+    rig.volume("create held 8m");
+    rig.volume("snapshot held@a");
+    rig.volume("snapshot held@b");
+    String device = map("held");
+    var _ = map("held@b");
+    rig.volume("resize held 16m");
+    Await.until(
+        "the device has grown",
+        VolumeRig.LIMIT,
+        () -> rig.sh("blockdev --getsize64 " + device).strip().equals("16777216"));
+    rig.mustFail("./ashlar volume unmap held --force --cluster 127.0.0.1:1", "is mapped only from");
+    rig.sh(
+        "./ashlar volume unmap held --cluster "
+            + cluster.address().replace("127.0.0.1", "localhost"));
+    rig.volumeFails("rm held@b --json", 1, "\"reason\":\"in-use\"");
+    rig.volumeFails("rm held --with-snapshots", 1, "is mapped");
+    rig.volume("info held@a");
+    rig.sh("./ashlar volume unmap held@b");
+    rig.volume("rm held --with-snapshots");
+    rig.volumeFails("info held@a --json", 1, "\"reason\":\"missing\"");
+  }
+
+  @Test
+  void errorsHaveReasonsAndListingsAPrefix() throws IOException {
+    for (String name : List.of("pre", "pre-1", "prd", "prf")) {
+      rig.volume("create " + name + " 1m");
+    }
+    assertEquals(
+        List.of("NAME", "pre", "pre-1"),
+        rig.volume("list --prefix pre --timeout 2m")
+            .lines()
+            .map(line -> line.split(" ", 2)[0])
+            .toList());
+    rig.volumeFails("create pre 1m --json", 1, "\"reason\":\"exists\"");
+    rig.volumeFails("create pre --json", 2, "\"reason\":\"usage\"");
+    try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      rig.volumeFails(
+          "list --json --timeout 200ms --cluster 127.0.0.1:" + silent.getLocalPort(),
+          1,
+          "\"reason\":\"unreachable\",\"message\":\"ashlar volume: No result within");
     }
   }
 

@@ -11,7 +11,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 
 /**
  * An NBD or loop device of this machine. It is found by the label that it was created with, which
@@ -21,6 +23,12 @@ public record LocalDevice(Driver driver, int index) {
   public static final int SECTOR_BYTES = 512;
 
   private static final Path SYS_BLOCK = Path.of("/sys/block");
+
+  // Fields of a device's stat file.
+  private static final int STAT_READS = 0;
+  private static final int STAT_WRITES = 4;
+  private static final int STAT_IN_FLIGHT = 8;
+  private static final int STAT_DISCARDS = 11;
 
   /** The kernel driver, and the sysfs attribute that contains a device's label. */
   public enum Driver {
@@ -120,6 +128,18 @@ public record LocalDevice(Driver driver, int index) {
     if (sectors() < bytes / SECTOR_BYTES) {
       throw new IOException(path() + " cannot grow while it is mapped: unmap it, then map again");
     }
+  }
+
+  /** The number of requests that the device has completed; empty unless further ones wait. */
+  public OptionalLong completedWhileWaiting() {
+    String[] fields =
+        ProcFs.read(SYS_BLOCK.resolve(driver.toString() + index, "stat")).split(" +", -1);
+    return fields.length <= STAT_DISCARDS || fields[STAT_IN_FLIGHT].equals("0")
+        ? OptionalLong.empty()
+        : OptionalLong.of(
+            IntStream.of(STAT_READS, STAT_WRITES, STAT_DISCARDS)
+                .mapToLong(i -> Long.parseLong(fields[i]))
+                .sum());
   }
 
   private long sectors() throws IOException {

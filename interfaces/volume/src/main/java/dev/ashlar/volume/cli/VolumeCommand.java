@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.internal.attachment.Attachments;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -25,7 +26,12 @@ public final class VolumeCommand extends CompoundCommand {
               call -> call.volumes().create(call.volume(0), call.size(1), call.policy()),
               VolumeCall.POLICY),
           new VolumeAction(
-              "list", "list the volumes", List.of(VolumeCall.JSON), call -> report(call).list()),
+              "list",
+              "list the volumes",
+              List.of(
+                  VolumeCall.JSON,
+                  VolumeAction.option("prefix", "TEXT", "only those whose names begin with this")),
+              call -> report(call).list(call.invocation().text("prefix", ""))),
           VolumeAction.of(
               "info NAME[@SNAP]",
               "show size, space used, snapshots, writer and clients",
@@ -39,7 +45,14 @@ public final class VolumeCommand extends CompoundCommand {
           VolumeAction.of(
               "rm NAME[@SNAP]",
               "remove a snapshot, or a detached volume without snapshots",
-              call -> call.volumes().remove(call.name(0))),
+              call -> {
+                if (call.has("with-snapshots")) {
+                  call.volumes().removeWithSnapshots(call.volume(0));
+                } else {
+                  call.volumes().remove(call.name(0));
+                }
+              },
+              VolumeAction.flag("with-snapshots", "remove the volume's snapshots too")),
           VolumeAction.of(
               "snapshot NAME@SNAP",
               "take a crash-consistent snapshot, also while in use",
@@ -164,12 +177,16 @@ public final class VolumeCommand extends CompoundCommand {
   }
 
   private static Action adapt(VolumeAction volumeAction) {
+    List<Option> options = new ArrayList<>(volumeAction.options());
+    if (!options.contains(VolumeCall.JSON)) {
+      options.add(VolumeAction.flag("json", "report an error as JSON"));
+    }
     Action action =
         Action.withExitCode(
             volumeAction.usage(),
             volumeAction.summary(),
             in -> run(volumeAction, in),
-            volumeAction.options().toArray(Option[]::new));
+            options.toArray(Option[]::new));
     return action.withAliases(
         ALIASES.getOrDefault(action.name(), List.of()).toArray(String[]::new));
   }

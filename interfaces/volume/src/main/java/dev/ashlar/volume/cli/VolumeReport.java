@@ -4,6 +4,7 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.internal.ErrorReport;
 import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -35,14 +36,15 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
   }
 
   /** Returns the exit code. An unreadable volume is reported without hiding the others. */
-  int list() throws AshlarException {
+  int list(String prefix) throws AshlarException {
     int exit = ExitCode.GOOD;
     Map<VolumeName, Protection> protections = volumes.protections();
     List<VolumeInfo> all = new ArrayList<>();
     List<Described> described =
         Stream.concat(
-                volumes.names().stream().filter(name -> !name.isSnapshot()),
+                volumes.names(prefix).stream().filter(name -> !name.isSnapshot()),
                 protections.keySet().stream().map(VolumeName::withoutSnapshot))
+            .filter(name -> name.volume().startsWith(prefix))
             .distinct()
             .gather(Gatherers.mapConcurrent(CONCURRENT_LOOKUPS, this::describe))
             .toList();
@@ -51,7 +53,8 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
       if (volume.info() != null) {
         all.add(volume.info());
       } else if (failure != null && failure.code() != ErrorCode.NOT_FOUND) {
-        terminal.err().println("ashlar volume: " + volume.name() + ": " + failure.getMessage());
+        String line = "ashlar volume: " + volume.name() + ": " + failure.getMessage();
+        ErrorReport.print(terminal, json, line, failure);
         exit = ExitCode.FAILED;
       }
     }

@@ -67,7 +67,7 @@ final class Cleaner {
   }
 
   boolean isShared(long position) {
-    return position < sharedEnd;
+    return position < Math.max(sharedEnd, state.keptEnd);
   }
 
   /** Admits a write, after cleaning on the caller's thread if there is too much garbage. */

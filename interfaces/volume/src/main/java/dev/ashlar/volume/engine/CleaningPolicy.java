@@ -44,7 +44,8 @@ final class CleaningPolicy {
     pendingRelease = state.space.pendingRelease();
     checkpointBlocks = state.checkpointBlocks();
     // A copy that exhausted the reserve would block the trims behind it.
-    usage = state.segments.usage(sharedEnd, !isShortOfSpace(), unreadable, available * 2 / 3);
+    long keptEnd = isShortOfSpace() ? Math.max(sharedEnd, state.keptEnd) : state.keptEnd;
+    usage = state.segments.usage(sharedEnd, keptEnd, unreadable, available * 2 / 3);
   }
 
   boolean isShortOfSpace() {

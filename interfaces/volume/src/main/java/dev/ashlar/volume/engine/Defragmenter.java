@@ -12,19 +12,13 @@ import java.util.OptionalLong;
 
 /**
  * Rewrites one unit of {@link FragmentedRanges} at a time to the end of the log, in address order.
- * The {@link Cleaner} reclaims the old copies. For one thread at a time.
+ * The {@link Cleaner} reclaims the old copies, so blocks in shared segments stay where they are.
+ * For one thread at a time.
  */
 final class Defragmenter {
-  /**
-   * At most one block in this many may be shared with a snapshot. So copies of shared data take at
-   * most a third of the space that clients have written since the snapshot.
-   */
-  private static final int SHARED_DIVISOR = 4;
-
   private final VolumeState state;
   private final LogWriter writer;
   private final Cleaner cleaner;
-  private volatile long clonedEnd;
   private ByteBuffer buffer = ByteBuffer.allocate(0);
 
   private record Piece(long block, long position, int count) {}
@@ -33,10 +27,6 @@ final class Defragmenter {
     this.state = state;
     this.writer = writer;
     this.cleaner = cleaner;
-  }
-
-  void setClonedEnd(long position) {
-    clonedEnd = position;
   }
 
   /** Handles one unit. Returns false if there is none. While space is short, it drops them all. */
@@ -49,19 +39,19 @@ final class Defragmenter {
       buffer = ByteBuffer.allocate(0);
       return false;
     }
-    List<Piece> pieces = mappedPieces(next.getAsLong() / BLOCK_BYTES);
+    List<Piece> pieces = unsharedPieces(next.getAsLong() / BLOCK_BYTES);
     if (isWorthRewriting(pieces)) {
       rewrite(pieces);
     }
     return true;
   }
 
-  private List<Piece> mappedPieces(long first) throws AshlarException {
+  private List<Piece> unsharedPieces(long first) throws AshlarException {
     List<Piece> pieces = new ArrayList<>();
     long end = first + FragmentedRanges.UNIT_BYTES / BLOCK_BYTES;
     for (long block = first; block < end; ) {
       Extent extent = state.lookup(block, end - block);
-      if (extent.isMapped()) {
+      if (extent.isMapped() && !cleaner.isShared(state.segments.segmentOf(extent.position()))) {
         pieces.add(new Piece(block, extent.position(), extent.count()));
       }
       block += extent.count();
@@ -80,13 +70,7 @@ final class Defragmenter {
               ? 1
               : 0;
     }
-    int shared =
-        pieces.stream()
-            .filter(piece -> piece.position < clonedEnd || cleaner.isShared(piece.position))
-            .mapToInt(Piece::count)
-            .sum();
-    return jumps >= FragmentedRanges.MIN_JUMPS
-        && shared * SHARED_DIVISOR <= pieces.stream().mapToInt(Piece::count).sum();
+    return jumps >= FragmentedRanges.MIN_JUMPS;
   }
 
   /** Copies the pieces to the end of the log, except for blocks that changed during the read. */

@@ -203,11 +203,11 @@ public final class Volume implements BlockDevice {
   }
 
   /**
-   * Declares that the log was cloned at this length. Other clones may share that part even after
-   * the origin has been removed, so defragmentation skips it.
+   * Declares that the log stays shared up to a byte offset, as with clones, so that nothing is
+   * copied from that part. Also works on a read-only volume.
    */
   public void setClonedLogBytes(long offset) throws AshlarException {
-    writable().defragmenter.setClonedEnd(offset / BLOCK_BYTES);
+    state.keptEnd = offset / BLOCK_BYTES;
   }
 
   @Override
@@ -380,7 +380,8 @@ public final class Volume implements BlockDevice {
   }
 
   /**
-   * Declares that snapshots share the log up to a byte offset, so that cleaning skips that part.
+   * Declares that snapshots share the log up to a byte offset, so that cleaning skips that part,
+   * except for nearly empty segments.
    */
   public void setSharedLogBytes(long offset) throws AshlarException {
     writable().cleaner.setSharedEnd(offset / BLOCK_BYTES);

@@ -36,6 +36,9 @@ final class VolumeState {
   /** Whether no client uses the volume, so that cleaning competes with nothing. */
   volatile boolean detached;
 
+  /** Other files share the segments before this position for good. */
+  volatile long keptEnd;
+
   /**
    * The number of blocks after which a segment is closed. Lower in a small cluster, because the
    * copy of a segment must fit in the reserve.

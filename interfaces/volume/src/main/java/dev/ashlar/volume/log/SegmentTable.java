@@ -38,6 +38,7 @@ public final class SegmentTable {
   /**
    * The input of the cleaning policy, in blocks.
    *
+   * @param live live blocks, except in segments that stay shared
    * @param garbage dead blocks in segments that still hold data and may be cleaned
    * @param cleanable the part of the garbage in segments whose cleaning gains space
    * @param reclaimable blocks of dead segments, which the next checkpoint punches out
@@ -146,15 +147,20 @@ public final class SegmentTable {
     return removed;
   }
 
+  /** The usage if nearly empty shared segments may be cleaned either all or not at all. */
+  public Usage usage(long sharedEnd, boolean copyShared, Set<Long> excluded, long maxVictimLive) {
+    return usage(sharedEnd, copyShared ? 0 : sharedEnd, excluded, maxVictimLive);
+  }
+
   /**
    * Computes the totals and selects the next segment to clean.
    *
    * @param sharedEnd segments that start before this position are shared with a snapshot
-   * @param copyShared whether nearly empty shared segments may be cleaned
+   * @param keptEnd segments that start before this position are not cleaned even if nearly empty
    * @param excluded segments that must not be cleaned
    * @param maxVictimLive the maximum live blocks of a victim, limited by the space for their copy
    */
-  public Usage usage(long sharedEnd, boolean copyShared, Set<Long> excluded, long maxVictimLive) {
+  public Usage usage(long sharedEnd, long keptEnd, Set<Long> excluded, long maxVictimLive) {
     long totalLive = 0;
     long garbage = 0;
     long cleanable = 0;
@@ -166,10 +172,11 @@ public final class SegmentTable {
     long shortVictim = -1;
     double lowestShortUtilization = 1;
     for (int i = 0; i < count; i++) {
-      totalLive += live[i];
+      totalLive += starts[i] < keptEnd ? 0 : live[i];
       double utilization = (double) live[i] / written[i];
       boolean keptForSnapshot =
-          starts[i] < sharedEnd && !(copyShared && utilization < MAX_SHARED_VICTIM_UTILIZATION);
+          starts[i] < keptEnd
+              || (starts[i] < sharedEnd && utilization >= MAX_SHARED_VICTIM_UTILIZATION);
       if (live[i] == 0 && i < count - 1) {
         reclaimable += written[i];
       } else if (!keptForSnapshot && !excluded.contains(starts[i])) {

@@ -132,13 +132,15 @@ final class DefragmentationTest {
   }
 
   @Test
-  void dataThatASnapshotMostlySharesStaysWhereItIs() throws AshlarException {
+  void onlyBlocksThatNoSnapshotSharesAreMoved() throws AshlarException {
     volume.setSharedLogBytes(log.size());
-    fragment(0, SIZE / 2, 70);
-    fragment(SIZE / 2, MIB, 80);
+    volume.skipLogTo(log.size());
+    fragment(0, SIZE, 80);
     check(volume, 0, SIZE, MIB);
-    assertEquals(1, defragment() / MIB);
-    assertTrue(requests(SIZE / 2, MIB) < 10);
+    long moved = defragment();
+    assertTrue(moved > SIZE / 2 && moved < SIZE * 0.9, "moved " + moved);
+    check(volume, 0, SIZE, MIB);
+    assertEquals(0, defragment());
   }
 
   @Test

@@ -7,9 +7,13 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.process.ClientUnits;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.block.NbdDriver;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.security.Credentials;
@@ -18,6 +22,7 @@ import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.cli.VolumeAction;
 import dev.ashlar.volume.cli.VolumeCall;
+import dev.ashlar.volume.internal.attachment.Claim;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,10 +51,13 @@ public final class MapAction {
                   "create a symbolic link that leads to the device while it is mapped"),
               VolumeAction.flag(
                   "shared", "let several hosts map it, and write in turns; use only with O_DIRECT"),
+              VolumeAction.flag(
+                  "movable",
+                  "let a later mapping on another host take over with its first write; use only with O_DIRECT"),
               VolumeAction.option(
                   "while",
                   "PATH",
-                  "with --shared: fail all I/O once this file of the cluster is removed"),
+                  "with --shared or --movable: fail all I/O once this file of the cluster is removed"),
               VolumeAction.flag(
                   "foreground", "share no process, keep running until unmapped, and log to stderr"),
               MappingProcesses.LOG),
@@ -79,8 +87,11 @@ public final class MapAction {
             || name.isSnapshot()
             || (credentials != null && credentials.identity().readOnly());
 
-    if (in.has("while") && !in.has("shared")) {
-      throw new UsageException("--while needs --shared");
+    if (in.has("shared") && in.has("movable")) {
+      throw new UsageException("Give either --shared or --movable");
+    }
+    if (in.has("while") && !admitsOthers()) {
+      throw new UsageException("--while needs --shared or --movable");
     }
     driver = in.text("driver", "auto");
     if (!List.of("auto", "nbd", "loop").contains(driver)) {
@@ -129,6 +140,10 @@ public final class MapAction {
     return ExitCode.GOOD;
   }
 
+  private boolean admitsOthers() {
+    return in.has("shared") || in.has("movable");
+  }
+
   private Path root() {
     return Mapping.root(in.terminal());
   }
@@ -138,14 +153,22 @@ public final class MapAction {
     LocalDevice device = earlier.device().orElse(null);
     boolean served = earlier.supervisor().process().isPresent();
     if (device != null
+        && earlier.access().claim() != 0
+        && device.usage().isEmpty()
+        && !(earlier.continues(call.fs()) && earlier.claim(call.fs()).isLast())) {
+      earlier.remove(true); // it could not take the volume from a later mapping
+      return false;
+    }
+    if (device != null
         && (served || device.driver() == LocalDevice.Driver.NBD)
         && earlier.continues(call.fs())) {
-      if (in.has("shared") && !readOnly && !earlier.access().equals(access())) {
-        throw new FailedException(
+      long claim = in.has("movable") ? Math.max(1, earlier.access().claim()) : 0;
+      if (admitsOthers() && !readOnly && !earlier.access().equals(access(claim))) {
+        throw inUse(
             name
                 + " is mapped as "
                 + device.path()
-                + " with another --shared or --while; unmap it first");
+                + " with another --shared, --movable or --while; unmap it first");
       }
       if (!served) {
         serve(earlier);
@@ -156,7 +179,7 @@ public final class MapAction {
       return true;
     }
     if (device != null && served) {
-      throw new FailedException(
+      throw inUse(
           device.path()
               + " shows an earlier state of "
               + name
@@ -167,7 +190,7 @@ public final class MapAction {
     Optional<String> usage = device == null ? Optional.empty() : device.usage();
     if (device != null && usage.isPresent()) {
       device.detach(); // ends the I/O that an NBD device holds back
-      throw new FailedException(
+      throw inUse(
           "The earlier mapping of "
               + name
               + " has failed, and "
@@ -180,19 +203,32 @@ public final class MapAction {
     return false;
   }
 
+  static AshlarException inUse(String message) {
+    return new AshlarException(ErrorCode.LEASE_LOST, message);
+  }
+
   private Mapping create(Path directory, String recordedCluster)
       throws UsageException, IOException, InterruptedException {
     LocalDevice.Driver chosen = chooseDriver();
     MappingSet set =
         in.has("foreground") ? new MappingSet(directory) : MappingSet.withRoom(root(), setKey());
     requireMappable(set);
+    long claim = 0;
+    if (in.has("movable") && !readOnly) {
+      FeatureLevel.require(
+          call.fs().featureLevel(), FeatureLevel.LEASE_BREAKING, "A movable mapping");
+      claim =
+          Claim.issue(call.fs(), call.volumes().identity(name), RealWorld.INSTANCE.secure())
+              .number();
+    }
 
     Mapping mapping =
         new Mapping(
             directory,
             recordedCluster,
+            clusterId(call.fs()),
             name.toString(),
-            access(),
+            access(claim),
             VolumeIdentity.of(call.fs(), name, !readOnly),
             directory.getFileName() + "-" + UUID.randomUUID().toString().substring(0, 8),
             chosen,
@@ -208,10 +244,14 @@ public final class MapAction {
     }
   }
 
-  private Mapping.Access access() throws UsageException, IOException {
+  static String clusterId(AshlarFileSystem fs) throws AshlarException {
+    return Long.toHexString(fs.admin().status().cluster());
+  }
+
+  private Mapping.Access access(long claim) throws UsageException, IOException {
     long attachment =
         in.has("while") ? call.fs().resolve(in.text("while", ""), false).attr().inode() : 0;
-    return new Mapping.Access(readOnly, in.has("shared"), attachment);
+    return new Mapping.Access(readOnly, in.has("shared"), attachment, claim);
   }
 
   /**
@@ -239,6 +279,7 @@ public final class MapAction {
       MappingProcesses.saveSettings(mapping, in);
       foreground = new MappingSetSupervisor(set, settings);
       foreground.serve(mapping);
+      foreground.listen();
       return;
     }
     try (MappingLock _ = mapping.hasOwnProcesses() ? null : MappingLock.of(set.directory())) {
@@ -286,7 +327,7 @@ public final class MapAction {
         return;
       }
       if (!deadline.pause()) {
-        throw new FailedException(
+        throw inUse(
             "Volume "
                 + name
                 + " is attached by "
@@ -298,11 +339,11 @@ public final class MapAction {
 
   /** Finds another writer. A writable mapping counts even without a lease, due to its cache. */
   private Optional<String> otherWriter(VolumeInfo info, MappingSet set) {
+    String kind =
+        new Mapping.Access(false, in.has("shared"), 0, in.has("movable") ? 1 : 0).clientSuffix();
     List<String> sharers =
         info.clients().stream()
-            .filter(client ->
-                in.has("shared")
-                    && String.valueOf(client.address()).endsWith(MappingExports.SHARED_CLIENT))
+            .filter(client -> admitsOthers() && String.valueOf(client.address()).endsWith(kind))
             .map(VolumeInfo.Client::gateway)
             .toList();
     Stream<String> mappings =
@@ -320,8 +361,8 @@ public final class MapAction {
     List<String> masters = List.of(settings.cluster().split(",", -1));
     return Mapping.all(root()).stream()
         .filter(mapping -> mapping.volume().equals(name.toString()))
+        .filter(mapping -> mapping.hasMaster(masters))
         .map(Mapping::cluster)
-        .filter(known -> Stream.of(known.split(",", -1)).anyMatch(masters::contains))
         .findFirst()
         .orElse(settings.cluster());
   }

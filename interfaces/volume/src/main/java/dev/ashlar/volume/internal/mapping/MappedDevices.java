@@ -12,6 +12,8 @@ import dev.ashlar.linux.Programs;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.mount.linux.MountSet;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.cli.VolumeAction;
 import dev.ashlar.volume.cli.VolumeCall;
@@ -20,11 +22,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,13 +61,15 @@ public final class MappedDevices {
   /** udev opens a device briefly after each writer has closed it. */
   private static final Duration IDLE_WAIT = Duration.ofSeconds(3);
 
+  private static final Duration CLUSTER_WAIT = Duration.ofSeconds(3);
   private static final Duration FLUSH_TIMEOUT = Duration.ofDays(30);
 
   /**
    * A mapping as {@code mapped} prints it.
    *
-   * @param state active, reconnecting (no gateway) or stopped (no supervisor)
+   * @param state active, hung, refused, reconnecting (no gateway) or stopped (no supervisor)
    * @param pid of the supervisor
+   * @param problem the cause of a state other than active, if it is known
    */
   public record Row(
       String name,
@@ -74,15 +79,19 @@ public final class MappedDevices {
       String state,
       @Nullable Long pid,
       @Nullable Long gatewayPid,
-      String cluster) {
-    static Row of(Mapping mapping) throws IOException {
+      String cluster,
+      @Nullable String problem) {
+    static Row of(Mapping mapping, Optional<Mapping.Problem> ofProcesses) throws IOException {
+      Optional<Mapping.Problem> problem = ofProcesses.or(mapping::problem);
       Optional<LocalDevice> device = mapping.device();
       Long pid = mapping.supervisor().process().map(ProcessHandle::pid).orElse(null);
       Long gatewayPid = mapping.set().gateway().process().map(ProcessHandle::pid).orElse(null);
       String state =
           pid == null
               ? "stopped"
-              : gatewayPid == null || device.isEmpty() ? "reconnecting" : "active";
+              : gatewayPid == null || device.isEmpty()
+                  ? "reconnecting"
+                  : problem.map(Mapping.Problem::state).orElse("active");
       return new Row(
           mapping.volume(),
           device.map(found -> found.path().toString()).orElse(null),
@@ -91,17 +100,22 @@ public final class MappedDevices {
           state,
           pid,
           gatewayPid,
-          mapping.cluster());
+          mapping.cluster(),
+          problem.map(Mapping.Problem::text).orElse(null));
     }
   }
 
   private MappedDevices() {}
 
-  private static void list(VolumeCall call) throws IOException {
+  private static void list(VolumeCall call) throws IOException, InterruptedException {
     Terminal terminal = call.terminal();
     List<Row> rows = new ArrayList<>();
+    Map<MappingSet, Optional<Mapping.Problem>> probed = new HashMap<>();
     for (Mapping mapping : Mapping.all(Mapping.root(terminal))) {
-      rows.add(Row.of(mapping));
+      if (!probed.containsKey(mapping.set())) {
+        probed.put(mapping.set(), mapping.set().probe());
+      }
+      rows.add(Row.of(mapping, probed.getOrDefault(mapping.set(), Optional.empty())));
     }
     if (call.has("json")) {
       terminal.out().println(Json.pretty(rows));
@@ -123,6 +137,10 @@ public final class MappedDevices {
               Objects.toString(row.gatewayPid, "-"),
               row.cluster);
     }
+    terminal.out().flush();
+    rows.stream()
+        .filter(row -> row.problem != null)
+        .forEach(row -> terminal.err().println(Terminal.harmless(row.name + ": " + row.problem)));
   }
 
   /** A mapping set that does not start keeps no other from starting. */
@@ -179,8 +197,8 @@ public final class MappedDevices {
     return flushErrors.isEmpty() ? ExitCode.GOOD : ExitCode.FAILED;
   }
 
-  private static FailedException inUse(LocalDevice device) throws IOException {
-    return new FailedException(
+  private static AshlarException inUse(LocalDevice device) throws IOException {
+    return MapAction.inUse(
         device.path()
             + " is in use: it is "
             + device.usage().orElse("open")
@@ -222,7 +240,7 @@ public final class MappedDevices {
     }
   }
 
-  /** A name that is mapped from several clusters means the one in the command's cluster. */
+  /** A name means a volume of the command's cluster. */
   private static Mapping select(VolumeCall call) throws UsageException, IOException {
     String operand = call.operand(0);
     Path path =
@@ -240,18 +258,19 @@ public final class MappedDevices {
                             .isPresent()))
             .toList();
     if (matches.isEmpty()) {
-      throw new FailedException(
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND,
           "'" + operand + "' is not mapped on this machine; see 'ashlar volume mapped'");
     }
-    if (matches.size() == 1) {
-      return matches.getFirst();
+    List<Mapping> own = path != null ? matches : ofOwnCluster(call, matches);
+    if (own.isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND,
+          operand
+              + " is mapped only from the cluster at "
+              + matches.getFirst().cluster()
+              + "; name that with --cluster, or a device from 'ashlar volume mapped'");
     }
-    List<String> masters = Connection.config(call.invocation()).masters();
-    List<Mapping> own =
-        matches.stream()
-            .filter(
-                mapping -> Stream.of(mapping.cluster().split(",", -1)).anyMatch(masters::contains))
-            .toList();
     if (own.size() == 1) {
       return own.getFirst();
     }
@@ -261,5 +280,24 @@ public final class MappedDevices {
         .orElseThrow(() ->
             new FailedException(
                 operand + " is mapped more than once; name a device from 'ashlar volume mapped'"));
+  }
+
+  /** Asks the cluster only if the addresses do not tell, because they may have changed. */
+  private static List<Mapping> ofOwnCluster(VolumeCall call, List<Mapping> mappings)
+      throws UsageException, IOException {
+    List<String> masters = Connection.config(call.invocation()).masters();
+    List<Mapping> own = mappings.stream().filter(mapping -> mapping.hasMaster(masters)).toList();
+    if (!own.isEmpty()) {
+      return own;
+    }
+    try (Connection connection = Connection.open(call.invocation(), CLUSTER_WAIT)) {
+      String id = MapAction.clusterId(connection.fs());
+      return mappings.stream().filter(mapping -> mapping.clusterId().equals(id)).toList();
+    } catch (AshlarException e) {
+      if (Connection.isChosen(call.invocation())) {
+        return List.of();
+      }
+      return mappings; // the command has no cluster
+    }
   }
 }

@@ -1,12 +1,12 @@
 package dev.ashlar.volume.internal.mapping;
 
-import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.process.PidFile;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.BootId;
 import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.mount.block.LocalDevice;
 import dev.ashlar.mount.linux.KernelMount;
 import dev.ashlar.protocol.AshlarException;
@@ -16,6 +16,7 @@ import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeIdentity;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.internal.attachment.Claim;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.StringWriter;
@@ -33,10 +34,14 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The record of a mapped volume: a directory that outlives the mapping's processes.
  *
+ * @param clusterId empty if a release before 0.6.0 has made the mapping
  * @param identity of the volume when it was mapped; see {@link VolumeIdentity}
  * @param label of the block device. It is unique, because the device of an earlier mapping may
  *     still be held open
@@ -44,19 +49,38 @@ import java.util.stream.Stream;
 record Mapping(
     Path directory,
     String cluster,
+    String clusterId,
     String volume,
     Access access,
     String identity,
     String label,
     LocalDevice.Driver driver,
     MappingSet set) {
+  private static final Logger LOG = LoggerFactory.getLogger(Mapping.class);
   private static final String ROOT_VARIABLE = "ASHLAR_MAPPINGS";
   private static final String DEFAULT_ROOT = "/run/ashlar-mappings";
   private static final String FILE = "mapping.properties";
+  private static final String PROBLEM_FILE = "problem";
   private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(5);
 
-  /** See {@link VolumeHost#connectMapping} for the last two. */
-  record Access(boolean readOnly, boolean shared, long attachment) {}
+  /**
+   * See {@link VolumeHost#connectMapping}.
+   *
+   * @param claim the number of a movable mapping's {@link Claim}, otherwise 0
+   */
+  record Access(boolean readOnly, boolean shared, long attachment, long claim) {
+    /** How other hosts recognise a mapping that admits others in the list of clients. */
+    String clientSuffix() {
+      return shared ? " (shared)" : claim != 0 ? " (movable)" : "";
+    }
+  }
+
+  /**
+   * Why a device does not work although its processes run.
+   *
+   * @param state as {@code volume mapped} shows it
+   */
+  record Problem(String state, String text) {}
 
   static Path root(Terminal terminal) {
     return Path.of(Objects.requireNonNullElse(terminal.variable(ROOT_VARIABLE), DEFAULT_ROOT))
@@ -100,11 +124,13 @@ record Mapping(
         new Mapping(
             directory,
             saved.getProperty("cluster", ""),
+            saved.getProperty("clusterId", ""),
             saved.getProperty("volume", ""),
             new Access(
                 Boolean.parseBoolean(saved.getProperty("readOnly")),
                 Boolean.parseBoolean(saved.getProperty("shared")),
-                Long.parseLong(saved.getProperty("attachment", "0"))),
+                Long.parseLong(saved.getProperty("attachment", "0")),
+                Long.parseLong(saved.getProperty("claim", "0"))),
             saved.getProperty("identity", ""),
             saved.getProperty("label", name),
             // Of a record without a driver, only an NBD device can be resumed.
@@ -124,6 +150,8 @@ record Mapping(
     saved.setProperty("readOnly", String.valueOf(access.readOnly));
     saved.setProperty("shared", String.valueOf(access.shared));
     saved.setProperty("attachment", String.valueOf(access.attachment));
+    saved.setProperty("claim", String.valueOf(access.claim));
+    saved.setProperty("clusterId", clusterId);
     saved.setProperty("identity", identity);
     saved.setProperty("label", label);
     saved.setProperty("driver", driver.name());
@@ -150,12 +178,42 @@ record Mapping(
             var _ = fs.getattr(access.attachment);
           }
           String current = VolumeIdentity.of(fs, VolumeName.parse(volume), !access.readOnly);
+          if (access.claim != 0) {
+            return VolumeIdentity.continuesMovable(identity, current) && !claim(fs).isSuperseded();
+          }
           return access.shared
               ? VolumeIdentity.continuesShared(identity, current)
               : VolumeIdentity.continues(identity, current, set.gatewaySocket());
         },
         false,
         ErrorCode.NOT_FOUND);
+  }
+
+  Claim claim(AshlarFileSystem fs) {
+    return new Claim(fs, Long.parseLong(identity.split("/", 2)[0]), access.claim);
+  }
+
+  /** Whether the mapping was made with one of these masters. Others may have changed since. */
+  boolean hasMaster(List<String> masters) {
+    return Stream.of(cluster.split(",", -1)).anyMatch(masters::contains);
+  }
+
+  Optional<Problem> problem() {
+    String[] lines = ProcFs.read(directory.resolve(PROBLEM_FILE)).split("\n", 2);
+    return lines.length < 2 ? Optional.empty() : Optional.of(new Problem(lines[0], lines[1]));
+  }
+
+  /** Does nothing if the mapping has been removed. */
+  void report(@Nullable Problem problem) {
+    try {
+      if (problem == null) {
+        Files.deleteIfExists(directory.resolve(PROBLEM_FILE));
+      } else if (!problem().equals(Optional.of(problem)) && isCurrent()) {
+        Files.writeString(directory.resolve(PROBLEM_FILE), problem.state + "\n" + problem.text);
+      }
+    } catch (IOException e) {
+      LOG.debug("Cannot record the state of {}: {}", volume, e.getMessage());
+    }
   }
 
   Optional<LocalDevice> device() {
@@ -191,7 +249,7 @@ record Mapping(
     if (device.isPresent()) {
       device.get().detach();
       if (!Deadline.await(DETACH_TIMEOUT, () -> device().isEmpty()) && !force) {
-        throw new FailedException(
+        throw MapAction.inUse(
             device.get().path()
                 + " is still open, perhaps in a container; it will be released when it is closed");
       }

@@ -2,6 +2,7 @@ package dev.ashlar.volume.internal.mapping;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.internal.Description;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -9,6 +10,7 @@ import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.VolumeConnection;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.nbd.Exports;
 import java.io.IOException;
 import java.net.SocketAddress;
@@ -22,19 +24,18 @@ import org.jspecify.annotations.Nullable;
 
 /** Exports the mappings of a set by their labels. */
 final class MappingExports implements Exports {
-  /** How other hosts recognise a mapping that takes turns in the list of clients. */
-  static final String SHARED_CLIENT = " (shared)";
-
   private static final Duration EARLIER_CONNECTION_TIMEOUT = Duration.ofMinutes(1);
 
   private final MappingSet set;
   private final AshlarFileSystem fs;
+  private final Volumes volumes;
   private final VolumeHost host;
 
   /** The directories of the mappings that have a connection. */
   private final Set<Path> connected = ConcurrentHashMap.newKeySet();
 
-  MappingExports(MappingSet set, AshlarFileSystem fs, VolumeHost host) {
+  MappingExports(MappingSet set, AshlarFileSystem fs, Volumes volumes, VolumeHost host) {
+    this.volumes = volumes;
     this.set = set;
     this.fs = fs;
     this.host = host;
@@ -96,10 +97,14 @@ final class MappingExports implements Exports {
       if (connection != null
           && mapping.continues(fs)) { // from now on, the gateway notices a detach
         VolumeConnection opened = connection;
+        MappingMonitor monitor = new MappingMonitor(mapping, fs, volumes, opened.device());
         use =
             new Use(
                 opened.device(),
-                () -> release(mapping, opened),
+                () -> {
+                  monitor.close();
+                  release(mapping, opened);
+                },
                 opened.revoked(),
                 opened::beforeChange);
       }
@@ -118,11 +123,10 @@ final class MappingExports implements Exports {
       return host.connect(volume, true, client);
     }
     try {
-      return host.connectMapping(
-          volume,
-          access.shared(),
-          access.attachment(),
-          access.shared() ? client + SHARED_CLIENT : client);
+      String described = client + access.clientSuffix();
+      return access.claim() != 0
+          ? host.connectMovable(volume, access.claim(), access.attachment(), described)
+          : host.connectMapping(volume, access.shared(), access.attachment(), described);
     } catch (AshlarException e) {
       throw switch (e.code()) {
         case DATA_LOST ->

@@ -203,14 +203,13 @@ public final class MappingProcesses {
             + " (pid "
             + ProcessHandle.current().pid()
             + ")";
-    VolumeHost host =
-        new VolumeHost(
-            new Volumes(fs, RealWorld.INSTANCE, process, settings.ioTimeout),
-            GATEWAY_MEMORY_BYTES,
-            true);
+    Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, process, settings.ioTimeout);
+    VolumeHost host = new VolumeHost(volumes, GATEWAY_MEMORY_BYTES, true);
     NbdServer server =
         NbdServer.start(
-            set.gatewaySocket(), new MappingExports(set, fs, host), NbdServer.STALL_TIMEOUT);
+            set.gatewaySocket(),
+            new MappingExports(set, fs, volumes, host),
+            NbdServer.STALL_TIMEOUT);
     GarbageLimit.start(GATEWAY_MEMORY_BYTES);
     KnownMasters.keep(fs, given, terminal);
     fs.admin().announce("mapping", "mapped volumes");

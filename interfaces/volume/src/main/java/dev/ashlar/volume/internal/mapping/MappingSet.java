@@ -11,6 +11,7 @@ import java.io.BufferedReader;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
@@ -33,11 +34,13 @@ record MappingSet(Path directory) {
   /** The requests to a supervisor. It answers with an empty line, or with an error. */
   enum Request {
     SERVE,
-    STOP
+    STOP,
+    PING
   }
 
   private static final Pattern SOCKET = Pattern.compile("/ashlar-\\p{XDigit}+/private/nbd ");
   private static final Duration SERVE_TIMEOUT = Duration.ofMinutes(6);
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(3);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
 
   /** Below the limit of a gateway, because concurrent commands may choose the same mapping set. */
@@ -117,6 +120,38 @@ record MappingSet(Path directory) {
               + mapping.volume()
               + " does not answer; see 'ashlar volume mapped' and its log",
           e);
+    }
+  }
+
+  /** Names a process of this set that runs but does not answer, as when it is frozen. */
+  Optional<Mapping.Problem> probe() throws IOException, InterruptedException {
+    Optional<ProcessHandle> silent =
+        !answers(supervisorSocket(), Request.PING + " -\n")
+            ? supervisor().process()
+            : !answers(gatewaySocket(), "") ? gateway().process() : Optional.empty();
+    return silent.map(process ->
+        new Mapping.Problem(
+            "hung",
+            "Its process " + process.pid() + " does not answer; resume or kill that process"));
+  }
+
+  private static boolean answers(UnixDomainSocketAddress address, String request)
+      throws InterruptedException {
+    try {
+      var _ =
+          within(
+              PROBE_TIMEOUT,
+              () -> {
+                try (SocketChannel socket = SocketChannel.open(address)) {
+                  socket.write(UTF_8.encode(request));
+                  return socket.read(ByteBuffer.allocate(1));
+                }
+              });
+      return true;
+    } catch (TimeoutException e) {
+      return false;
+    } catch (IOException e) {
+      return true; // it has ended, or the caller is not root
     }
   }
 

@@ -63,7 +63,7 @@ final class MappingSetSupervisor {
     ServerSocketChannel listener =
         ServerSocketChannel.open(StandardProtocolFamily.UNIX).bind(set.supervisorSocket());
     for (Mapping mapping : set.mappings()) {
-      if (mapping.hasNbdDevice()) {
+      if (mapping.hasNbdDevice() && !byLabel.containsKey(mapping.label())) {
 
         serve(mapping);
       }

@@ -143,6 +143,7 @@ final class MappingSupervisor {
           abandonDevice(refusal);
           return null;
         }
+        mapping.report(new Mapping.Problem("reconnecting", Program.explain(e)));
         LOG.warn("Cannot reconnect {}, will retry: {}", mapping.volume(), Program.explain(e));
         Thread.sleep(RETRY_DELAY);
       }
@@ -156,6 +157,7 @@ final class MappingSupervisor {
     try (MappingLock _ = MappingLock.of(mapping.directory())) {
       Optional<LocalDevice> device = mapping.device();
       if (device.isPresent()) {
+        mapping.report(new Mapping.Problem("refused", reason.getMessage()));
         LOG.error(
             "{} of {} now fails all I/O: {}",
             device.get().path(),

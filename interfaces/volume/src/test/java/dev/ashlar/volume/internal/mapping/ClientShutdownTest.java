@@ -34,8 +34,9 @@ class ClientShutdownTest {
           new Mapping(
               dir,
               "",
+              "",
               "volume",
-              new Mapping.Access(false, false, 0),
+              new Mapping.Access(false, false, 0, 0),
               "",
               "",
               LocalDevice.Driver.LOOP,

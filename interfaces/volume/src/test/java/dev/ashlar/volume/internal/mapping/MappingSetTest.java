@@ -24,8 +24,9 @@ class MappingSetTest {
       new Mapping(
               root.resolve(name),
               "cluster",
+              "",
               name,
-              new Mapping.Access(false, false, 0),
+              new Mapping.Access(false, false, 0, 0),
               "",
               name,
               LocalDevice.Driver.LOOP,

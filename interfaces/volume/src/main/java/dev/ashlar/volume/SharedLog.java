@@ -1,0 +1,149 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.engine.Volume;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Finds out how much of one volume's log other files share. A copy of shared blocks takes space
+ * until all of these files are gone, so it pays only if they are snapshots that rotate. For one
+ * thread.
+ */
+final class SharedLog {
+  /** The length of the longest snapshot from which this volume, or a clone of it, was made. */
+  private static final String CLONED_BYTES = "system.volume.cloned-bytes";
+
+  /** The series of the last snapshots that were removed before a later one, one to a line. */
+  private static final String ROTATED = "system.volume.rotated";
+
+  /** After so many such removals, the remaining snapshots of a series are expected to go too. */
+  private static final int MIN_ROTATIONS = 3;
+
+  private static final int MAX_LINES = 60;
+  private static final long FIRST_WINDOW_BYTES = 32 << 20;
+
+  /**
+   * @param sharedBytes the part of the log that other files may share
+   * @param keptBytes the part of that which is expected to stay shared
+   */
+  record Bounds(long sharedBytes, long keptBytes) {
+    static final Bounds UNKNOWN = new Bounds(Long.MAX_VALUE, Long.MAX_VALUE);
+
+    void applyTo(Volume volume) throws AshlarException {
+      volume.setSharedLogBytes(sharedBytes);
+      volume.setClonedLogBytes(keptBytes);
+    }
+  }
+
+  private final Catalog catalog;
+  private final long inode;
+  private long clonedBytes;
+
+  /** The part of {@code clonedBytes} that was still shared at the last check. */
+  private long confirmedBytes;
+
+  SharedLog(Catalog catalog, long inode) {
+    this.catalog = catalog;
+    this.inode = inode;
+  }
+
+  /**
+   * @param confirm whether to ask the masters what clones still share, which can take seconds
+   */
+  Bounds bounds(VolumeName name, boolean confirm) throws AshlarException {
+    // The snapshots come first: one may be cloned and removed meanwhile.
+    List<MasterReply.Entry> snapshots = catalog.snapshots(name);
+    long declared = clonedBytes();
+    if (declared != clonedBytes) {
+      clonedBytes = declared;
+      confirmedBytes = declared;
+    }
+    if (confirm && confirmedBytes > 0) {
+      confirmedBytes = endOfShared(confirmedBytes);
+    }
+    long kept = confirmedBytes;
+    long shared = Math.max(kept, catalog.frozenLogBytes(inode));
+    List<String> rotated = snapshots.isEmpty() ? List.of() : rotated();
+    for (MasterReply.Entry snapshot : snapshots) {
+      shared = Math.max(shared, snapshot.attr().size());
+      if (Collections.frequency(rotated, series(snapshot.name())) < MIN_ROTATIONS) {
+        kept = Math.max(kept, snapshot.attr().size());
+      }
+    }
+    return new Bounds(shared, kept);
+  }
+
+  /** Searches backwards for the last byte that another file has too. */
+  private long endOfShared(long limit) throws AshlarException {
+    AtomicLong end = new AtomicLong();
+    for (long to = limit, window = FIRST_WINDOW_BYTES; to > 0 && end.get() == 0; window *= 2) {
+      long from = Math.max(0, to - window);
+      LogExtents.forEach(
+          catalog.fs,
+          inode,
+          ExtentCommand.LATEST,
+          from,
+          to,
+          (extent, chunk) -> end.set(chunk.shared() ? extent.end() : end.get()));
+      to = from;
+    }
+    return Math.min(limit, end.get());
+  }
+
+  private long clonedBytes() throws AshlarException {
+    Optional<String> bytes = catalog.attribute(inode, CLONED_BYTES);
+    if (bytes.isEmpty() && catalog.attribute(inode, Catalog.ORIGIN).isPresent()) {
+      bytes = catalog.attribute(inode, Catalog.ORIGIN_BYTES);
+      if (bytes.isEmpty()) { // an earlier release has made the clone or rolled it back
+        bytes = Optional.of(Long.toString(catalog.fs.getattr(inode).size()));
+        catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, bytes.get());
+      }
+    }
+    return bytes.map(Long::parseLong).orElse(0L);
+  }
+
+  /** Records that a clone shares the beginning of this log, whatever becomes of its origin. */
+  void noteCloned(long bytes) throws AshlarException {
+    if (bytes > clonedBytes()) {
+      catalog.setAttribute(inode, CLONED_BYTES, Long.toString(bytes));
+    }
+  }
+
+  /** Records that a snapshot was removed, if its series has a later one. */
+  void noteRemoved(VolumeName snapshot, long snapshotInode) throws AshlarException {
+    String series = series(snapshot.toString());
+    List<String> lines = new ArrayList<>(rotated());
+    if (Collections.frequency(lines, series) < MIN_ROTATIONS
+        && catalog.snapshots(snapshot.withoutSnapshot()).stream()
+            .anyMatch(other ->
+                other.attr().inode() > snapshotInode && series(other.name()).equals(series))) {
+      lines.addFirst(series);
+      catalog.setAttribute(
+          inode, ROTATED, String.join("\n", lines.subList(0, Math.min(MAX_LINES, lines.size()))));
+    }
+  }
+
+  /** Gives these records to a log that replaces this one. */
+  void passOn(long successor) throws AshlarException {
+    new SharedLog(catalog, successor).noteCloned(clonedBytes());
+    Optional<String> rotated = catalog.attribute(inode, ROTATED);
+    if (rotated.isPresent()) {
+      catalog.setAttribute(successor, ROTATED, rotated.get());
+    }
+  }
+
+  private List<String> rotated() throws AshlarException {
+    return catalog.attribute(inode, ROTATED).orElse("").lines().toList();
+  }
+
+  /** What the names of a series have in common: all but their dates, counters and ids. */
+  private static String series(String snapshot) {
+    return snapshot.substring(snapshot.indexOf('@')).replaceAll("[0-9a-f]", "");
+  }
+}

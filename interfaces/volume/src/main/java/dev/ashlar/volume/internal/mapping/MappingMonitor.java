@@ -1,0 +1,140 @@
+package dev.ashlar.volume.internal.mapping;
+
+import dev.ashlar.cli.Program;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Snapshots;
+import dev.ashlar.mount.block.LocalDevice;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.BlockDevice;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Accompanies a mapping while it is connected to its gateway: holds its snapshot, enlarges its
+ * device, and records its problems for {@code volume mapped}.
+ */
+final class MappingMonitor implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(MappingMonitor.class);
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  /** A wait that counts as a hang. It is shorter than a lease, which a hold needs. */
+  private static final Duration PATIENCE = Duration.ofSeconds(10);
+
+  private final Mapping mapping;
+  private final VolumeName name;
+  private final AshlarFileSystem fs;
+  private final Volumes volumes;
+  private final BlockDevice volume;
+  private final World.Signal closing = RealWorld.INSTANCE.signal();
+  private Snapshots.Hold hold = () -> {};
+  private boolean closed;
+  private volatile Deadline holdExpiry = patience();
+  private Deadline hang = patience();
+  private @Nullable LocalDevice device;
+  private OptionalLong completedWhileWaiting = OptionalLong.empty();
+  private long size;
+
+  MappingMonitor(Mapping mapping, AshlarFileSystem fs, Volumes volumes, BlockDevice volume)
+      throws AshlarException {
+    this.mapping = mapping;
+    this.fs = fs;
+    this.volumes = volumes;
+    this.volume = volume;
+    name = VolumeName.parse(mapping.volume());
+    renewHold();
+    mapping.report(null);
+    RealWorld.INSTANCE.startLight("mapping-monitor", this::run);
+  }
+
+  private static Deadline patience() {
+    return new Deadline(RealWorld.INSTANCE, PATIENCE);
+  }
+
+  private void renewHold() throws AshlarException {
+    if (name.isSnapshot()) {
+      replaceHold(volumes.holdWhileOpen(name)).close();
+    }
+  }
+
+  private synchronized Snapshots.Hold replaceHold(Snapshots.Hold renewed) {
+    Snapshots.Hold unused = closed ? renewed : hold;
+    hold = renewed;
+    return unused;
+  }
+
+  private void run() {
+    try {
+      while (!closing.await(INTERVAL.toNanos())) {
+        Mapping.Problem problem = check();
+        synchronized (this) {
+          if (!closed) {
+            mapping.report(problem);
+          }
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private Mapping.@Nullable Problem check() throws InterruptedException {
+    try {
+      var _ = MappingSet.within(PATIENCE, this::askMasters);
+    } catch (TimeoutException e) {
+      String cause = fs.outage(Duration.ZERO).orElse("The masters do not answer");
+      return new Mapping.Problem("hung", cause + "; see 'ashlar health'");
+    } catch (IOException e) {
+      boolean refused = e instanceof AshlarException a && a.code() == ErrorCode.PERMISSION;
+      return new Mapping.Problem(refused ? "refused" : "hung", Program.explain(e));
+    }
+    device = device != null ? device : mapping.device().orElse(null);
+    if (device == null) {
+      return null;
+    }
+    OptionalLong completed = device.completedWhileWaiting();
+    if (completed.isEmpty() || !completed.equals(completedWhileWaiting)) {
+      completedWhileWaiting = completed;
+      hang = patience();
+    } else if (hang.expired()) {
+      return new Mapping.Problem("hung", "Its I/O waits for the cluster; see 'ashlar health'");
+    }
+    if (size < volume.size() && mapping.device().equals(Optional.of(device))) {
+      size = volume.size();
+      try {
+        device.grow(mapping.label(), size);
+      } catch (IOException e) {
+        LOG.warn("{}", Program.explain(e));
+      }
+    }
+    return null;
+  }
+
+  private boolean askMasters() throws AshlarException {
+    boolean present = Calls.attempt(() -> volumes.identity(name), ErrorCode.NOT_FOUND);
+    if (present && holdExpiry.expired()) {
+      renewHold();
+    }
+    holdExpiry = patience();
+    return present;
+  }
+
+  @Override
+  public synchronized void close() {
+    closed = true;
+    closing.raise();
+    hold.close();
+  }
+}

@@ -1,0 +1,188 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.testing.Seed;
+import dev.ashlar.torture.Await;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReclaimer;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The space that snapshots and clones take while the cleaners and the defragmenter work. */
+@Tag("extended")
+class VolumeSharingTest {
+  private static final int SIZE = 8 << 20;
+  private static final int PIECE = 32 << 10;
+
+  /** For footers, map pages and the garbage that a cleaner tolerates. */
+  private static final long SLACK = 768 << 10;
+
+  @TempDir static Path home;
+  private static InProcessCluster cluster;
+  private static AshlarFileSystem fs;
+  private static Volumes volumes;
+  private final Random random = Seed.random();
+  private final VolumeReclaimer cleaner = new VolumeReclaimer(fs, RealWorld.INSTANCE);
+
+  @BeforeAll
+  static void start() throws IOException {
+    cluster = new InProcessCluster(home, 1, 3).empty();
+    cluster.start();
+    fs = cluster.connect();
+    volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+  }
+
+  @AfterAll
+  static void stop() {
+    try (var _ = cluster) {
+      fs.close();
+    }
+  }
+
+  @AfterEach
+  void removeVolumes() throws IOException {
+    for (VolumeName name : names(false)) {
+      volumes.removeWithSnapshots(name);
+    }
+  }
+
+  private static List<VolumeName> names(boolean snapshots) throws IOException {
+    return volumes.names().stream().filter(name -> name.isSnapshot() == snapshots).toList();
+  }
+
+  /** The bytes of the distinct chunks that the logs refer to. */
+  private static long stored() throws IOException {
+    Map<Long, Long> chunks = new HashMap<>();
+    for (VolumeName name : volumes.names()) {
+      var request =
+          new ExtentRequest.GetExtents(
+              volumes.identity(name), ExtentCommand.LATEST, 0, Long.MAX_VALUE, 1_000, 0);
+      fs.extents(request)
+          .chunks()
+          .forEach(chunk -> chunks.put(chunk.place().chunk(), (long) chunk.place().storedLength()));
+    }
+    return chunks.values().stream().mapToLong(Long::longValue).sum();
+  }
+
+  private long storedAfterCleaning() throws IOException {
+    Await.until(
+        "the cleaner is idle",
+        Duration.ofMinutes(2),
+        () -> assertDoesNotThrow(cleaner::round).toSeconds() > 0);
+    assertEquals(Map.of(), cleaner.failures());
+    return stored();
+  }
+
+  /** Overwrites a share of the volume in random order, and returns the bytes. */
+  private long scatter(VolumeName name, int percent) throws IOException {
+    List<Integer> pieces = new ArrayList<>(IntStream.range(0, SIZE / PIECE).boxed().toList());
+    Collections.shuffle(pieces, random);
+    pieces = pieces.subList(0, pieces.size() * percent / 100);
+    byte[] data = new byte[PIECE];
+    random.nextBytes(data);
+    try (AttachedVolume volume = volumes.attach(name, () -> 32 << 20)) {
+      for (int piece : pieces) {
+        volume.write((long) piece * PIECE, ByteBuffer.wrap(data));
+      }
+    }
+    return (long) pieces.size() * PIECE;
+  }
+
+  private VolumeName create(String name) throws IOException {
+    volumes.create(VolumeName.parse(name), SIZE, "");
+    var _ = scatter(VolumeName.parse(name), 100);
+    return VolumeName.parse(name);
+  }
+
+  @Test
+  void clonesShareUntilTheLastOtherFileIsGone() throws IOException {
+    VolumeName template = create("template");
+    VolumeName base = VolumeName.parse("template@base");
+    volumes.snapshot(base);
+    long limit = stored();
+    for (String clone : List.of("a", "b")) {
+      volumes.cloneSnapshot(base, VolumeName.parse(clone));
+      limit += scatter(VolumeName.parse(clone), clone.equals("a") ? 40 : 80) + SLACK;
+    }
+    volumes.remove(base);
+    limit += scatter(template, 40);
+    long shared = storedAfterCleaning();
+    assertTrue(shared <= limit, shared + " > " + limit);
+    volumes.remove(template);
+    assertTrue(storedAfterCleaning() < shared);
+    volumes.remove(VolumeName.parse("a"));
+    assertTrue(storedAfterCleaning() < SIZE * 1.25, "the last clone keeps no garbage");
+  }
+
+  @Test
+  void rotatingSnapshotsLeaveBoundedGarbage() throws IOException {
+    VolumeName name = create("rotated");
+    for (int day = 1; day <= 8; day++) {
+      var _ = scatter(name, 60);
+      volumes.snapshot(new VolumeName("rotated", "day" + day));
+      if (day > 1) {
+        volumes.remove(new VolumeName("rotated", "day" + (day - 1)));
+      }
+      var _ = storedAfterCleaning();
+    }
+    assertTrue(volumes.info(name).storedBytes() < 3L * SIZE, volumes.info(name).toString());
+  }
+
+  @Test
+  void onlyWritesRaiseTheSpaceOfARandomTree() throws IOException {
+    var _ = create("root");
+    long before = storedAfterCleaning();
+    List<String> history = new ArrayList<>();
+    for (int step = 0; step < 20 * Integer.getInteger("ashlar.seeds", 1); step++) {
+      List<VolumeName> all = names(false);
+      List<VolumeName> snapshots = names(true);
+      VolumeName volume = all.get(random.nextInt(all.size()));
+      VolumeName snapshot =
+          snapshots.isEmpty() ? null : snapshots.get(random.nextInt(snapshots.size()));
+      String fresh = "" + (char) ('g' + step % 20) + (char) ('g' + step / 20); // forms no series
+      long written = 0;
+      int kind = random.nextInt(snapshot == null ? 4 : 10);
+      history.add(kind + " " + volume + " " + snapshot);
+      switch (kind) {
+        case 0, 1 -> volumes.snapshot(new VolumeName(volume.volume(), fresh));
+        case 2, 3, 4 -> written = scatter(volume, 20 + random.nextInt(70));
+        case 5, 6 -> volumes.cloneSnapshot(snapshot, VolumeName.parse(fresh));
+        case 7 -> volumes.remove(snapshot);
+        case 8 -> volumes.rollback(snapshot);
+        default -> {
+          if (all.size() > 1) {
+            volumes.removeWithSnapshots(volume);
+          }
+        }
+      }
+      long after = storedAfterCleaning();
+      assertTrue(
+          after <= before + written + SLACK, (after - before - written) + " more after " + history);
+      before = after;
+    }
+  }
+}
