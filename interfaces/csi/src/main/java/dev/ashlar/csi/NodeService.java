@@ -124,6 +124,7 @@ record NodeService(Cluster cluster, String node, Mappings mappings, int maxVolum
       throw Refusals.of(
           Status.FAILED_PRECONDITION, staged.id() + " is not staged at " + staged.path());
     }
+    Targets.requireShared(target.resolveSibling(""));
     if (Requirements.hasOneTarget(capability) && KernelMount.at(target).isEmpty()) {
       requireUnpublished(staged);
     }

@@ -10,7 +10,6 @@ import dev.ashlar.volume.internal.attachment.Attachments;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -35,8 +34,7 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
   record Request(Id id, Path path, VolumeCapability capability, boolean attached) {}
 
   void stage(Request request) throws IOException {
-    Files.createDirectories(
-        KernelMount.at(request.path).isEmpty() ? request.path : request.path.getRoot());
+    Targets.requireShared(request.path);
     boolean readOnly = Requirements.isReadOnly(request.capability);
     if (request.id.kind() == Id.Kind.DIRECTORY) {
       stageDirectory(request, readOnly);

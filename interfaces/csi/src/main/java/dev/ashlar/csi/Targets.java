@@ -5,6 +5,7 @@ import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.mount.linux.KernelMount;
+import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +20,20 @@ final class Targets {
   private static final String DRAFT_SUFFIX = ".ashlar-draft";
 
   private Targets() {}
+
+  /**
+   * The kubelet creates a staging directory and a target's parent. If this container lacks one, a
+   * mount there would not reach the node, and the pod would write to the node's own disk.
+   */
+  static void requireShared(Path directory) throws IOException {
+    if (KernelMount.at(directory).isEmpty() && !Files.isDirectory(directory)) {
+      throw Refusals.of(
+          Status.FAILED_PRECONDITION,
+          "The driver does not share the directory "
+              + directory
+              + " with the kubelet: set the chart's csi.kubeletDir to the kubelet's real directory, with links resolved, and restart the mounter");
+    }
+  }
 
   /** The block device of a mounted file system, or the one whose node is mounted; else empty. */
   static String deviceOf(MountEntry entry) {
@@ -49,9 +64,8 @@ final class Targets {
     Path draft = draftOf(target);
     delete(draft);
     for (Path point : List.of(draft, target)) {
-      Files.createDirectories(Files.isDirectory(source) ? point : point.resolveSibling(""));
       if (!Files.exists(point)) {
-        Files.createFile(point);
+        var _ = Files.isDirectory(source) ? Files.createDirectory(point) : Files.createFile(point);
       }
     }
     try {

@@ -52,6 +52,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -418,6 +419,26 @@ class NodeTest {
     } finally {
       monitor.destroyForcibly();
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raw", "ext4", "shared"})
+  void pathsThatTheKubeletCreatedElsewhereAreRefused(String kind) throws IOException {
+    VolumeCapability capability = Driver.capability(kind);
+    CreateVolumeRequest request =
+        Driver.request("elsewhere-" + kind, capability, BYTES, "").build();
+    Pod pod = new Pod(a, a.call(Rpc.CREATE_VOLUME, request).getVolume().getVolumeId(), capability);
+    Path unshared = dir.resolve("other-kubelet");
+    assertNamesKubeletDir(() -> pod.publish(unshared.resolve("target"), false));
+    Files.delete(pod.staging);
+    assertNamesKubeletDir(pod::stage);
+    assertFalse(Files.exists(unshared) || Files.exists(pod.staging));
+  }
+
+  private static void assertNamesKubeletDir(Executable call) {
+    Status status = assertThrows(StatusRuntimeException.class, call).getStatus();
+    assertEquals(Status.Code.FAILED_PRECONDITION, status.getCode());
+    assertTrue(status.toString().contains("csi.kubeletDir"), status.toString());
   }
 
   @ParameterizedTest
