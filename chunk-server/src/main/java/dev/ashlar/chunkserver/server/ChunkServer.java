@@ -20,6 +20,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
+import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.rpc.RpcHandler;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.rpc.RpcSender;
@@ -298,6 +299,15 @@ public final class ChunkServer implements AutoCloseable {
   public boolean connected() {
     MasterLink l = link;
     return l != null && l.connected();
+  }
+
+  /**
+   * Asks the leader why this server must hold back the eviction of others; empty if it need not.
+   */
+  public String evictionObstacle() throws AshlarException {
+    return master()
+        .call(new MonitorRequest.GetEvictionObstacle(config.name()), MasterReply.Text.class)
+        .text();
   }
 
   private void handle(RpcRequest request) {

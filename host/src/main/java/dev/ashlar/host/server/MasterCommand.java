@@ -14,9 +14,11 @@ import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.server.Rejoin;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -72,6 +74,9 @@ public final class MasterCommand extends DescribedCommand {
         CommandOptions.flag(
             "join",
             "join a running cluster; takes effect after 'masters add' or 'masters replace'"),
+        CommandOptions.flag(
+            "rejoin",
+            "use the name that the directory has; if the directory was lost, replace the former master under a new name"),
         CommandOptions.value(
             "policy",
             "POLICY",
@@ -167,7 +172,21 @@ public final class MasterCommand extends DescribedCommand {
     Duration repackEvery = repackEvery(a);
     Duration backupEvery = backupEvery(a);
     boolean busy = a.on(BusyWorkload.NAME);
-    return () -> RunningMaster.start(config, repackEvery, backupEvery, busy, jobs);
+    if (!a.on("rejoin")) {
+      return () -> RunningMaster.start(config, repackEvery, backupEvery, busy, jobs);
+    }
+    return () -> {
+      MasterConfig own = Rejoin.configure(config);
+      RunningMaster master = RunningMaster.start(own, repackEvery, backupEvery, busy, jobs);
+      if (own.join()) {
+        var _ =
+            master
+                .server()
+                .started()
+                .thenRun(() -> new WorkerThread("rejoin").start(() -> Rejoin.enter(own)));
+      }
+      return master;
+    };
   }
 
   private static RunningMaster serve(

@@ -100,6 +100,7 @@ public final class Monitor implements GatewayMonitor {
   public void addChunkServer(String name, ChunkServer server) {
     server.observe(metrics.chunkServers.observer(name));
     metrics.add(out -> LocalMetrics.chunkServer(out.with("server", name), server));
+    routes.requireForDrain(() -> Probes.eviction(server));
     routes.require(() -> Probes.chunkServer(server));
   }
 

@@ -40,6 +40,14 @@ final class Probes {
         : Optional.of("no disk is in service");
   }
 
+  static Optional<String> eviction(ChunkServer server) {
+    try {
+      return Optional.of(server.evictionObstacle()).filter(reason -> !reason.isEmpty());
+    } catch (AshlarException e) {
+      return Optional.of("no leader has assessed the cluster (" + e.code() + ")");
+    }
+  }
+
   static Optional<String> gateway(ClusterReader reader) {
     try {
       var _ = reader.fs().statfs();

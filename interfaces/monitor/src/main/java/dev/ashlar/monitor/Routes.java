@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Routes the requests of the HTTP endpoint, and enforces access control. Thread-safe. */
@@ -22,6 +23,7 @@ final class Routes {
   private final Metrics metrics;
   private final int servers;
   private final List<Supplier<Optional<String>>> probes = new CopyOnWriteArrayList<>();
+  private final List<Supplier<Optional<String>>> drainProbes = new CopyOnWriteArrayList<>();
   private volatile @Nullable Console console;
 
   Routes(HttpSettings settings, @Nullable Credentials credentials, Metrics metrics, int servers) {
@@ -41,6 +43,11 @@ final class Routes {
     probes.add(probe);
   }
 
+  /** Adds a probe that only {@code /drainz} runs. */
+  void requireForDrain(Supplier<Optional<String>> probe) {
+    drainProbes.add(probe);
+  }
+
   Response answer(Request request) {
     List<String> methods =
         request.path().equals("/logout") ? List.of("POST") : List.of("GET", "HEAD");
@@ -51,7 +58,8 @@ final class Routes {
     boolean knownHost = hosts.allows(request.header("Host"));
     return switch (request.path()) {
       case "/healthz" -> Response.text(200, "ok");
-      case "/readyz" -> readiness();
+      case "/readyz" -> readiness(List.of());
+      case "/drainz" -> readiness(drainProbes);
       // Service discovery reaches a server under names that the server cannot know.
       case "/metrics" -> knownHost || !loopback ? metrics(request) : unknownHost();
       default -> knownHost ? page(request) : unknownHost();
@@ -64,11 +72,13 @@ final class Routes {
         "Unknown Host header: use an IP address, or add the name to the server's --http-names");
   }
 
-  private Response readiness() {
+  private Response readiness(List<Supplier<Optional<String>>> further) {
     Optional<String> problem =
         probes.size() < servers
             ? Optional.of("a server has not started")
-            : probes.stream().flatMap(probe -> probe.get().stream()).findFirst();
+            : Stream.concat(probes.stream(), further.stream())
+                .flatMap(probe -> probe.get().stream())
+                .findFirst();
     return problem
         .map(reason -> Response.text(503, "not ready: " + reason))
         .orElseGet(() -> Response.text(200, "ready"));

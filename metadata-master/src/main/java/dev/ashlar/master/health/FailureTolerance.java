@@ -137,6 +137,11 @@ public final class FailureTolerance {
     return new Tolerance(disks.tolerated(), units.tolerated(), domains.tolerated(), masters);
   }
 
+  /** The servers whose loss alone would make redundant data unreadable. */
+  public Set<String> indispensableServers() {
+    return hosts.indispensable();
+  }
+
   /** Names each host and domain that the data depends on, unless it is the cluster's only one. */
   public List<Problem> reasons() {
     List<Problem> reasons = new ArrayList<>();

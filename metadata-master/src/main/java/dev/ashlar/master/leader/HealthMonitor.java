@@ -6,6 +6,7 @@ import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
 import dev.ashlar.master.health.DiskChecks;
 import dev.ashlar.master.health.DriveRemedy;
+import dev.ashlar.master.health.EvictionCheck;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.LossAnalysis;
@@ -231,13 +232,7 @@ public final class HealthMonitor {
     ClusterStatus current = status.get();
     ClusterView view = liveness.snapshot();
     Map<String, String> machines = liveness.machines();
-    FailureTolerance tolerance =
-        metadata.read(t -> {
-          Topology now = Topology.load(t);
-          SingleCopies.Verdict single = singleCopies.check(t, now);
-          reasons.addAll(single.reasons());
-          return new FailureTolerance(t, now, view, machines, SCAN_BUDGET, single);
-        });
+    FailureTolerance tolerance = tolerance(view, machines, reasons);
     MasterTolerance masters = new MasterTolerance(current, machines);
     reasons.addAll(masters.reasons());
     Topology topology = metadata.topology();
@@ -264,6 +259,25 @@ public final class HealthMonitor {
         unacknowledged(reasons, acknowledgements()).stream().map(Problem::reason).toList(),
         masters.limit(tolerance.figures(StatusChecks.masterMargin(current))),
         capacity.provisioning());
+  }
+
+  private FailureTolerance tolerance(
+      ClusterView view, Map<String, String> machines, List<Problem> reasons) {
+    return metadata.read(t -> {
+      Topology now = Topology.load(t);
+      SingleCopies.Verdict single = singleCopies.check(t, now);
+      reasons.addAll(single.reasons());
+      return new FailureTolerance(t, now, view, machines, SCAN_BUDGET, single);
+    });
+  }
+
+  /** See {@link EvictionCheck}. */
+  public String evictionObstacle(String server) throws AshlarException {
+    requireWarm();
+    Set<String> indispensable =
+        tolerance(liveness.snapshot(), Map.of(), new ArrayList<>()).indispensableServers();
+    return new EvictionCheck(status.get(), metadata.topology()::isSsd, indispensable)
+        .obstacle(server);
   }
 
   private List<Acknowledgement> acknowledgements() {

@@ -12,6 +12,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterRequest.Administer;
+import dev.ashlar.protocol.message.MonitorRequest.RejoinMaster;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -81,6 +82,28 @@ record MasterAdministration(MasterConfig config, Metadata metadata, PeerClient o
                   + a.action()
                   + "': use snapshot, transfer, add-master, remove-master or replace-master");
     };
+  }
+
+  /** See {@link RejoinMaster}. */
+  String rejoin(RejoinMaster m) throws AshlarException {
+    List<String> members = metadata.replicator().members().stream().map(Member::name).toList();
+    if (members.contains(m.name())) {
+      return "Master " + m.name() + " is a member";
+    }
+    for (String old : members) {
+      if (addressOf(old).equals(m.clientAddress())) {
+        replace(old, m.name(), m.raftAddress(), m.clientAddress());
+        return "Master " + m.name() + " replaced " + old;
+      }
+    }
+    if (members.size() >= m.masters()) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "None of the masters %s had this address: run 'ashlar masters replace OLD %s %s %s'"
+              .formatted(members, m.name(), m.raftAddress(), m.clientAddress()));
+    }
+    add(m.name(), m.raftAddress(), m.clientAddress());
+    return "Master " + m.name() + " is now a member";
   }
 
   /** A master's client address from the roster, or else from the peers; empty if it is unknown. */

@@ -2,10 +2,12 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Introduced;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
 import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
+import dev.ashlar.protocol.message.MonitorRequest.RejoinMaster;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -17,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /** RPC client that asks other masters for their identity. Calls block. Thread-safe. */
 final class MasterClient implements PeerDiscovery.PeerClient, AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration MEMBERSHIP_TIMEOUT = Duration.ofMinutes(3);
 
   private final String name;
   private final RpcClient client;
@@ -36,17 +39,35 @@ final class MasterClient implements PeerDiscovery.PeerClient, AutoCloseable {
     return ask(address, new MasterRequest.Introduce(name, incarnation));
   }
 
-  /** Sends a join request, following one redirect to the leader. */
   Introduced join(String address, long incarnation) throws AshlarException {
-    MasterRequest.Join join = new MasterRequest.Join(name, incarnation);
+    return viaLeader(address, leader -> ask(leader, new MasterRequest.Join(name, incarnation)));
+  }
+
+  /** Returns the leader's message. */
+  String rejoin(String address, RejoinMaster request) throws AshlarException {
+    return viaLeader(
+        address,
+        leader -> {
+          try (RpcReply reply = client.call(leader, request, MEMBERSHIP_TIMEOUT)) {
+            return ((MasterReply.Text) reply.message()).text();
+          }
+        });
+  }
+
+  private interface Call<T> {
+    T to(String address) throws AshlarException;
+  }
+
+  /** Follows one redirect to the leader. */
+  private static <T> T viaLeader(String address, Call<T> call) throws AshlarException {
     try {
-      return ask(address, join);
+      return call.to(address);
     } catch (AshlarException e) {
       String leader = String.valueOf(e.getMessage());
       if (e.code() != ErrorCode.NOT_LEADER || leader.isEmpty()) {
         throw e;
       }
-      return ask(leader, join);
+      return call.to(leader);
     }
   }
 

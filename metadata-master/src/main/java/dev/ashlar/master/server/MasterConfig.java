@@ -80,6 +80,22 @@ public record MasterConfig(
     return directory.getUsableSpace() < Math.min(256L << 20, directory.getTotalSpace() / 20);
   }
 
+  MasterConfig as(String newName, boolean joins) {
+    return new MasterConfig(
+        newName,
+        dir,
+        clientAddress,
+        raftAddress,
+        peers,
+        joins,
+        policy,
+        timing,
+        raft,
+        placement,
+        credentials,
+        requireEncryption);
+  }
+
   /** The peers that are not this master. */
   List<Peer> others() {
     return peers.stream()

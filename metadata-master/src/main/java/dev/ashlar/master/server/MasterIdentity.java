@@ -15,6 +15,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Properties;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The identity of a master's directory, stored in {@code identity.properties}. It is saved before
@@ -57,6 +58,14 @@ public record MasterIdentity(
 
   MasterIdentity withStarted() {
     return new MasterIdentity(name, incarnation, group, founders, true, true);
+  }
+
+  /** Reads the identity of a directory, whatever its name. Returns null if it has none. */
+  static @Nullable MasterIdentity find(Path dir, String fallbackName) throws IOException {
+    Path file = dir.resolve(FILE);
+    return Files.exists(file)
+        ? load(file, properties(file).getProperty("name", fallbackName))
+        : null;
   }
 
   /** Reads the directory's identity, or gives a new directory one. */

@@ -169,6 +169,8 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Administer a when LifecycleService.handles(a) ->
           onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)));
       case MasterRequest.Administer a -> administer(r, a, node);
+      case MonitorRequest.RejoinMaster m ->
+          onAdminThread(r, () -> new MasterReply.Text(node.administration().rejoin(m)));
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeats().handle(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
       case MonitorRequest.ReportJob job ->

@@ -47,6 +47,8 @@ record QueryDispatcher(IdentityService identities) {
       case JournalRequest j -> leader.journals().answer(j);
       case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
       case MonitorRequest.GetActivity _ -> leader.health().activity();
+      case MonitorRequest.GetEvictionObstacle m ->
+          new MasterReply.Text(leader.health().evictionObstacle(m.server()));
       case MonitorRequest.GetDiskDetails _ -> leader.ledger().details();
       case MonitorRequest.ListProcesses _ -> leader.processes().list();
       case AlertRequest m -> leader.alerts().answer(m);

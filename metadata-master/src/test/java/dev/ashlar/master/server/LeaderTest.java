@@ -198,6 +198,28 @@ final class LeaderTest {
   }
 
   @Test
+  void onlyTheServerWithTheFailedDiskMayBeEvicted() throws Exception {
+    TestCluster.Client client = c.new Client(6);
+    MasterReply.Opened o = staged(client);
+    commit(client, o, "f");
+    await("all servers to pass", () -> holdingEvictions().isEmpty());
+    FakeServer failed = holder(o.chunks().getFirst().blocks().getFirst().disk());
+    failed.lists = false;
+    await("one server to hold evictions", () -> holdingEvictions().equals(List.of(failed)));
+  }
+
+  private List<FakeServer> holdingEvictions() throws AshlarException {
+    List<FakeServer> holding = new ArrayList<>();
+    for (FakeServer s : servers) {
+      var reply = (MasterReply.Text) c.call(new MonitorRequest.GetEvictionObstacle(s.name));
+      if (!reply.text().isEmpty()) {
+        holding.add(s);
+      }
+    }
+    return holding;
+  }
+
+  @Test
   void placesHaveAddressesAndTokens() throws Exception {
     ChunkPlace place = staged(c.new Client(1)).chunks().getFirst();
     assertEquals(2, place.blocks().size());

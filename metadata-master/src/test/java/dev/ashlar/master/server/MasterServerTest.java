@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.raft.RaftSettings;
@@ -303,6 +304,32 @@ final class MasterServerTest {
       c.call(replace);
       c.stop(leader);
       client.mkdir("with-the-others");
+    }
+  }
+
+  @Test
+  void aWipedMasterRejoinsWithItsOldArguments() throws Exception {
+    try (TestCluster c = new TestCluster(dir, 3, t -> t)) {
+      TestCluster.Client client = c.new Client(5);
+      String leader = c.leader();
+      String wiped = c.follower();
+      c.stop(wiped);
+      assertEquals(c.config(wiped), Rejoin.configure(c.config(wiped)));
+      c.wipe(wiped);
+      MasterServer refused = c.start(wiped); // as if no other master had answered at first
+      assertThrows(AshlarException.class, () -> refused.awaitStarted(TestCluster.PATIENCE));
+      c.stop(wiped);
+
+      MasterConfig fresh = Rejoin.configure(c.config(wiped));
+      c.name(fresh.name(), wiped);
+      c.start(fresh).awaitStarted(TestCluster.PATIENCE);
+      MasterRequest stranger = new MonitorRequest.RejoinMaster("m9", "a:1", "a:2", 3);
+      assertEquals(
+          ErrorCode.CONFLICT, assertThrows(AshlarException.class, () -> c.call(stranger)).code());
+      assertTimeoutPreemptively(TestCluster.PATIENCE, () -> Rejoin.enter(fresh));
+      c.stop(leader);
+      client.mkdir("with-the-new-vote");
+      assertEquals(fresh.name(), Rejoin.configure(c.config(wiped)).name());
     }
   }
 

@@ -244,6 +244,7 @@ public final class RoleTable {
         MasterRequest.Introduce.class,
         MasterRequest.Join.class,
         MonitorRequest.AnnounceMaster.class,
+        MonitorRequest.RejoinMaster.class,
         MonitorRequest.CheckIn.class,
         MonitorRequest.ReportVolumes.class,
         ManifestRequest.ReadNotes.class,
@@ -256,6 +257,7 @@ public final class RoleTable {
         MasterRequest.Heartbeat.class,
         MasterRequest.BlockDigests.class,
         MonitorRequest.ReportTraffic.class,
+        MonitorRequest.GetEvictionObstacle.class,
         MasterRequest.BlockReport.class,
         ScrubRequest.Locate.class,
         ScrubRequest.CorrectParity.class);

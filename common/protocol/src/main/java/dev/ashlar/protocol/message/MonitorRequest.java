@@ -106,4 +106,22 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   @Tag(5702)
   record AnnounceMaster(String group, String name, String clientAddress, List<String> missing)
       implements MonitorRequest {}
+
+  /**
+   * Makes the sender a member, in place of the master that had its address. Answered by {@link
+   * MasterReply.Text}.
+   *
+   * @param masters if no member had the address, the sender is added while there are fewer than
+   *     this
+   */
+  @Tag(5790)
+  record RejoinMaster(String name, String raftAddress, String clientAddress, int masters)
+      implements MonitorRequest {}
+
+  /**
+   * Asks whether a chunk server must hold back the eviction of the others. Answered by a {@link
+   * MasterReply.Text} with the reason, which is empty if it need not.
+   */
+  @Tag(5791)
+  record GetEvictionObstacle(String server) implements MonitorRequest {}
 }

@@ -101,12 +101,13 @@ class RoleTableTest {
             + OBJECTS
             + "Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
             + " FoldJournal ListEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
+            + " RejoinMaster"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
         ANY
             + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic PollDeliveries"
-            + " GetMasterTold GetServerTold");
+            + " GetMasterTold GetServerTold GetEvictionObstacle");
   }
 
   @Test

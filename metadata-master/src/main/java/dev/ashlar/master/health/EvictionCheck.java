@@ -1,0 +1,59 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.protocol.message.ClusterStatus;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongPredicate;
+import java.util.stream.Stream;
+
+/**
+ * Decides the probe {@code /drainz}. Kubernetes evicts a chunk server only while all others pass
+ * their probes, and so cannot ask about that server itself. While the cluster needs any server,
+ * therefore all fail the probe, unless another one may stop. Then that one alone fails it.
+ *
+ * @param indispensable the servers without which data would be unreadable
+ */
+public record EvictionCheck(ClusterStatus status, LongPredicate isSsd, Set<String> indispensable) {
+  /** Why this server fails the probe, or empty. The text is public, so it has no names. */
+  public String obstacle(String server) {
+    List<ClusterStatus.Server> spare =
+        status.servers().stream().filter(other -> !isNeeded(other.name())).toList();
+    boolean passes =
+        spare.size() == status.servers().size()
+            || spare.stream()
+                .filter(other -> other.state().equals("up"))
+                .max(
+                    Comparator.comparing(this::hasFailedDisk)
+                        .thenComparing(ClusterStatus.Server::name))
+                .filter(other -> !other.name().equals(server))
+                .isPresent();
+    return passes ? "" : "the cluster cannot lose another chunk server: see 'ashlar health'";
+  }
+
+  private boolean hasFailedDisk(ClusterStatus.Server server) {
+    return status.disks().stream()
+        .anyMatch(disk -> disk.server().equals(server.name()) && !disk.state().matches("up|full"));
+  }
+
+  /** As for {@code server ok-to-stop}, writing needs two disks, or one without redundancy. */
+  private boolean isNeeded(String server) {
+    Stream<String> used =
+        status.groups().stream()
+            .filter(group -> group.chunks() > 0)
+            .map(ClusterStatus.Group::policy);
+    return indispensable.contains(server)
+        || Stream.concat(Stream.of(status.policy()), used)
+            .distinct()
+            .map(Policies::of)
+            .anyMatch(policy -> disksWithout(server, policy.ssd()) <= Math.min(1, policy.m()));
+  }
+
+  private long disksWithout(String server, boolean ssd) {
+    return status.disks().stream()
+        .filter(disk -> disk.state().equals("up") && !disk.server().equals(server))
+        .filter(disk -> isSsd.test(disk.id()) == ssd)
+        .count();
+  }
+}
