@@ -1,7 +1,7 @@
-# Build from the root of an unpacked ashlar-VERSION.tar.gz:  docker build -f deploy/Dockerfile -t ashlar:0.6.0 .
+# In a checkout, run dist/build-image. In an unpacked tarball:  docker build -f deploy/Dockerfile -t localhost/ashlar:0.6.0 .
 FROM eclipse-temurin:25-jre
-# The CSI driver formats volumes and loads the NBD driver. The Helm chart stores its credentials with curl.
-RUN apt-get update && apt-get install -y --no-install-recommends e2fsprogs xfsprogs kmod curl && rm -r /var/lib/apt/lists
+# The CSI driver formats volumes and loads the NBD driver. The Helm chart's scripts use curl and jq.
+RUN apt-get update && apt-get install -y --no-install-recommends e2fsprogs xfsprogs kmod curl jq && rm -r /var/lib/apt/lists
 RUN groupadd --gid 7420 ashlar \
  && useradd --uid 7420 --gid 7420 --home-dir /data ashlar \
  && install -d -o ashlar -g ashlar /data
