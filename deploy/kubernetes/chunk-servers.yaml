@@ -2,7 +2,12 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: chunk-server
+  name: "chunk-server"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   maxUnavailable: 1
   selector:
@@ -11,7 +16,12 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: chunk-server
+  name: "chunk-server"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true  # a server resolves its own name before it listens
@@ -21,7 +31,12 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: chunk-server
+  name: "chunk-server"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   serviceName: chunk-server
   replicas: 3
@@ -32,7 +47,7 @@ spec:
     matchLabels: {app: ashlar, role: chunk-server}
   template:
     metadata:
-      labels: {app: ashlar, role: chunk-server}
+      labels: {app: ashlar, role: chunk-server, app.kubernetes.io/name: ashlar, app.kubernetes.io/instance: "ashlar"}
     spec:
       imagePullSecrets: []
       priorityClassName: system-cluster-critical
@@ -49,7 +64,7 @@ spec:
                 matchLabels: {app: ashlar, role: chunk-server}
       containers:
         - name: chunk-server
-          image: "ashlar:0.6.0"
+          image: "localhost/ashlar:0.6.0"
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -70,7 +85,9 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 360
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTP}
+            httpGet: {path: /drainz, port: http, scheme: HTTP}
+            periodSeconds: 5
+            failureThreshold: 1  # the disruption budget counts on it
             timeoutSeconds: 5
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: HTTP}

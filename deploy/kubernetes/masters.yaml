@@ -2,7 +2,12 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: master
+  name: "master"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   maxUnavailable: 1
   selector:
@@ -11,7 +16,12 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: master
+  name: "master"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true  # a server resolves its own name before it listens
@@ -21,7 +31,12 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: master
+  name: "master"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   serviceName: master
   replicas: 3
@@ -32,7 +47,7 @@ spec:
     matchLabels: {app: ashlar, role: master}
   template:
     metadata:
-      labels: {app: ashlar, role: master}
+      labels: {app: ashlar, role: master, app.kubernetes.io/name: ashlar, app.kubernetes.io/instance: "ashlar"}
     spec:
       imagePullSecrets: []
       priorityClassName: system-cluster-critical
@@ -49,7 +64,7 @@ spec:
                 matchLabels: {app: ashlar, role: master}
       containers:
         - name: master
-          image: "ashlar:0.6.0"
+          image: "localhost/ashlar:0.6.0"
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -64,6 +79,8 @@ spec:
             - --client=$(POD).master:7420
             - --raft=$(POD).master:7425
             - --peers=master-0=master-0.master:7425/master-0.master:7420,master-1=master-1.master:7425/master-1.master:7420,master-2=master-2.master:7425/master-2.master:7420
+            - --rejoin
+            - --http-names=localhost
           ports:
             - {name: http, containerPort: 7429}
           startupProbe:
@@ -72,6 +89,8 @@ spec:
             failureThreshold: 360
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: HTTP}
+            periodSeconds: 5
+            failureThreshold: 1  # the disruption budget counts on it
             timeoutSeconds: 5
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: HTTP}

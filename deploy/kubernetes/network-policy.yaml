@@ -3,7 +3,12 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: ashlar
+  name: "ashlar"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   podSelector:
     matchLabels: {app: ashlar}

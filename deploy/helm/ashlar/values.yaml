@@ -1,7 +1,7 @@
 # See docs/use/KUBERNETES.md. Give either masters or cluster.nodes.
 
-# Built from deploy/Dockerfile, and pushed to a registry that the nodes can reach.
-image: ashlar:0.6.0
+# Built by dist/build-image. Push it to a registry that the nodes can reach: this name needs the image on every node.
+image: localhost/ashlar:0.6.0
 imagePullSecrets: []  # the names of Secrets
 
 # The masters of a cluster that runs elsewhere, such as [host1:7420, host2:7420, host3:7420].
@@ -10,7 +10,13 @@ masters: []
 # The chart issues the credentials of its own cluster. For another, create the two Secrets that the manual names.
 tls: true
 
+# With false, grant the accounts ashlar-csi-controller and ashlar-prepare the roles that 'helm template' prints.
+rbac:
+  create: true
+
 cluster:
+  # Precedes the names master and chunk-server, such as ashlar- in a shared namespace. It cannot change later.
+  namePrefix: ""
   # The nodes that store the data, by their label kubernetes.io/hostname. Add new ones at the end, and keep the order.
   nodes: []
   # Directories that exist on each of those nodes. Each is the mount point of one disk.
@@ -27,6 +33,10 @@ cluster:
     metadataSize: 20Gi
   # The default is the first of rs-4-2, rs-2-2, mirror-3 and mirror-2 that fits the disks.
   policy: ""
+  # Holds back the drain of a node while data or writes depend on it.
+  guardDrains: true
+  # Only after the loss of a majority of the masters: a new word, with which each master recovers the last backup once.
+  recovery: ""
   # Further flags, such as --require-encryption.
   masterArgs: []
   chunkServerArgs: []
@@ -34,7 +44,22 @@ cluster:
     requests: {cpu: 500m, memory: 2Gi}
   tolerations: []
 
+console:
+  # ClusterIP or LoadBalancer creates the Service ashlar-console.
+  serviceType: ""
+  # The name under which browsers reach port 7429.
+  host: localhost
+
+s3:
+  replicas: 0  # the number of gateways, behind the Service ashlar-s3 on port 7480
+  serviceType: ClusterIP
+  tlsSecret: ""  # a Secret of the type kubernetes.io/tls, for HTTPS
+  args: []  # further flags, such as --allow-public
+  resources:
+    requests: {cpu: 250m, memory: 1Gi}
+
 csi:
+  # The kubelet's real directory, not a link to it. On MicroK8s: /var/snap/microk8s/common/var/lib/kubelet
   kubeletDir: /var/lib/kubelet
   # Lets the mounter use the kernel's NBD driver, whose devices outlive the mounter's pod. That needs the host's network.
   nbd: true
@@ -43,6 +68,10 @@ csi:
   ioTimeout: ""
   nodeSelector: {}
   sidecarRegistry: registry.k8s.io/sig-storage
+  # Other tags than the chart's, by attacher, node-driver-registrar, provisioner, resizer and snapshotter.
+  sidecarTags: {}
+  # The default is image. Under Helm 4, it is the image that the mounters already have.
+  mounterImage: ""
   # Set no memory limit for the mounter: all volumes of a node depend on it.
   resources:
     controller:

@@ -2,7 +2,13 @@
 # The processes that serve the volumes of a node run in this pod. Drain a node before you delete its pod.
 apiVersion: apps/v1
 kind: DaemonSet
-metadata: {name: ashlar-csi-mounter, namespace: "ashlar"}
+metadata:
+  name: "ashlar-csi-mounter"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   updateStrategy: {type: OnDelete}
   selector:
@@ -19,7 +25,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
         - name: mounter
-          image: "ashlar:0.6.0"
+          image: "localhost/ashlar:0.6.0"
           args: [csi, "--endpoint=unix:///run/ashlar-csi/mounter.sock", --serve-mounter]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
           env:
@@ -43,13 +49,19 @@ spec:
 # This pod can be restarted and upgraded at any time.
 apiVersion: apps/v1
 kind: DaemonSet
-metadata: {name: ashlar-csi-node, namespace: "ashlar"}
+metadata:
+  name: "ashlar-csi-node"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 spec:
   selector:
     matchLabels: {app: ashlar-csi, role: node}
   template:
     metadata:
-      labels: {app: ashlar-csi, role: node}
+      labels: {app: ashlar-csi, role: node, app.kubernetes.io/name: ashlar, app.kubernetes.io/instance: "ashlar"}
       annotations: {ashlar.dev/cluster: "master-0.master:7420,master-1.master:7420,master-2.master:7420 tls=false"}
     spec:
       imagePullSecrets: []
@@ -59,7 +71,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
         - name: node
-          image: "ashlar:0.6.0"
+          image: "localhost/ashlar:0.6.0"
           args: [csi, "--endpoint=unix:///var/lib/kubelet/plugins/csi.ashlar.dev/csi.sock", "--node=$(NODE)",
                  "--mounter=unix:///run/ashlar-csi/mounter.sock", --max-volumes=64]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}

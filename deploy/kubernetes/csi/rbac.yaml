@@ -2,11 +2,22 @@
 # What the controller's sidecars need. The plugin itself does not use the Kubernetes API.
 apiVersion: v1
 kind: ServiceAccount
-metadata: {name: ashlar-csi-controller, namespace: "ashlar"}
+metadata:
+  name: "ashlar-csi-controller"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
-metadata: {name: ashlar-csi-controller}
+metadata:
+  name: "ashlar-csi-controller"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - {apiGroups: [""], resources: [persistentvolumes], verbs: [get, list, watch, create, patch, update, delete]}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, list, watch, update]}
@@ -23,18 +34,35 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
-metadata: {name: ashlar-csi-controller}
+metadata:
+  name: "ashlar-csi-controller"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: ashlar-csi-controller}
 subjects: [{kind: ServiceAccount, name: ashlar-csi-controller, namespace: "ashlar"}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: ashlar-csi-controller, namespace: "ashlar"}
+metadata:
+  name: "ashlar-csi-controller"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: ashlar-csi-controller, namespace: "ashlar"}
+metadata:
+  name: "ashlar-csi-controller"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+  namespace: "ashlar"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ashlar-csi-controller}
 subjects: [{kind: ServiceAccount, name: ashlar-csi-controller, namespace: "ashlar"}]

@@ -3,6 +3,10 @@ apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
   name: "ashlar-block"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
 provisioner: csi.ashlar.dev
 allowVolumeExpansion: true
 parameters:
@@ -14,6 +18,10 @@ apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
   name: "ashlar-shared"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
 provisioner: csi.ashlar.dev
 allowVolumeExpansion: true
 parameters:

@@ -1,3 +1,45 @@
+{{/* 'helm upgrade --reuse-values' omits the values that the earlier chart lacked, so their defaults are in the templates. */}}
+{{- define "ashlar.prefix" }}{{ .Values.cluster.namePrefix | default "" }}{{ end }}
+{{- define "ashlar.rbac" }}{{ if ne (toString (.Values.rbac).create) "false" }}true{{ end }}{{ end }}
+{{- define "ashlar.consoleHost" }}{{ (.Values.console).host | default "localhost" }}{{ end }}
+
+{{/* Takes the root and the sidecar's name. */}}
+{{- define "ashlar.sidecar" -}}
+{{- $csi := (first .).Values.csi }}
+{{- $tags := dict "attacher" "v4.9.0" "node-driver-registrar" "v2.14.0" "provisioner" "v6.4.0" "resizer" "v2.3.1" "snapshotter" "v8.3.0" }}
+{{- printf "%s/csi-%s:%s" $csi.sidecarRegistry (last .) (get (merge dict ($csi.sidecarTags | default dict) $tags) (last .)) | quote }}
+{{- end }}
+
+{{/* The metadata of an object without a namespace. Takes the root and the name. */}}
+{{- define "ashlar.clusterMetadata" -}}
+{{- $root := first . -}}
+metadata:
+  name: {{ last . | quote }}
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: {{ quote $root.Release.Name }}
+    app.kubernetes.io/version: {{ quote $root.Chart.AppVersion }}
+    app.kubernetes.io/managed-by: {{ $root.Release.Service }}
+    helm.sh/chart: {{ print $root.Chart.Name "-" $root.Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{- define "ashlar.metadata" -}}
+{{ include "ashlar.clusterMetadata" . }}
+  namespace: {{ quote (first .).Release.Namespace }}
+{{- end }}
+
+{{/* Takes the root, and the labels app and role, which the selectors use. */}}
+{{- define "ashlar.podLabels" -}}
+{app: {{ index . 1 }}, role: {{ last . }}, app.kubernetes.io/name: ashlar, app.kubernetes.io/instance: {{ quote (first .).Release.Name }}}
+{{- end }}
+
+{{/* A container's command. Takes the root, and the files in scripts/ that run one after the other. */}}
+{{- define "ashlar.script" -}}
+{{- $text := "" }}
+{{- range rest . }}{{ $text = print $text ((first $).Files.Get (print "scripts/" .)) }}{{ end -}}
+[bash, -c, {{ replace "$" "$$" $text | toJson }}]
+{{- end }}
+
 {{/* The number of chunk servers; empty if the cluster runs elsewhere. */}}
 {{- define "ashlar.servers" -}}
 {{- with len .Values.cluster.nodes | default (int .Values.cluster.claims.servers) }}{{ . }}{{ end }}
@@ -12,7 +54,8 @@
 {{- if .Values.masters }}
   {{- join "," .Values.masters }}
 {{- else }}
-  {{- range $i := until (int $cluster.masters) }}{{ if $i }},{{ end }}master-{{ $i }}.master:7420{{ end }}
+  {{- $name := print (include "ashlar.prefix" .) "master" }}
+  {{- range $i := until (int $cluster.masters) }}{{ if $i }},{{ end }}{{ $name }}-{{ $i }}.{{ $name }}:7420{{ end }}
 {{- end }}
 {{- end }}
 
@@ -41,6 +84,32 @@ ssd{{ add1 $i }}: {{ clean $path | quote }}
 {{- end }}
 {{- end }}
 
+{{/* The servers' claims as JSON. With cluster.nodes, each has its node and its path. */}}
+{{- define "ashlar.places" -}}
+{{- $cluster := .Values.cluster }}
+{{- $prefix := include "ashlar.prefix" . }}
+{{- $places := dict }}
+{{- range $i := until (int (include "ashlar.servers" .)) }}
+  {{- $paths := dict }}
+  {{- range $name, $path := include "ashlar.disks" $ | fromYaml }}
+    {{- $_ := set $paths (printf "%s-%schunk-server-%d" $name $prefix $i) $path }}
+  {{- end }}
+  {{- if lt $i (int $cluster.masters) }}
+    {{- $_ := set $paths (printf "metadata-%smaster-%d" $prefix $i) (clean $cluster.metadata) }}
+  {{- end }}
+  {{- range $claim, $path := $paths }}
+    {{- $_ := set $places $claim dict }}
+    {{- with $cluster.nodes }}{{ $_ := set $places $claim (dict "node" (index . $i) "path" $path) }}{{ end }}
+  {{- end }}
+{{- end }}
+{{- toJson $places }}
+{{- end }}
+
+{{/* The same for the spec of a PersistentVolume. */}}
+{{- define "ashlar.placeOf" -}}
+{{- toJson (dict "node" (first (first (first .nodeAffinity.required.nodeSelectorTerms).matchExpressions).values) "path" .local.path) }}
+{{- end }}
+
 {{- define "ashlar.pullSecrets" -}}
 imagePullSecrets: [{{ range .Values.imagePullSecrets }}{name: {{ quote . }}}, {{ end }}]
 {{- end }}
@@ -50,15 +119,15 @@ imagePullSecrets: [{{ range .Values.imagePullSecrets }}{name: {{ quote . }}}, {{
 - {name: ASHLAR_CREDENTIALS, valueFrom: {configMapKeyRef: {name: ashlar-csi, key: credentials}}}
 {{- end }}
 
-{{/* The StatefulSet of a role, with its Service and its disruption budget. Takes root, role, replicas, ports, args and claims. */}}
+{{/* The StatefulSet of a role, with its Service and its disruption budget. Takes root, role, replicas, http, probe, ports, args, claims and size. */}}
 {{- define "ashlar.servers.manifest" -}}
 {{- $values := .root.Values }}
 {{- $selector := printf "{app: ashlar, role: %s}" .role }}
+{{- $name := print (include "ashlar.prefix" .root) .role }}
 {{- $scheme := ternary "HTTPS" "HTTP" $values.tls -}}
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ .role }}
+{{ include "ashlar.metadata" (list .root $name) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true  # a server resolves its own name before it listens
@@ -67,10 +136,9 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata:
-  name: {{ .role }}
+{{ include "ashlar.metadata" (list .root $name) }}
 spec:
-  serviceName: {{ .role }}
+  serviceName: {{ $name }}
   replicas: {{ .replicas }}
   podManagementPolicy: Parallel
   updateStrategy:
@@ -79,7 +147,7 @@ spec:
     matchLabels: {{ $selector }}
   template:
     metadata:
-      labels: {{ $selector }}
+      labels: {{ include "ashlar.podLabels" (list .root "ashlar" .role) }}
     spec:
       {{ include "ashlar.pullSecrets" .root }}
       priorityClassName: system-cluster-critical
@@ -94,6 +162,23 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {{ $selector }}
+      {{- $recovers := and (eq .role "master") $values.cluster.recovery }}
+      {{- if $recovers }}
+      initContainers:
+        - name: recover
+          image: {{ quote $values.image }}
+          command: {{ include "ashlar.script" (list .root "recover-metadata") }}
+          env:
+            {{- $set := print (include "ashlar.prefix" .root) "chunk-server" }}
+            - {name: SERVERS, value: "{{ range $i := until (int (include "ashlar.servers" .root)) }}{{ if $i }},{{ end }}{{ $set }}-{{ $i }}.{{ $set }}:7430{{ end }}"}
+            - {name: RECOVERY, value: {{ quote $values.cluster.recovery }}}
+            - {name: ASHLAR_CREDENTIALS, value: {{ ternary "/etc/ashlar/credentials" "" $values.tls | quote }}}
+          volumeMounts:
+            - {name: metadata, mountPath: /data/metadata}
+            {{- if $values.tls }}
+            - {name: admin, mountPath: /etc/ashlar/credentials, readOnly: true}
+            {{- end }}
+      {{- end }}
       containers:
         - name: {{ .role }}
           image: {{ quote $values.image }}
@@ -117,7 +202,9 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 360
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            httpGet: {path: {{ .probe }}, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 5
+            failureThreshold: 1  # the disruption budget counts on it
             timeoutSeconds: 5
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
@@ -133,6 +220,10 @@ spec:
       volumes:
         - name: credentials
           secret: {secretName: ashlar-{{ .role }}, defaultMode: 288}  # 0440
+        {{- if $recovers }}
+        - name: admin
+          secret: {secretName: ashlar-admin, defaultMode: 288}
+        {{- end }}
       {{- end }}
   volumeClaimTemplates:
     {{- range .claims }}
@@ -149,8 +240,7 @@ spec:
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ .role }}
+{{ include "ashlar.metadata" (list .root $name) }}
 spec:
   maxUnavailable: 1
   selector:

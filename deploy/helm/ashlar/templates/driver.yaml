@@ -1,21 +1,20 @@
 apiVersion: storage.k8s.io/v1
 kind: CSIDriver
-metadata:
-  name: csi.ashlar.dev
+{{ include "ashlar.clusterMetadata" (list . "csi.ashlar.dev") }}
 spec:
   attachRequired: true
   fsGroupPolicy: ReadWriteOnceWithFSType
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: ashlar-csi, namespace: {{ quote .Release.Namespace }}}
+{{ include "ashlar.metadata" (list . "ashlar-csi") }}
 data:
   cluster: {{ include "ashlar.masters" . | quote }}
   credentials: {{ ternary "/etc/ashlar/credentials" "" .Values.tls | quote }}  # in a secure cluster: /etc/ashlar/credentials
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: ashlar-csi-controller, namespace: {{ quote .Release.Namespace }}}
+{{ include "ashlar.metadata" (list . "ashlar-csi-controller") }}
 spec:
   replicas: 1
   strategy: {type: Recreate}
@@ -23,7 +22,7 @@ spec:
     matchLabels: {app: ashlar-csi, role: controller}
   template:
     metadata:
-      labels: {app: ashlar-csi, role: controller}
+      labels: {{ include "ashlar.podLabels" (list . "ashlar-csi" "controller") }}
       annotations: {ashlar.dev/cluster: {{ print (include "ashlar.masters" .) " tls=" .Values.tls | quote }}}
     spec:
       {{ include "ashlar.pullSecrets" . }}
@@ -40,13 +39,18 @@ spec:
           args: [csi, "--endpoint=unix:///csi/csi.sock", --controller]
           env:
             {{- include "ashlar.csiEnv" . | nindent 12 }}
+            - {name: SERVERS, value: {{ include "ashlar.servers" . | default 1 | quote }}}
+          readinessProbe:
+            exec:
+              command: {{ include "ashlar.script" (list . "await-cluster") }}
+            timeoutSeconds: 60
           resources: {{ toJson .Values.csi.resources.controller }}
           volumeMounts:
             - {name: socket, mountPath: /csi}
             - {name: credentials, mountPath: /etc/ashlar/credentials, readOnly: true}
-        {{- range $name, $version := dict "provisioner" "v5.3.0" "attacher" "v4.9.0" "resizer" "v1.14.0" "snapshotter" "v8.3.0" }}
+        {{- range $name := list "attacher" "provisioner" "resizer" "snapshotter" }}
         - name: {{ $name }}
-          image: {{ printf "%s/csi-%s:%s" $.Values.csi.sidecarRegistry $name $version | quote }}
+          image: {{ include "ashlar.sidecar" (list $ $name) }}
           args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=10m{{ if has $name (list "provisioner" "attacher") }}, --default-fstype=ext4{{ end }}]
           resources: {{ toJson $.Values.csi.resources.sidecar }}
           volumeMounts: [{name: socket, mountPath: /csi}]

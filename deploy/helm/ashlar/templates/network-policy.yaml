@@ -2,8 +2,7 @@
 # Without TLS, only pods of the same namespace may connect.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata:
-  name: ashlar
+{{ include "ashlar.metadata" (list . "ashlar") }}
 spec:
   podSelector:
     matchLabels: {app: ashlar}

@@ -1,11 +1,17 @@
 {{- $csi := .Values.csi }}
 {{- $kubelet := clean $csi.kubeletDir }}
 {{- $socket := print $kubelet "/plugins/csi.ashlar.dev/csi.sock" }}
+{{- /* Helm 4 waits until a DaemonSet has replaced its pods, which this one never does. So running mounters keep their image. */}}
+{{- $image := .Values.image }}
+{{- $running := lookup "apps/v1" "DaemonSet" .Release.Namespace "ashlar-csi-mounter" }}
+{{- if and (dig "status" "numberReady" 0 $running) (not (hasPrefix "v3" .Capabilities.HelmVersion.Version)) }}
+  {{- $image = (first $running.spec.template.spec.containers).image }}
+{{- end }}
 {{- $timeout := ternary "" (print ", --io-timeout=" $csi.ioTimeout) (empty $csi.ioTimeout) -}}
 # The processes that serve the volumes of a node run in this pod. Drain a node before you delete its pod.
 apiVersion: apps/v1
 kind: DaemonSet
-metadata: {name: ashlar-csi-mounter, namespace: {{ quote .Release.Namespace }}}
+{{ include "ashlar.metadata" (list . "ashlar-csi-mounter") }}
 spec:
   updateStrategy: {type: OnDelete}
   selector:
@@ -26,7 +32,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
         - name: mounter
-          image: {{ quote .Values.image }}
+          image: {{ $csi.mounterImage | default $image | quote }}
           args: [csi, "--endpoint=unix:///run/ashlar-csi/mounter.sock", --serve-mounter{{ $timeout }}]
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
           env:
@@ -55,13 +61,13 @@ spec:
 # This pod can be restarted and upgraded at any time.
 apiVersion: apps/v1
 kind: DaemonSet
-metadata: {name: ashlar-csi-node, namespace: {{ quote .Release.Namespace }}}
+{{ include "ashlar.metadata" (list . "ashlar-csi-node") }}
 spec:
   selector:
     matchLabels: {app: ashlar-csi, role: node}
   template:
     metadata:
-      labels: {app: ashlar-csi, role: node}
+      labels: {{ include "ashlar.podLabels" (list . "ashlar-csi" "node") }}
       annotations: {ashlar.dev/cluster: {{ print (include "ashlar.masters" .) " tls=" .Values.tls | quote }}}
     spec:
       {{ include "ashlar.pullSecrets" . }}
@@ -85,7 +91,7 @@ spec:
             - {name: run, mountPath: /run/ashlar-csi}
             - {name: credentials, mountPath: /etc/ashlar/credentials, readOnly: true}
         - name: registrar
-          image: {{ print $csi.sidecarRegistry "/csi-node-driver-registrar:v2.14.0" | quote }}
+          image: {{ include "ashlar.sidecar" (list . "node-driver-registrar") }}
           args: [--csi-address=/csi/csi.sock, {{ print "--kubelet-registration-path=" $socket | quote }}]
           resources: {{ toJson $csi.resources.sidecar }}
           volumeMounts:

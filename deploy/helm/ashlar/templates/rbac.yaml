@@ -1,11 +1,12 @@
 # What the controller's sidecars need. The plugin itself does not use the Kubernetes API.
 apiVersion: v1
 kind: ServiceAccount
-metadata: {name: ashlar-csi-controller, namespace: {{ quote .Release.Namespace }}}
+{{ include "ashlar.metadata" (list . "ashlar-csi-controller") }}
+{{- if include "ashlar.rbac" . }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
-metadata: {name: ashlar-csi-controller}
+{{ include "ashlar.clusterMetadata" (list . "ashlar-csi-controller") }}
 rules:
   - {apiGroups: [""], resources: [persistentvolumes], verbs: [get, list, watch, create, patch, update, delete]}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, list, watch, update]}
@@ -22,18 +23,19 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
-metadata: {name: ashlar-csi-controller}
+{{ include "ashlar.clusterMetadata" (list . "ashlar-csi-controller") }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: ashlar-csi-controller}
 subjects: [{kind: ServiceAccount, name: ashlar-csi-controller, namespace: {{ quote .Release.Namespace }}}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: ashlar-csi-controller, namespace: {{ quote .Release.Namespace }}}
+{{ include "ashlar.metadata" (list . "ashlar-csi-controller") }}
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: ashlar-csi-controller, namespace: {{ quote .Release.Namespace }}}
+{{ include "ashlar.metadata" (list . "ashlar-csi-controller") }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ashlar-csi-controller}
 subjects: [{kind: ServiceAccount, name: ashlar-csi-controller, namespace: {{ quote .Release.Namespace }}}]
+{{- end }}

@@ -3,8 +3,7 @@
 # Needs the snapshot controller and its resource definitions.
 apiVersion: snapshot.storage.k8s.io/v1
 kind: VolumeSnapshotClass
-metadata:
-  name: ashlar
+{{ include "ashlar.clusterMetadata" (list . "ashlar") }}
 driver: csi.ashlar.dev
 deletionPolicy: Delete
 {{- end }}

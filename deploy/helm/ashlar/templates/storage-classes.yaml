@@ -3,8 +3,7 @@
 ---
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
-metadata:
-  name: {{ quote $name }}
+{{ include "ashlar.clusterMetadata" (list $ $name) }}
   {{- if $class.default }}
   annotations: {storageclass.kubernetes.io/is-default-class: "true"}
   {{- end }}

@@ -3,6 +3,10 @@
 apiVersion: snapshot.storage.k8s.io/v1
 kind: VolumeSnapshotClass
 metadata:
-  name: ashlar
+  name: "ashlar"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
 driver: csi.ashlar.dev
 deletionPolicy: Delete
