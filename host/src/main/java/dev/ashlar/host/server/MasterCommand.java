@@ -176,14 +176,18 @@ public final class MasterCommand extends DescribedCommand {
       return () -> RunningMaster.start(config, repackEvery, backupEvery, busy, jobs);
     }
     return () -> {
-      MasterConfig own = Rejoin.configure(config);
-      RunningMaster master = RunningMaster.start(own, repackEvery, backupEvery, busy, jobs);
+      MasterConfig first = Rejoin.configure(config);
+      RunningMaster master = RunningMaster.start(first, repackEvery, backupEvery, busy, jobs);
+      boolean failed =
+          !first.join() && master.server().started().handle((_, e) -> e != null).join();
+      MasterConfig own = failed ? Rejoin.configure(config) : first;
+      if (!own.name().equals(first.name())) { // the other masters have answered only now
+        master.close();
+        master = RunningMaster.start(own, repackEvery, backupEvery, busy, jobs);
+      }
       if (own.join()) {
-        var _ =
-            master
-                .server()
-                .started()
-                .thenRun(() -> new WorkerThread("rejoin").start(() -> Rejoin.enter(own)));
+        Runnable enter = () -> new WorkerThread("rejoin").start(() -> Rejoin.enter(own));
+        var _ = master.server().started().thenRun(enter);
       }
       return master;
     };

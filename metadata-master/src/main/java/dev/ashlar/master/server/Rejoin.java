@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * name, and the other masters vote it in, as with {@code masters replace}.
  *
  * <p>If no other master answers at the start, {@link ClusterBootstrap} waits for them, and refuses
- * the old name. The next start then rejoins.
+ * the old name. The master is then configured again.
  */
 public final class Rejoin {
   private static final Logger LOG = LoggerFactory.getLogger(Rejoin.class);
