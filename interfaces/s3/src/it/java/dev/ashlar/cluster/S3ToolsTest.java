@@ -21,7 +21,7 @@ import software.amazon.awssdk.services.s3.S3Client;
  * Runs awscli, rclone and restic against the gateway of {@code up --s3}, and against two gateways
  * while one is killed.
  */
-@Tag("extended")
+@Tag("slow")
 class S3ToolsTest {
   @TempDir Path dir;
 
@@ -92,7 +92,6 @@ class S3ToolsTest {
   }
 
   @Test
-  @Tag("slow")
   void transfersSurviveTheDeathOfOneOfTwoGateways() throws IOException {
     try (LocalCluster cluster = LocalCluster.startOneProcess(3, "rs-2-1", "--s3");
         AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()));

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Recovers from the loss of all masters, using the metadata backups on the chunk servers' disks.
  */
-@Tag("extended")
+@Tag("slow")
 class DiskRecoveryTest {
   private static final int SIZE = 16 << 20;
   private static final VolumeName VOLUME = new VolumeName("disk", "");
@@ -57,7 +57,6 @@ class DiskRecoveryTest {
   }
 
   @Test
-  @Tag("slow")
   void threeMastersAreRecoveredWithADiskMissing() throws Exception {
     recoverActiveVolume(/* secure= */ false);
   }
@@ -129,7 +128,6 @@ class DiskRecoveryTest {
   }
 
   @Test
-  @Tag("slow")
   void aLocalClusterBacksItselfUpFollowsSchedulesAndRecoversWhileStopped() throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--backup-every", "2s")) {
       try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
@@ -175,7 +173,6 @@ class DiskRecoveryTest {
   }
 
   @Test
-  @Tag("slow")
   void newLeaderKeepsThePinWhileTheDisksHaveNotReported() throws IOException {
     try (InProcessCluster cluster = new InProcessCluster(dir.resolve("cluster"), 1, 3)) {
       cluster.start();
@@ -200,7 +197,6 @@ class DiskRecoveryTest {
   }
 
   @Test
-  @Tag("slow")
   void fullClusterReleasesTheBackupPinAndWarns() throws IOException {
     byte[] content = FixtureFiles.bytes(1, 60 << 20);
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "64m");

@@ -83,6 +83,7 @@ class MaintenanceProcessTest {
   }
 
   @Test
+  @Tag("slow")
   void killedProcessIsRestartedAndRepeatedExitsAreReported() throws IOException {
     awaitAllProcesses();
     for (int i = 0; i < 3; i++) {

@@ -203,6 +203,7 @@ class SharedTreeTest {
   }
 
   @Test
+  @Tag("slow")
   void versionsAndLocksHoldThroughEveryInterface() throws IOException {
     new VersionedTree(random, admin, actors).run();
   }

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two clients write the same file, and their data is never mixed (P2 and P5 in CONSISTENCY.md). */
-@Tag("extended")
+@Tag("slow")
 class TwoWritersTest {
   private static final int ROUNDS = 15;
 
