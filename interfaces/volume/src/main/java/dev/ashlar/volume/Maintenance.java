@@ -37,7 +37,6 @@ final class Maintenance {
   private final Policy policy;
   private final LeasedLog log;
   private final Volume volume;
-  private final SharedLog sharing;
   private final FragmentedRanges fragmented;
   private final WorkerThread writer;
   private final WorkerThread cleaner;
@@ -61,7 +60,6 @@ final class Maintenance {
     this.policy = policy;
     this.log = log;
     this.volume = volume;
-    sharing = new SharedLog(catalog, log.inode());
     world = catalog.world;
     writer = new WorkerThread(world, "volume-writer-" + name, batchFull);
     cleaner = new WorkerThread(world, "volume-cleaner-" + name);
@@ -118,7 +116,7 @@ final class Maintenance {
 
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */
   private void refresh(boolean confirmClones) throws AshlarException {
-    sharing.bounds(name, confirmClones).applyTo(volume);
+    new SharedLog(catalog, log.inode()).bounds(name, confirmClones).applyTo(volume);
     // The policy may change while the volume is attached. Unlike a stat, this folds no journal.
     Policy current =
         catalog.attribute(log.inode(), "ashlar.policy").map(Policy::parse).orElse(policy);

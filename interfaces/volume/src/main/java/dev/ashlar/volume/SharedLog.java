@@ -12,11 +12,10 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Finds out how much of one volume's log other files share. A copy of shared blocks takes space
- * until all of these files are gone, so it pays only if they are snapshots that rotate. For one
- * thread.
+ * until all of these files are gone, so it pays only if they are snapshots that rotate.
  */
-final class SharedLog {
-  /** The length of the longest snapshot from which this volume, or a clone of it, was made. */
+record SharedLog(Catalog catalog, long inode) {
+  /** How much of the log clones may share: raised by cloning, and lowered once they are gone. */
   private static final String CLONED_BYTES = "system.volume.cloned-bytes";
 
   /** The series of the last snapshots that were removed before a later one, one to a line. */
@@ -41,33 +40,19 @@ final class SharedLog {
     }
   }
 
-  private final Catalog catalog;
-  private final long inode;
-  private long clonedBytes;
-
-  /** The part of {@code clonedBytes} that was still shared at the last check. */
-  private long confirmedBytes;
-
-  SharedLog(Catalog catalog, long inode) {
-    this.catalog = catalog;
-    this.inode = inode;
-  }
-
   /**
    * @param confirm whether to ask the masters what clones still share, which can take seconds
    */
   Bounds bounds(VolumeName name, boolean confirm) throws AshlarException {
     // The snapshots come first: one may be cloned and removed meanwhile.
     List<MasterReply.Entry> snapshots = catalog.snapshots(name);
-    long declared = clonedBytes();
-    if (declared != clonedBytes) {
-      clonedBytes = declared;
-      confirmedBytes = declared;
+    long kept = clonedBytes();
+    // A rollback could bring back shared segments that this log no longer has.
+    long confirmed = confirm && snapshots.isEmpty() ? endOfShared(kept) : kept;
+    if (confirmed < kept && clonedBytes() == kept) {
+      catalog.setAttribute(inode, CLONED_BYTES, Long.toString(confirmed));
+      kept = confirmed;
     }
-    if (confirm && confirmedBytes > 0) {
-      confirmedBytes = endOfShared(confirmedBytes);
-    }
-    long kept = confirmedBytes;
     long shared = Math.max(kept, catalog.frozenLogBytes(inode));
     List<String> rotated = snapshots.isEmpty() ? List.of() : rotated();
     for (MasterReply.Entry snapshot : snapshots) {

@@ -38,7 +38,6 @@ final class VolumeCensus {
     VolumeName name;
     Attr file;
 
-    final SharedLog sharing;
     SharedLog.Bounds shared = SharedLog.Bounds.UNKNOWN;
 
     long sizeBytes;
@@ -62,8 +61,7 @@ final class VolumeCensus {
     private long refreshedNs;
     private boolean unleased;
 
-    private Entry(Catalog catalog, VolumeName name, Attr file, long now) {
-      sharing = new SharedLog(catalog, file.inode());
+    private Entry(VolumeName name, Attr file, long now) {
       this.name = name;
       this.file = file;
       nextReadNs = now;
@@ -105,7 +103,7 @@ final class VolumeCensus {
       if (name.isPresent() && !name.get().isSnapshot() && file.type() == FileType.FILE) {
         Entry entry =
             entries.getOrDefault(
-                file.inode(), new Entry(catalog, name.get(), file, catalog.world.nanoTime()));
+                file.inode(), new Entry(name.get(), file, catalog.world.nanoTime()));
         entry.name = name.get();
         entry.file = file;
         present.put(file.inode(), entry);
@@ -125,7 +123,7 @@ final class VolumeCensus {
           long inputs =
               31 * (31 * allFiles + entry.file.size()) + catalog.frozenLogBytes(entry.file.inode());
           if (inputs != entry.sharedInputs) {
-            entry.shared = entry.sharing.bounds(entry.name, true);
+            entry.shared = new SharedLog(catalog, entry.file.inode()).bounds(entry.name, true);
             entry.sharedInputs = inputs;
             entry.refreshedNs = catalog.world.nanoTime();
           }

@@ -188,7 +188,7 @@ public final class VolumeReclaimer {
         volume.markDetached();
       }
       volume.setFreeSpace(space);
-      SharedLog.Bounds shared = entry.sharing.bounds(entry.name, false);
+      SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(entry.name, false);
       if (!shared.equals(entry.shared)) {
         entry.shared = shared;
         throw new AshlarException(ErrorCode.LEASE_LOST, "Its snapshots or clones have changed");
