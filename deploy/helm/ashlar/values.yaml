@@ -89,6 +89,10 @@ storageClasses:
     parameters:
       kind: block
       csi.storage.k8s.io/fstype: ext4
+  ashlar-vm:
+    parameters:
+      kind: block
+      mapping: movable
   ashlar-shared:
     parameters:
       kind: directory

@@ -27,3 +27,18 @@ allowVolumeExpansion: true
 parameters:
   kind: directory
 reclaimPolicy: Delete
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata:
+  name: "ashlar-vm"
+  labels:
+    app.kubernetes.io/name: ashlar
+    app.kubernetes.io/instance: "ashlar"
+    app.kubernetes.io/version: "0.6.0"
+provisioner: csi.ashlar.dev
+allowVolumeExpansion: true
+parameters:
+  kind: block
+  mapping: movable
+reclaimPolicy: Delete

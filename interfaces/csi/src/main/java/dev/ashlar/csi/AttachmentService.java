@@ -35,7 +35,8 @@ record AttachmentService(Cluster cluster) {
       throw Refusals.of(Status.NOT_FOUND, "The driver has never run on the node " + node);
     }
     if (id.kind() == Id.Kind.BLOCK) {
-      Attachments.Access access = Requirements.access(request.getVolumeCapability());
+      Attachments.Access access =
+          Requirements.access(request.getVolumeCapability(), request.getVolumeContextMap());
       Attachments.Attachment found = cluster.attachments(id).attach(node, access);
       if (!found.node().equals(node)) {
         throw Refusals.attached(id, found.node());

@@ -26,7 +26,11 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
   private static final Path NBD_MODULE = Path.of("/sys/module/nbd");
 
   /** A line of {@code volume mapped}. */
-  record Row(String name, String device, boolean readOnly, boolean stopped) {
+  record Row(String name, String device, boolean readOnly, String state) {
+    boolean stopped() {
+      return state.equals("stopped");
+    }
+
     /** Prefers the name, because another volume may have the device by now. */
     private String operand(boolean only) {
       return only || !device.startsWith("/") ? name : device;
@@ -55,8 +59,7 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
         .lines()
         .skip(1)
         .map(line -> line.split(" +", 5))
-        .map(columns ->
-            new Row(columns[0], columns[1], columns[2].equals("ro"), columns[3].equals("stopped")))
+        .map(columns -> new Row(columns[0], columns[1], columns[2].equals("ro"), columns[3]))
         .toList();
   }
 

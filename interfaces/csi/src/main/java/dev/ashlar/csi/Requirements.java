@@ -19,6 +19,9 @@ final class Requirements {
   /** Below this, mkfs fails or leaves out the journal. */
   private static final Map<String, Long> MIN_BYTES = Map.of("ext4", 8L << 20, "xfs", 300L << 20);
 
+  /** The parameter, and the key in a volume's context, for how several nodes write a raw device. */
+  private static final String MAPPING = "mapping";
+
   private static final long DEFAULT_BYTES = 1L << 30;
   private static final long MAX_BLOCK_BYTES = 64L << 40;
   private static final long SECTOR_BYTES = 512;
@@ -37,7 +40,7 @@ final class Requirements {
 
   /** Empty for the default. */
   static String policy(Map<String, String> parameters) {
-    requireOnly(parameters, "kind", "policy");
+    requireOnly(parameters, "kind", "policy", MAPPING);
     String text = parameters.getOrDefault("policy", "");
     try {
       return text.isEmpty() ? "" : Policy.parse(text).toString();
@@ -121,6 +124,24 @@ final class Requirements {
       case MULTI_NODE_READER_ONLY -> Attachments.Access.READ;
       case MULTI_NODE_SINGLE_WRITER, MULTI_NODE_MULTI_WRITER -> Attachments.Access.WRITE;
       default -> Attachments.Access.EXCLUSIVE;
+    };
+  }
+
+  static Attachments.Access access(VolumeCapability capability, Map<String, String> context) {
+    Attachments.Access access = access(capability);
+    return access == Attachments.Access.WRITE && !context(context).isEmpty()
+        ? Attachments.Access.MOVABLE
+        : access;
+  }
+
+  /** The parameters that Kubernetes must pass to the later calls for a volume. */
+  static Map<String, String> context(Map<String, String> parameters) {
+    String mapping = parameters.getOrDefault(MAPPING, "shared");
+    return switch (mapping) {
+      case "shared" -> Map.of();
+      case "movable" -> Map.of(MAPPING, mapping);
+      default ->
+          throw Refusals.invalid("The mapping must be movable or shared, not '" + mapping + "'");
     };
   }
 

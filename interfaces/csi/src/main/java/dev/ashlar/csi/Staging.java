@@ -206,8 +206,9 @@ record Staging(Cluster cluster, String node, Mappings mappings) {
     List<String> options = List.of();
     if (readOnly || access == Attachments.Access.READ) {
       options = List.of("--read-only");
-    } else if (access == Attachments.Access.WRITE) {
-      options = List.of("--shared", "--while=" + cluster.attachments(id).sharedPath(node));
+    } else if (access != Attachments.Access.EXCLUSIVE) {
+      String mode = access == Attachments.Access.MOVABLE ? "--movable" : "--shared";
+      options = List.of(mode, "--while=" + cluster.attachments(id).sharedPath(node));
     }
     String device = mappings.map(id.name(), options);
     try {

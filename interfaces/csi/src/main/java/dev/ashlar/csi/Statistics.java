@@ -38,8 +38,12 @@ final class Statistics {
     VolumeStats.Builder stats = VolumeStats.newBuilder();
     String device = Targets.deviceOf(mount);
     String fault = "";
-    if (!device.isEmpty() && !isServed(id, device)) {
+    String state = device.isEmpty() ? "" : state(id, device);
+    if (state.equals("stopped")) {
       fault = "The device " + device + " has lost its volume" + REMEDY;
+    } else if (state.equals("hung") || state.equals("refused")) {
+      fault =
+          "The device " + device + " is " + state + "; see 'ashlar volume mapped' in the mounter";
     } else if (!device.isEmpty() && !device.equals(mount.source())) {
       Path size = Path.of("/sys/class/block", Path.of(device).getFileName().toString(), "size");
       stats.addUsage(
@@ -59,7 +63,7 @@ final class Statistics {
         .build();
   }
 
-  private synchronized boolean isServed(Id id, String device) throws IOException {
+  private synchronized String state(Id id, String device) throws IOException {
     Predicate<Mappings.Row> serves =
         row -> row.name().equals(id.name()) && row.device().equals(device) && !row.stopped();
     if (System.nanoTime() - listedNs > LISTING_AGE.toNanos()
@@ -67,7 +71,7 @@ final class Statistics {
       listing = mappings.all();
       listedNs = System.nanoTime();
     }
-    return listing.stream().anyMatch(serves);
+    return listing.stream().filter(serves).map(Mappings.Row::state).findAny().orElse("stopped");
   }
 
   /** Returns the fault of a file system, or an empty text. */

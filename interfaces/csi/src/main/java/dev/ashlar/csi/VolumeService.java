@@ -25,6 +25,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.ThreadLocalRandom;
@@ -50,6 +51,7 @@ record VolumeService(Cluster cluster) {
     Requirements.requireComplete(request.getVolumeCapabilitiesList());
     Requirements.requireOnly(request.getModifiableMap());
     String policy = Requirements.policy(request.getParametersMap());
+    Map<String, String> context = Requirements.context(request.getParametersMap());
     Id source = source(request.getVolumeContentSource());
     Id.Kind kind = Requirements.kind(request, source);
     String settings =
@@ -81,7 +83,11 @@ record VolumeService(Cluster cluster) {
       }
       throw e;
     }
-    Volume.Builder volume = Volume.newBuilder().setVolumeId(id.toString()).setCapacityBytes(bytes);
+    Volume.Builder volume =
+        Volume.newBuilder()
+            .setVolumeId(id.toString())
+            .setCapacityBytes(bytes)
+            .putAllVolumeContext(context);
     return VolumeResponse.newBuilder()
         .setVolume(
             source == null ? volume : volume.setContentSource(request.getVolumeContentSource()))

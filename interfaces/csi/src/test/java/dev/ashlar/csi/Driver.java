@@ -31,6 +31,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.function.Executable;
 
@@ -41,6 +42,7 @@ final class Driver implements AutoCloseable {
       mode(VolumeCapability.Mode.SINGLE_NODE_WRITER).setBlock(Empty.getDefaultInstance()).build();
   static final VolumeCapability SHARED = mount("", VolumeCapability.Mode.MULTI_NODE_MULTI_WRITER);
 
+  private final Map<String, Map<String, String>> contexts = new ConcurrentHashMap<>();
   private final ProcessBuilder builder;
   private final Path socket;
   private final ManagedChannel channel;
@@ -148,9 +150,13 @@ final class Driver implements AutoCloseable {
   }
 
   String create(String name, VolumeCapability capability, long bytes, String source) {
-    Volume volume =
-        call(Rpc.CREATE_VOLUME, request(name, capability, bytes, source).build()).getVolume();
-    assertEquals(bytes, volume.getCapacityBytes());
+    return create(request(name, capability, bytes, source));
+  }
+
+  String create(CreateVolumeRequest.Builder request) {
+    Volume volume = call(Rpc.CREATE_VOLUME, request.build()).getVolume();
+    assertEquals(request.getCapacityRange().getRequiredBytes(), volume.getCapacityBytes());
+    contexts.put(volume.getVolumeId(), volume.getVolumeContextMap());
     return volume.getVolumeId();
   }
 
@@ -182,6 +188,7 @@ final class Driver implements AutoCloseable {
     return call(
             Rpc.CONTROLLER_PUBLISH_VOLUME,
             ControllerPublishRequest.newBuilder()
+                .putAllVolumeContext(contexts.getOrDefault(id, Map.of()))
                 .setVolumeId(id)
                 .setNodeId(node)
                 .setVolumeCapability(capability)

@@ -541,6 +541,24 @@ class NodeTest {
   }
 
   @Test
+  @Tag("slow")
+  void movableDeviceFencesItsSourceAtTheFirstWrite() throws IOException {
+    VolumeCapability writers = with(RAW, MULTI_NODE_MULTI_WRITER);
+    var request = Driver.request("movable", writers, BYTES, "").putParameters("mapping", "roaming");
+    fails(Status.Code.INVALID_ARGUMENT, () -> a.create(request));
+    Pod source = new Pod(a, a.create(request.putParameters("mapping", "movable")), writers).start();
+    try (FileChannel held =
+        FileChannel.open(source.target, StandardOpenOption.WRITE, StandardOpenOption.SYNC)) {
+      source.write("one");
+      Pod target = new Pod(b, source.id, writers).start();
+      assertEquals("one", target.read());
+      target.write("two");
+      assertThrows(IOException.class, () -> held.write(ByteBuffer.allocate(4096)));
+      target.write("new");
+    }
+  }
+
+  @Test
   void onlyAnInterruptedFormatIsRepeated() throws IOException {
     Pod raw = new Pod(a, a.create("used", RAW, BYTES, ""), RAW);
     new Cluster(fs).formatting().putIfAbsent(raw.id, "ext4"); // raw use makes this obsolete

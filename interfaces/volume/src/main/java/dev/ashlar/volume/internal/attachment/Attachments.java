@@ -34,11 +34,12 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
   private static final Set<ErrorCode> RACES =
       Set.of(ErrorCode.EXISTS, ErrorCode.NOT_FOUND, ErrorCode.NOT_EMPTY, ErrorCode.NOT_DIRECTORY);
 
-  /** What a node may do. The names of the last two are stored. */
+  /** What a node may do. The names of all but the first are stored. */
   public enum Access {
     EXCLUSIVE,
     READ,
-    WRITE
+    WRITE,
+    MOVABLE
   }
 
   /** The right of one node, and the link that records it. */
