@@ -1,0 +1,70 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.testing.SourceTree;
+import dev.ashlar.torture.Await;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the Perl tests of the Proxmox plugin with taint checks, as Proxmox's daemons run it. */
+@Tag("extended")
+@ExtendWith(SharedCluster.class)
+class ProxmoxTest {
+  private static final Path PLUGIN = SourceTree.ROOT.resolve("interfaces/proxmox");
+
+  /** The files of a planted bug come first. */
+  private static final Path PATCHED =
+      SourceTree.ROOT
+          .resolve(System.getProperty("ashlar.planted", ""))
+          .resolve("interfaces/proxmox");
+
+  private static final Duration LIMIT = Duration.ofMinutes(20);
+
+  private VolumeRig rig;
+
+  @BeforeEach
+  void createNodes(LocalCluster cluster, @TempDir Path dir) throws IOException {
+    VolumeRig.require(
+        "root, FUSE, loop devices, e2fsprogs, jq and libjson-perl",
+        "[ $(id -u) = 0 -a -w /dev/fuse ] && losetup -f && type mkfs.ext4 jq && perl -MJSON -e1");
+    rig = VolumeShell.rig(cluster, dir);
+    VolumeShell.addHosts(rig, "a", "b");
+  }
+
+  @AfterEach
+  void unmapAll() {
+    if (rig != null) {
+      rig.attempt("! mountpoint -q root || fsfreeze -u root || true; umount -l root backup");
+      VolumeShell.unmapAll(rig, "a", "b");
+      rig.close();
+    }
+  }
+
+  @Test
+  void aGuestIsCreatedMigratedRolledBackAndCloned() throws IOException {
+    prove("guest.t");
+  }
+
+  @Test
+  @Tag("slow")
+  void containersFailoverTransfersAndOutages() throws IOException {
+    prove("tasks.t");
+  }
+
+  private void prove(String test) throws IOException {
+    VolumeRig.Job perl =
+        rig.background(
+            "exec perl -T -I'%1$s/lib' -I'%2$s/lib' -I'%2$s/t/lib' '%2$s/t/%3$s' \"$PWD\""
+                .formatted(PATCHED, PLUGIN, test));
+    Await.until(test + " ends", LIMIT, () -> !perl.process().isAlive());
+    assertEquals(0, perl.awaitExit(), perl.output());
+  }
+}
