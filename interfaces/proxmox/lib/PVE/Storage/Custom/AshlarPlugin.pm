@@ -216,11 +216,11 @@ sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
     make_path(directory($storeid));
     symlink 'not-mapped', $link or $!{EEXIST} or die "Cannot create $link: $!\n";
 
-    my $result = attempt($scfg, \@map);
+    my $result = attempt($scfg, \@map, patient => 1);
     if ($result->{code} && $result->{reason} eq 'in-use' && $read_only) {
         # Another node has replaced the template since this one mapped it.
         run($scfg, ['volume', 'unmap', $map[2]], tolerate => 'missing');
-        $result = attempt($scfg, \@map);
+        $result = attempt($scfg, \@map, patient => 1);
     }
     die "$result->{message}\n" if $result->{code};
     return $link;

@@ -16,9 +16,10 @@ our $DEFAULT_SECONDS = 50;
 # Returns the exit code, the output and, after a failure, its `reason` and `message`.
 #
 #   seconds        the time limit, after which it kills the process and dies; 0 for none
+#   patient        four times the default limit, for a call that Proxmox makes without that lock
 #   input, output  file handles that replace the standard streams
 sub attempt ($scfg, $arguments, %options) {
-    my $seconds = $options{seconds} // $DEFAULT_SECONDS;
+    my $seconds = $options{seconds} // $DEFAULT_SECONDS * ($options{patient} ? 4 : 1);
     my @command = ('ashlar', @$arguments, '--json');
     for my $setting (qw(cluster credentials)) {
         my $value = $scfg->{"ashlar-$setting"};
