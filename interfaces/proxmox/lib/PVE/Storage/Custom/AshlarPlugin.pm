@@ -152,9 +152,9 @@ sub status ($class, $storeid, $scfg, @) {
 # Listing
 
 # The disks whose names begin with $start. An unreadable volume hides no other.
-my sub disks ($scfg, $start, $seconds = undef) {
+my sub disks ($scfg, $start) {
     my $prefix = prefix($scfg);
-    my $result = attempt($scfg, ['volume', 'list', "--prefix=$prefix$start"], seconds => $seconds);
+    my $result = attempt($scfg, ['volume', 'list', "--prefix=$prefix$start"]);
     my $volumes = decode($result->{output}) // die "$result->{message}\n";
     warn "$result->{message}\n" if $result->{code};
     my @disks;
@@ -173,9 +173,9 @@ my sub disks ($scfg, $start, $seconds = undef) {
     return @disks;
 }
 
-my sub find_disk ($scfg, $volname, $seconds = undef) {
+my sub find_disk ($scfg, $volname) {
     my $name = short_name($volname);
-    my ($disk) = grep { $_->{name} eq $name } disks($scfg, $name, $seconds);
+    my ($disk) = grep { $_->{name} eq $name } disks($scfg, $name);
     return $disk;
 }
 
@@ -191,8 +191,9 @@ sub list_images ($class, $storeid, $scfg, $vmid = undef, $volids = undef, @) {
     return \@images;
 }
 
-sub volume_size_info ($class, $scfg, $storeid, $volname, $seconds = undef, @) {
-    my $disk = find_disk($scfg, $volname, $seconds || undef) // die "Cannot find the disk '$storeid:$volname'\n";
+# Proxmox's time limit of a few seconds is meant for qemu-img, and would fail tasks on a busy node.
+sub volume_size_info ($class, $scfg, $storeid, $volname, @) {
+    my $disk = find_disk($scfg, $volname) // die "Cannot find the disk '$storeid:$volname'\n";
     return wantarray ? $disk->@{qw(size format used parent)} : $disk->{size};
 }
 
