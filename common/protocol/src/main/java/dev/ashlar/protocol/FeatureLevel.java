@@ -150,6 +150,9 @@ public final class FeatureLevel {
   /** The volume limit of credentials can be a prefix. */
   public static final int VOLUME_PREFIXES = 6;
 
+  /** Volumes have claims, and attachments can be movable. */
+  public static final int MOVABLE_MAPPINGS = 6;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 6;
 

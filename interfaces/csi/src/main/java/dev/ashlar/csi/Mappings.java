@@ -82,7 +82,8 @@ record Mappings(Mounter mounter, Duration ioTimeout) {
         Targets.unmount(staging); // the mounter is of release 0.4.0
         var _ = mounter.ashlar("volume", "unmap", operand);
       } catch (IOException e) {
-        if (of(id).contains(row)) {
+        if (of(id).stream()
+            .anyMatch(now -> now.device.equals(row.device) && now.readOnly == row.readOnly)) {
           throw e;
         }
         // The cache was lost, or a fenced mapping has removed itself.

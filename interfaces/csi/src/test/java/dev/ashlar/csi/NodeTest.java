@@ -27,6 +27,7 @@ import dev.ashlar.csi.v1.StageRequest;
 import dev.ashlar.csi.v1.VolumeCapability;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.linux.Programs;
 import dev.ashlar.testing.ProcessCluster;
 import dev.ashlar.volume.internal.attachment.Attachments;
@@ -547,6 +548,10 @@ class NodeTest {
     var request = Driver.request("movable", writers, BYTES, "").putParameters("mapping", "roaming");
     fails(Status.Code.INVALID_ARGUMENT, () -> a.create(request));
     Pod source = new Pod(a, a.create(request.putParameters("mapping", "movable")), writers).start();
+    String mapping = ProcFs.read(backingFile(source));
+    new Pod(b, source.id, writers).start().stop(); // a migration that fails
+    source.publish(source.target, false);
+    assertEquals(mapping, ProcFs.read(backingFile(source)));
     try (FileChannel held =
         FileChannel.open(source.target, StandardOpenOption.WRITE, StandardOpenOption.SYNC)) {
       source.write("one");
@@ -556,6 +561,11 @@ class NodeTest {
       assertThrows(IOException.class, () -> held.write(ByteBuffer.allocate(4096)));
       target.write("new");
     }
+  }
+
+  private static Path backingFile(Pod pod) throws IOException {
+    Path device = Path.of(Targets.deviceOf(MountEntry.at(pod.target).orElseThrow()));
+    return Path.of("/sys/block", device.getFileName().toString(), "loop/backing_file");
   }
 
   @Test

@@ -18,13 +18,17 @@ record SharedLog(Catalog catalog, long inode) {
   /** How much of the log clones may share: raised by cloning, and lowered once they are gone. */
   private static final String CLONED_BYTES = "system.volume.cloned-bytes";
 
-  /** The series of the last snapshots that were removed before a later one, one to a line. */
+  /** The series of the first snapshots that were removed, one to a line. */
   private static final String ROTATED = "system.volume.rotated";
 
-  /** After so many such removals, the remaining snapshots of a series are expected to go too. */
+  /** After so many removals, the remaining snapshots of a series are expected to go too. */
   private static final int MIN_ROTATIONS = 3;
 
-  private static final int MAX_LINES = 60;
+  /**
+   * After so many lines, the names evidently form no series, and all snapshots are expected to go.
+   */
+  private static final int MAX_LINES = 12;
+
   private static final long FIRST_WINDOW_BYTES = 32 << 20;
 
   /**
@@ -55,9 +59,13 @@ record SharedLog(Catalog catalog, long inode) {
     }
     long shared = Math.max(kept, catalog.frozenLogBytes(inode));
     List<String> rotated = snapshots.isEmpty() ? List.of() : rotated();
+    if (snapshots.stream().anyMatch(snapshot -> rotates(snapshot.name(), rotated))) {
+      // Those hide whether clones of this volume still exist, and each new one would pin garbage.
+      kept = Math.min(kept, originBytes());
+    }
     for (MasterReply.Entry snapshot : snapshots) {
       shared = Math.max(shared, snapshot.attr().size());
-      if (Collections.frequency(rotated, series(snapshot.name())) < MIN_ROTATIONS) {
+      if (!rotates(snapshot.name(), rotated)) {
         kept = Math.max(kept, snapshot.attr().size());
       }
     }
@@ -83,12 +91,15 @@ record SharedLog(Catalog catalog, long inode) {
 
   private long clonedBytes() throws AshlarException {
     Optional<String> bytes = catalog.attribute(inode, CLONED_BYTES);
+    return bytes.isPresent() ? Long.parseLong(bytes.get()) : originBytes();
+  }
+
+  private long originBytes() throws AshlarException {
+    Optional<String> bytes = catalog.attribute(inode, Catalog.ORIGIN_BYTES);
     if (bytes.isEmpty() && catalog.attribute(inode, Catalog.ORIGIN).isPresent()) {
-      bytes = catalog.attribute(inode, Catalog.ORIGIN_BYTES);
-      if (bytes.isEmpty()) { // an earlier release has made the clone or rolled it back
-        bytes = Optional.of(Long.toString(catalog.fs.getattr(inode).size()));
-        catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, bytes.get());
-      }
+      // An earlier release has made the clone, or rolled it back.
+      bytes = Optional.of(Long.toString(catalog.fs.getattr(inode).size()));
+      catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, bytes.get());
     }
     return bytes.map(Long::parseLong).orElse(0L);
   }
@@ -100,27 +111,27 @@ record SharedLog(Catalog catalog, long inode) {
     }
   }
 
-  /** Records that a snapshot was removed, if its series has a later one. */
-  void noteRemoved(VolumeName snapshot, long snapshotInode) throws AshlarException {
-    String series = series(snapshot.toString());
+  void noteRemoved(VolumeName snapshot) throws AshlarException {
     List<String> lines = new ArrayList<>(rotated());
-    if (Collections.frequency(lines, series) < MIN_ROTATIONS
-        && catalog.snapshots(snapshot.withoutSnapshot()).stream()
-            .anyMatch(other ->
-                other.attr().inode() > snapshotInode && series(other.name()).equals(series))) {
-      lines.addFirst(series);
-      catalog.setAttribute(
-          inode, ROTATED, String.join("\n", lines.subList(0, Math.min(MAX_LINES, lines.size()))));
+    if (!rotates(snapshot.toString(), lines)) {
+      lines.add(series(snapshot.toString()));
+      catalog.setAttribute(inode, ROTATED, String.join("\n", lines));
     }
   }
 
   /** Gives these records to a log that replaces this one. */
   void passOn(long successor) throws AshlarException {
-    new SharedLog(catalog, successor).noteCloned(clonedBytes());
-    Optional<String> rotated = catalog.attribute(inode, ROTATED);
-    if (rotated.isPresent()) {
-      catalog.setAttribute(successor, ROTATED, rotated.get());
+    for (String name : List.of(Catalog.ORIGIN_BYTES, CLONED_BYTES, ROTATED)) {
+      Optional<String> value = catalog.attribute(inode, name);
+      if (value.isPresent()) {
+        catalog.setAttribute(successor, name, value.get());
+      }
     }
+  }
+
+  private static boolean rotates(String snapshot, List<String> rotated) {
+    return rotated.size() >= MAX_LINES
+        || Collections.frequency(rotated, series(snapshot)) >= MIN_ROTATIONS;
   }
 
   private List<String> rotated() throws AshlarException {

@@ -199,13 +199,15 @@ final class VolumeReceiver implements Replica.Receiver {
       inode =
           base == null
               ? catalog.fs.mknod(file.directory, file.name, Catalog.FILE_MODE, "").inode()
-              : replica.volumes().cloneLog(base, file.name);
+              : base.withoutSnapshot().equals(name)
+                  ? replica.volumes().cloneLog(base, file.name)
+                  : replica.volumes().cloneForOtherVolume(base, file.name);
       // The volume may have been given another policy since its base was received.
       String policy = catalog.fs.getattr(old == null ? inode : old.inode()).policy();
       if (!policy.equals(catalog.fs.getattr(inode).policy())) {
         var _ = catalog.fs.setPolicy(inode, policy);
       }
-      if (old != null && base != null) {
+      if (old != null && base != null && base.withoutSnapshot().equals(name)) {
         new SharedLog(catalog, old.inode()).passOn(inode);
       }
       work = attacher.serve(name, attacher.leaseNew(name, inode), base == null);
@@ -284,8 +286,8 @@ final class VolumeReceiver implements Replica.Receiver {
             ErrorCode.CONFLICT, "Another receive or replicate has taken over volume " + name);
       }
       long received = replica.volumes().cloneLog(marker, file.name);
+      new SharedLog(catalog, inode).passOn(received);
       if (old != null) {
-        new SharedLog(catalog, old.inode()).passOn(received);
         old.checkLease();
       }
       file.publish(name, old != null);

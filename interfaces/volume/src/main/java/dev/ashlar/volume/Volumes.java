@@ -287,9 +287,8 @@ public final class Volumes {
   public void remove(VolumeName name) throws AshlarException {
     catalog.removeAbandoned();
     if (name.isSnapshot()) {
-      long inode = identity(name);
       fs.unlink(catalog.directoryOf(name), name.toString());
-      noteInVolumeOf(name, log -> log.noteRemoved(name, inode));
+      noteInVolumeOf(name, log -> log.noteRemoved(name));
     } else {
       remove(name, false);
     }
@@ -475,11 +474,17 @@ public final class Volumes {
     requireKind(name, false);
     catalog.requireAbsent(name);
     renamer.requireFinished(name);
-    long originBytes = catalog.get(snapshot).size();
-    long inode = cloneLog(snapshot, name.toString());
-    catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, Long.toString(originBytes));
-    catalog.setAttribute(inode, Catalog.ORIGIN, snapshot.toString());
-    noteInVolumeOf(snapshot, log -> log.noteCloned(originBytes));
+    catalog.setAttribute(
+        cloneForOtherVolume(snapshot, name.toString()), Catalog.ORIGIN, snapshot.toString());
+  }
+
+  /** Clones a log, and records on both sides what they share. */
+  long cloneForOtherVolume(VolumeName snapshot, String target) throws AshlarException {
+    long bytes = catalog.get(snapshot).size();
+    long inode = cloneLog(snapshot, target);
+    catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, Long.toString(bytes));
+    noteInVolumeOf(snapshot, log -> log.noteCloned(bytes));
+    return inode;
   }
 
   /**
@@ -534,11 +539,9 @@ public final class Volumes {
       try (UnfinishedLog file = new UnfinishedLog(catalog, name);
           LeasedLog copy = attacher.leaseNew(name, cloneLog(name, file.name))) {
         Salvage.Report report = Salvage.repair(source, copy, suspect, config, keepLaterWrites);
-        for (String attribute : List.of(Catalog.ORIGIN, Catalog.ORIGIN_BYTES)) {
-          Optional<String> value = catalog.attribute(old.inode(), attribute);
-          if (value.isPresent()) {
-            catalog.setAttribute(copy.inode(), attribute, value.get());
-          }
+        Optional<String> origin = catalog.attribute(old.inode(), Catalog.ORIGIN);
+        if (origin.isPresent()) {
+          catalog.setAttribute(copy.inode(), Catalog.ORIGIN, origin.get());
         }
         new SharedLog(catalog, old.inode()).passOn(copy.inode());
         copy.endChunk();

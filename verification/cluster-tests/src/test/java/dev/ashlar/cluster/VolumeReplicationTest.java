@@ -281,6 +281,12 @@ class VolumeReplicationTest {
     expected[BLOCK] = 2;
     assertArrayEquals(expected, content("stored-clone@monday"));
 
+    // The cleaners of both volumes must know what they share.
+    assertArrayEquals(
+        fs.getxattr(
+            volumes.identity(VolumeName.parse("stored-origin")), "system.volume.cloned-bytes"),
+        fs.getxattr(
+            volumes.identity(VolumeName.parse("stored-clone")), "system.volume.origin-bytes"));
     long log = fs.lookup(fs.lookup(Attr.ROOT, ".volumes").inode(), "stored-clone@monday").inode();
     fs.setxattr(
         log,

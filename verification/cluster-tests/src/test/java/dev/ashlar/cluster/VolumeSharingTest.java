@@ -129,6 +129,10 @@ class VolumeSharingTest {
       limit += scatter(VolumeName.parse(clone), clone.equals("a") ? 40 : 80) + SLACK;
     }
     volumes.remove(base);
+    VolumeName undo = VolumeName.parse("a@undo");
+    volumes.snapshot(undo);
+    volumes.rollback(undo);
+    volumes.remove(undo);
     limit += scatter(template, 40);
     long shared = storedAfterCleaning();
     assertTrue(shared <= limit, shared + " > " + limit);
@@ -143,10 +147,12 @@ class VolumeSharingTest {
     VolumeName name = create("rotated");
     for (int day = 1; day <= 8; day++) {
       var _ = scatter(name, 60);
-      volumes.snapshot(new VolumeName("rotated", "day" + day));
       if (day > 1) {
         volumes.remove(new VolumeName("rotated", "day" + (day - 1)));
       }
+      volumes.snapshot(new VolumeName("rotated", "day" + day));
+      volumes.cloneSnapshot(new VolumeName("rotated", "day" + day), VolumeName.parse("backup"));
+      volumes.remove(VolumeName.parse("backup"));
       var _ = storedAfterCleaning();
     }
     assertTrue(volumes.info(name).storedBytes() < 3L * SIZE, volumes.info(name).toString());
@@ -157,6 +163,7 @@ class VolumeSharingTest {
     var _ = create("root");
     long before = storedAfterCleaning();
     List<String> history = new ArrayList<>();
+    Map<String, Integer> removals = new HashMap<>();
     for (int step = 0; step < 20 * Integer.getInteger("ashlar.seeds", 1); step++) {
       List<VolumeName> all = names(false);
       List<VolumeName> snapshots = names(true);
@@ -171,7 +178,11 @@ class VolumeSharingTest {
         case 0, 1 -> volumes.snapshot(new VolumeName(volume.volume(), fresh));
         case 2, 3, 4 -> written = scatter(volume, 20 + random.nextInt(70));
         case 5, 6 -> volumes.cloneSnapshot(snapshot, VolumeName.parse(fresh));
-        case 7 -> volumes.remove(snapshot);
+        case 7 -> {
+          if (removals.merge(snapshot.volume(), 1, Integer::sum) < 12) { // more count as a rotation
+            volumes.remove(snapshot);
+          }
+        }
         case 8 -> volumes.rollback(snapshot);
         default -> {
           if (all.size() > 1) {

@@ -104,6 +104,9 @@ public record Attachments(AshlarFileSystem fs, Volumes volumes, VolumeName volum
 
   /** Returns the node's attachment, which may be an earlier one, or else one that keeps it out. */
   public Attachment attach(String node, Access access) throws AshlarException {
+    if (access == Access.MOVABLE) {
+      FeatureLevel.require(fs.featureLevel(), FeatureLevel.MOVABLE_MAPPINGS, "A movable mapping");
+    }
     return retry().call(() -> tryAttach(node, access));
   }
 

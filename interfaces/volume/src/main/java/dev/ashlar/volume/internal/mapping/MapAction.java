@@ -155,8 +155,8 @@ public final class MapAction {
     if (device != null
         && earlier.access().claim() != 0
         && device.usage().isEmpty()
-        && !(earlier.continues(call.fs()) && earlier.claim(call.fs()).isLast())) {
-      earlier.remove(true); // it could not take the volume from a later mapping
+        && isOvertaken(earlier)) {
+      earlier.remove(true);
       return false;
     }
     if (device != null
@@ -203,6 +203,16 @@ public final class MapAction {
     return false;
   }
 
+  /**
+   * Whether a later movable mapping has taken the volume, or still could. One with --while is kept
+   * for as long as it works, because its users may be in containers, where this process misses
+   * them.
+   */
+  private boolean isOvertaken(Mapping movable) throws UsageException, IOException {
+    return !movable.continues(call.fs())
+        || (movable.access().attachment() == 0 && !movable.claim(call.fs()).isLast());
+  }
+
   static AshlarException inUse(String message) {
     return new AshlarException(ErrorCode.LEASE_LOST, message);
   }
@@ -216,7 +226,7 @@ public final class MapAction {
     long claim = 0;
     if (in.has("movable") && !readOnly) {
       FeatureLevel.require(
-          call.fs().featureLevel(), FeatureLevel.LEASE_BREAKING, "A movable mapping");
+          call.fs().featureLevel(), FeatureLevel.MOVABLE_MAPPINGS, "A movable mapping");
       claim =
           Claim.issue(call.fs(), call.volumes().identity(name), RealWorld.INSTANCE.secure())
               .number();

@@ -65,7 +65,8 @@ final class MappingMonitor implements AutoCloseable {
 
   private void renewHold() throws AshlarException {
     if (name.isSnapshot()) {
-      replaceHold(volumes.holdWhileOpen(name)).close();
+      // A snapshot that has too many holds is held anyway.
+      Calls.attempt(() -> replaceHold(volumes.holdWhileOpen(name)).close(), ErrorCode.TOO_LARGE);
     }
   }
 
