@@ -83,7 +83,7 @@ class VolumeSharingTest {
               volumes.identity(name), ExtentCommand.LATEST, 0, Long.MAX_VALUE, 1_000, 0);
       fs.extents(request)
           .chunks()
-          .forEach(chunk -> chunks.put(chunk.place().chunk(), (long) chunk.place().storedLength()));
+          .forEach(chunk -> chunks.put(chunk.place().chunk(), chunk.place().storedLength()));
     }
     return chunks.values().stream().mapToLong(Long::longValue).sum();
   }
