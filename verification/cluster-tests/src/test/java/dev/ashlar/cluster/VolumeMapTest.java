@@ -387,7 +387,7 @@ class VolumeMapTest {
         "the device has grown",
         VolumeRig.LIMIT,
         () -> rig.sh("blockdev --getsize64 " + device).strip().equals("16777216"));
-    rig.mustFail("./ashlar volume unmap held --force --cluster 127.0.0.1:1", "is mapped only from");
+    rig.mustFail("./ashlar volume unmap held --force --json --cluster 127.0.0.1:1", "unreachable");
     rig.sh(
         "./ashlar volume unmap held --cluster "
             + cluster.address().replace("127.0.0.1", "localhost"));

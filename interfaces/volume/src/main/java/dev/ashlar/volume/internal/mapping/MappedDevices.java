@@ -295,7 +295,14 @@ public final class MappedDevices {
       return mappings.stream().filter(mapping -> mapping.clusterId().equals(id)).toList();
     } catch (AshlarException e) {
       if (Connection.isChosen(call.invocation())) {
-        return List.of();
+        // Not NOT_FOUND, which a program would take for a volume that is unmapped already.
+        throw new AshlarException(
+            e.code(),
+            "Cannot tell whether the mapping from "
+                + mappings.getFirst().cluster()
+                + " is of this cluster; name a device from 'ashlar volume mapped'. "
+                + e.getMessage(),
+            e);
       }
       return mappings; // the command has no cluster
     }
