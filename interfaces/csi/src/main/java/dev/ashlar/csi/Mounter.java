@@ -30,7 +30,12 @@ interface Mounter {
   default String ashlar(String... arguments) throws IOException {
     RunResponse result = run(RunRequest.newBuilder().addAllArguments(List.of(arguments)).build());
     if (result.getExitCode() == ExitCode.USAGE) {
-      throw Refusals.invalid(result.getErrors());
+      // The plugin chooses all options, and earlier releases give no typed reason.
+      throw Refusals.invalid(
+          result.getErrors().contains("Unknown option")
+              ? "The mounter of this node is older than the plugin: set csi.mounterImage to the new image, drain the node, and delete its pod ashlar-csi-mounter. It said: "
+                  + result.getErrors()
+              : result.getErrors());
     }
     if (result.getExitCode() == ExitCode.GOOD && !result.getErrors().isEmpty()) {
       LoggerFactory.getLogger(Mounter.class).warn("{}: {}", List.of(arguments), result.getErrors());

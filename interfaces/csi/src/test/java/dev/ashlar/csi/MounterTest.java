@@ -1,14 +1,31 @@
 package dev.ashlar.csi;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.csi.v1.RunResponse;
 import io.grpc.Context;
+import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class MounterTest {
+  @Test
+  void outdatedMounterIsReportedWithTheRemedy() {
+    String answerOf050 = "ashlar volume map: Unknown option --movable. Try 'ashlar volume --help'.";
+    Mounter old =
+        _ -> RunResponse.newBuilder().setExitCode(ExitCode.USAGE).setErrors(answerOf050).build();
+    String message =
+        assertThrows(
+                StatusRuntimeException.class, () -> old.ashlar("volume", "map", "v", "--movable"))
+            .getMessage();
+    assertTrue(message.contains("--movable") && message.contains("csi.mounterImage"), message);
+  }
+
   /** Otherwise each retry of the kubelet would start another command. */
   @Test
   void commandOutlastsACancelledCall(@TempDir Path dir) throws Exception {
