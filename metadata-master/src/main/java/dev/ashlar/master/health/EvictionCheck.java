@@ -2,6 +2,7 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.message.ClusterStatus;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -13,9 +14,11 @@ import java.util.stream.Stream;
  * their probes, and so cannot ask about that server itself. While the cluster needs any server,
  * therefore all fail the probe, unless another one may stop. Then that one alone fails it.
  *
- * @param indispensable the servers without which data would be unreadable
+ * @param indispensable the servers without which redundant data would be unreadable
+ * @param singleCopies whether there is data without redundancy that nobody has acknowledged
  */
-public record EvictionCheck(ClusterStatus status, LongPredicate isSsd, Set<String> indispensable) {
+public record EvictionCheck(
+    ClusterStatus status, LongPredicate isSsd, Set<String> indispensable, boolean singleCopies) {
   /** Why this server fails the probe, or empty. The text is public, so it has no names. */
   public String obstacle(String server) {
     List<ClusterStatus.Server> spare =
@@ -44,10 +47,20 @@ public record EvictionCheck(ClusterStatus status, LongPredicate isSsd, Set<Strin
             .filter(group -> group.chunks() > 0)
             .map(ClusterStatus.Group::policy);
     return indispensable.contains(server)
+        || (singleCopies && holdsSingleCopies(server))
         || Stream.concat(Stream.of(status.policy()), used)
             .distinct()
             .map(Policies::of)
             .anyMatch(policy -> disksWithout(server, policy.ssd()) <= Math.min(1, policy.m()));
+  }
+
+  private boolean holdsSingleCopies(String server) {
+    return status.groups().stream()
+        .filter(group -> group.chunks() > 0 && Policies.of(group.policy()).m() == 0)
+        .flatMapToLong(group -> Arrays.stream(group.disks()))
+        .anyMatch(id ->
+            status.disks().stream()
+                .anyMatch(disk -> disk.id() == id && disk.server().equals(server)));
   }
 
   private long disksWithout(String server, boolean ssd) {

@@ -68,6 +68,7 @@ public final class HealthMonitor {
   private static final int RISK_FILES_PER_PAGE = 500;
 
   private static final long LOG_INTERVAL_NS = 10_000_000_000L;
+  private static final long EVICTIONS_VALID_NS = 1_000_000_000L;
 
   /** How long a new leader waits for the first heartbeats before it answers without them. */
   private static final long WARM_UP_NS = 5_000_000_000L;
@@ -86,6 +87,8 @@ public final class HealthMonitor {
 
   private long loggedNs;
   private boolean allReported;
+  private @Nullable EvictionCheck evictions; // guarded by this
+  private long evictionsNs;
   private volatile boolean warm;
   private volatile MonitorRequest.@Nullable ReportVolumes volumes;
 
@@ -271,13 +274,17 @@ public final class HealthMonitor {
     });
   }
 
-  /** See {@link EvictionCheck}. */
-  public String evictionObstacle(String server) throws AshlarException {
+  /** See {@link EvictionCheck}. The probes of all servers share a scan of the chunks. */
+  public synchronized String evictionObstacle(String server) throws AshlarException {
     requireWarm();
-    Set<String> indispensable =
-        tolerance(liveness.snapshot(), Map.of(), new ArrayList<>()).indispensableServers();
-    return new EvictionCheck(status.get(), metadata.topology()::isSsd, indispensable)
-        .obstacle(server);
+    if (evictions == null || metadata.world().nanoTime() - evictionsNs >= EVICTIONS_VALID_NS) {
+      List<Problem> single = new ArrayList<>();
+      Set<String> needed = tolerance(liveness.snapshot(), Map.of(), single).indispensableServers();
+      evictions =
+          new EvictionCheck(status.get(), metadata.topology()::isSsd, needed, !single.isEmpty());
+      evictionsNs = metadata.world().nanoTime();
+    }
+    return evictions.obstacle(server);
   }
 
   private List<Acknowledgement> acknowledgements() {
