@@ -33,9 +33,10 @@ cluster:
     metadataSize: 20Gi
   # The default is the first of rs-4-2, rs-2-2, mirror-3 and mirror-2 that fits the disks.
   policy: ""
-  # Holds back the drain of a node while data or writes depend on it.
+  # Holds back the drain of a node while data or writes depend on it. A change applies to new pods.
   guardDrains: true
   # Only after the loss of a majority of the masters: a new word, with which each master recovers the last backup once.
+  # An upgrade with a word is refused while the cluster works.
   recovery: ""
   # Further flags, such as --require-encryption.
   masterArgs: []

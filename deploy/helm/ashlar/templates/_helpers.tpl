@@ -167,12 +167,12 @@ spec:
       initContainers:
         - name: recover
           image: {{ quote $values.image }}
-          command: {{ include "ashlar.script" (list .root "recover-metadata") }}
+          command: {{ include "ashlar.script" (list .root "cluster-works" "recover-metadata") }}
           env:
             {{- $set := print (include "ashlar.prefix" .root) "chunk-server" }}
             - {name: SERVERS, value: "{{ range $i := until (int (include "ashlar.servers" .root)) }}{{ if $i }},{{ end }}{{ $set }}-{{ $i }}.{{ $set }}:7430{{ end }}"}
-            - {name: RECOVERY, value: {{ quote $values.cluster.recovery }}}
-            - {name: ASHLAR_CREDENTIALS, value: {{ ternary "/etc/ashlar/credentials" "" $values.tls | quote }}}
+            - {name: RECOVERY, valueFrom: {configMapKeyRef: {name: ashlar-recovery, key: word, optional: true}}}
+            {{- include "ashlar.csiEnv" .root | nindent 12 }}
           volumeMounts:
             - {name: metadata, mountPath: /data/metadata}
             {{- if $values.tls }}

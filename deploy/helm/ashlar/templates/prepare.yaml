@@ -1,7 +1,7 @@
 {{- /* The Job that runs before each installation and upgrade. Without TLS, it is left out if Helm sees no work for it. */}}
 {{- if include "ashlar.servers" . }}
 {{- $places := include "ashlar.places" . | fromJson }}
-{{- $needed := or .Values.tls (not (lookup "v1" "Namespace" "" "kube-system")) }}
+{{- $needed := or .Values.tls .Values.cluster.recovery (not (lookup "v1" "Namespace" "" "kube-system")) }}
 {{- range (lookup "v1" "PersistentVolume" "" "").items }}
   {{- $claim := dig "spec" "claimRef" "name" "" . }}
   {{- if and .spec.local (eq .metadata.name (print $.Release.Namespace "-" $claim)) }}
@@ -72,16 +72,31 @@ spec:
       containers:
         - name: prepare
           image: {{ quote .Values.image }}
-          command: {{ include "ashlar.script" (list . "kubernetes-api" "issue-credentials" "prepare-volumes") }}
+          command: {{ include "ashlar.script" (list . "kubernetes-api" "cluster-works" "check-recovery" "issue-credentials" "prepare-volumes") }}
           env:
             - {name: PREFIX, value: {{ include "ashlar.prefix" . | quote }}}
             - {name: ROLES, value: {{ ternary (join " " $roles) "" .Values.tls | quote }}}
             - {name: CONSOLE_HOST, value: {{ include "ashlar.consoleHost" . | quote }}}
             - {name: PLACES, value: {{ toJson $places | quote }}}
+            - {name: RECOVERY, value: {{ .Values.cluster.recovery | default "" | quote }}}
+            - {name: ASHLAR_CLUSTER, value: {{ include "ashlar.masters" . | quote }}}
+            - {name: ASHLAR_CREDENTIALS, value: {{ ternary "/etc/ashlar/admin" "" .Values.tls | quote }}}
           resources: {{ toJson .Values.csi.resources.controller }}
-          volumeMounts: [{name: ca, mountPath: /etc/ashlar/ca, readOnly: true}]
+          volumeMounts:
+            - {name: ca, mountPath: /etc/ashlar/ca, readOnly: true}
+            - {name: admin, mountPath: /etc/ashlar/admin, readOnly: true}
       volumes:
         - name: ca
           secret: {secretName: ashlar-ca, optional: true, defaultMode: 288}  # 0440
+        - name: admin
+          secret: {secretName: ashlar-admin, optional: true, defaultMode: 288}
 {{- end }}
+---
+# A hook, because 'helm rollback' must not bring an earlier word back. Running pods see when it is cleared.
+apiVersion: v1
+kind: ConfigMap
+{{ include "ashlar.metadata" (list . "ashlar-recovery") }}
+  annotations: {helm.sh/hook: "pre-install,pre-upgrade", helm.sh/hook-weight: "3"}
+data:
+  word: {{ .Values.cluster.recovery | default "" | quote }}
 {{- end }}
