@@ -1,6 +1,8 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.Volume;
@@ -50,13 +52,8 @@ record SharedLog(Catalog catalog, long inode) {
   Bounds bounds(VolumeName name, boolean confirm) throws AshlarException {
     // The snapshots come first: one may be cloned and removed meanwhile.
     List<MasterReply.Entry> snapshots = catalog.snapshots(name);
-    long kept = clonedBytes();
     // A rollback could bring back shared segments that this log no longer has.
-    long confirmed = confirm && snapshots.isEmpty() ? endOfShared(kept) : kept;
-    if (confirmed < kept && clonedBytes() == kept) {
-      catalog.setAttribute(inode, CLONED_BYTES, Long.toString(confirmed));
-      kept = confirmed;
-    }
+    long kept = snapshots.isEmpty() ? confirmedBytes(confirm) : clonedBytes();
     long shared = Math.max(kept, catalog.frozenLogBytes(inode));
     List<String> rotated = snapshots.isEmpty() ? List.of() : rotated();
     if (snapshots.stream().anyMatch(snapshot -> rotates(snapshot.name(), rotated))) {
@@ -70,6 +67,24 @@ record SharedLog(Catalog catalog, long inode) {
       }
     }
     return new Bounds(shared, kept);
+  }
+
+  /** Searches the whole log if it has no record, because earlier releases cloned without one. */
+  private long confirmedBytes(boolean again) throws AshlarException {
+    Optional<String> record = catalog.attribute(inode, CLONED_BYTES);
+    long limit =
+        record.isPresent() ? Long.parseLong(record.get()) : catalog.fs.getattr(inode).size();
+    long confirmed = again || record.isEmpty() ? endOfShared(limit) : limit;
+    if (confirmed == limit && record.isPresent()) {
+      return limit;
+    }
+    if (!catalog.attribute(inode, CLONED_BYTES).equals(record)) {
+      return Math.max(limit, clonedBytes()); // it has been cloned meanwhile
+    }
+    Calls.attempt(
+        () -> catalog.setAttribute(inode, CLONED_BYTES, Long.toString(confirmed)),
+        ErrorCode.NO_SPACE);
+    return confirmed;
   }
 
   /** Searches backwards for the last byte that another file has too. */

@@ -1,7 +1,9 @@
 package dev.ashlar.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
@@ -14,7 +16,9 @@ import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.VolumeReclaimer;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.internal.attachment.Claim;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,6 +27,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
@@ -140,6 +145,43 @@ class VolumeSharingTest {
     assertTrue(storedAfterCleaning() < shared);
     volumes.remove(VolumeName.parse("a"));
     assertTrue(storedAfterCleaning() < SIZE * 1.25, "the last clone keeps no garbage");
+  }
+
+  @Test
+  void theSourceOfACloneThatAnEarlierReleaseMadeKeepsSharing() throws IOException {
+    VolumeName source = create("source");
+    VolumeName base = VolumeName.parse("source@base");
+    volumes.snapshot(base);
+    volumes.cloneSnapshot(base, VolumeName.parse("clone"));
+    long limit = stored() + scatter(source, 60) + SLACK;
+    fs.removexattr(volumes.identity(source), "system.volume.cloned-bytes");
+    volumes.remove(base);
+    long shared = storedAfterCleaning();
+    assertTrue(shared <= limit, shared + " > " + limit);
+  }
+
+  @Test
+  void usesTheAttributesOfLevel6() throws IOException {
+    Properties stored = new Properties();
+    try (InputStream in = getClass().getResourceAsStream("/compat/level-6-volume.properties")) {
+      stored.load(in);
+    }
+    volumes.create(VolumeName.parse("old"), SIZE, "");
+    long inode = volumes.identity(VolumeName.parse("old"));
+    for (String name : stored.stringPropertyNames()) {
+      fs.setxattr(inode, name, stored.getProperty(name).getBytes(UTF_8), false, false);
+    }
+    assertTrue(new Claim(fs, inode, 6_999).isSuperseded());
+    assertFalse(new Claim(fs, inode, 7_000).isSuperseded());
+    assertFalse(new Claim(fs, inode, 7_000).isLast());
+
+    // Neither a smaller clone nor another removal in a rotating series has anything to add.
+    volumes.snapshot(VolumeName.parse("old@day4"));
+    volumes.cloneSnapshot(VolumeName.parse("old@day4"), VolumeName.parse("clone"));
+    volumes.remove(VolumeName.parse("old@day4"));
+    for (String name : stored.stringPropertyNames()) {
+      assertEquals(stored.getProperty(name), new String(fs.getxattr(inode, name), UTF_8));
+    }
   }
 
   @Test

@@ -36,6 +36,11 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
   }
 
   /** Returns the exit code. An unreadable volume is reported without hiding the others. */
+  private void warn(String volume, AshlarException fault) {
+    ErrorReport.print(
+        terminal, json, "ashlar volume: " + volume + ": " + fault.getMessage(), fault);
+  }
+
   int list(String prefix) throws AshlarException {
     int exit = ExitCode.GOOD;
     Map<VolumeName, Protection> protections = volumes.protections();
@@ -53,15 +58,15 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
       if (volume.info() != null) {
         all.add(volume.info());
       } else if (failure != null && failure.code() != ErrorCode.NOT_FOUND) {
-        String line = "ashlar volume: " + volume.name() + ": " + failure.getMessage();
-        ErrorReport.print(terminal, json, line, failure);
+        warn(volume.name().toString(), failure);
         exit = ExitCode.FAILED;
       }
     }
-    all.stream()
-        .filter(info -> info.damage() != null)
-        .forEach(
-            info -> terminal.err().println("ashlar volume: " + info.name() + ": " + info.damage()));
+    for (VolumeInfo info : all) {
+      if (info.damage() != null) {
+        warn(info.name(), new AshlarException(ErrorCode.CORRUPT, info.damage()));
+      }
+    }
     if (json) {
       terminal
           .out()
