@@ -22,8 +22,14 @@ sub volids (@filter) { return [map { $_->{volid} } plugin->list_images(@storage,
 
 sub device_bytes ($path) { return 0 + shell("blockdev --getsize64 '$path'") }
 
-subtest 'a container is backed up from a snapshot, and grows' => sub {
+# Those of this node's only mapping.
+sub processes () {
+    return (shell(q{ashlar volume mapped --json | jq -j '.[] | "\(.pid) \(.gatewayPid)"'}) =~ /\A(\d+ \d+)\z/)[0];
+}
+
+subtest 'a container is backed up from a snapshot, grows, and fails over' => sub {
     on 'a';
+    shell 'mkdir -p ' . scratch . '/nodes/a/lxc; touch ' . scratch . '/nodes/a/lxc/200.conf';
     my $disk = allocate(200, 32);
     my ($device, $root, $backup) = (activate($disk), scratch . '/root', scratch . '/backup');
     is plugin->map_volume(@storage, $disk), $device, 'mapping returns the path';
@@ -42,12 +48,21 @@ subtest 'a container is backed up from a snapshot, and grows' => sub {
     fails sub { plugin->volume_resize(@reversed, $disk, $MIB, 0) }, qr/Shrinking/, 'it never shrinks';
     fails sub { plugin->deactivate_volume(@storage, $disk) }, qr/in use/, 'a failed unmap is reported';
     fails sub { plugin->free_image(@storage, $disk) }, qr/in use/, 'and keeps the disk';
-    shell "umount $root";
-    plugin->deactivate_volume(@storage, $disk);
     on 'b';
-    $device = activate($disk);
-    is shell("mount $device $root; cat $root/file; umount $root"), "after\n", 'the container starts on the other node';
+    fails sub { activate($disk) }, qr/attached by/, 'no other node can map it';
+
+    on 'a';
+    shell "umount $root";
+    my $pids = processes();
+    shell "kill -STOP $pids";
+    on 'b';
+    my $successor = activate($disk);
+    shell "kill -CONT $pids";
+    fails sub { store $device, 'stale' }, qr/Failed/, 'a node that wakes is fenced before its successor has written';
+    is shell("mount $successor $root; cat $root/file; umount $root"), "after\n", 'the container starts on the other node';
     plugin->free_image(@storage, $disk);
+    on 'a';
+    plugin->deactivate_volume(@storage, $disk);
 };
 
 subtest 'a migration fails, another succeeds, and the node of the guest freezes' => sub {
@@ -70,7 +85,7 @@ subtest 'a migration fails, another succeeds, and the node of the guest freezes'
     my $on_b = activate($disk);
     store $on_b, 'three';
     $guest = open_disk($on_b);
-    my ($pids) = shell(q{ashlar volume mapped --json | jq -j '.[] | "\(.pid) \(.gatewayPid)"'}) =~ /\A(\d+ \d+)\z/;
+    my $pids = processes();
     shell "kill -STOP $pids";
     on 'a';
     is content(activate($disk)), 'three', 'a node that missed its deactivation gets a new mapping';

@@ -14,6 +14,7 @@ use Test::More;
 our @EXPORT_OK = qw(content fails on open_disk plugin scratch shell silent_cluster store tainted_text);
 
 my ($SCRATCH) = $ARGV[0] =~ /\A(.+)\z/;
+$PVE::Storage::Custom::AshlarPlugin::NODES_DIRECTORY = "$SCRATCH/nodes";
 delete @ENV{qw(BASH_ENV CDPATH ENV IFS)};
 $PVE::Storage::Custom::Ashlar::Command::DEFAULT_SECONDS = 300;    # the test machine may be busy
 

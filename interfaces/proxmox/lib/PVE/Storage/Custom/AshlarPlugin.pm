@@ -5,8 +5,9 @@ package PVE::Storage::Custom::AshlarPlugin;
 # Each disk is the volume PREFIX + its name. A linked clone is listed as TEMPLATE/NAME, from which Proxmox learns that
 # the template is in use.
 #
-# Proxmox tells a plugin of neither a migration nor a failover. So every writable disk is mapped with --movable: the
-# node that has activated it last takes it with its first write, which fences the others.
+# Proxmox tells a plugin of neither a migration nor a failover. So a virtual machine's disk is mapped with --movable:
+# the node that has activated it last takes it with its first write, which fences the others. A container's disk is
+# mapped exclusively, because the node caches its file system before it writes.
 #
 # The link RUN_DIRECTORY/STORAGE/NAME[@SNAPSHOT] leads to the device. It exists from before a mapping is made until that
 # is removed, so a disk without a link needs no command to be deactivated.
@@ -23,6 +24,7 @@ use PVE::Storage::Custom::Ashlar::Command qw(attempt decode run);
 use PVE::Tools ();
 
 our $RUN_DIRECTORY = '/run/ashlar-proxmox';
+our $NODES_DIRECTORY = '/etc/pve/nodes';
 
 # Proxmox asks all storages for their status in turn, every 10 s, and shows the node as unknown if that stalls.
 our $STATUS_SECONDS = 4;
@@ -209,10 +211,16 @@ sub volume_has_feature ($class, $scfg, $feature, $storeid, $volname, $snapshot =
 
 # Mapping
 
+my sub sharing ($volname) {
+    my $owner = (__PACKAGE__->parse_volname($volname))[2];
+    my @containers = glob "'$NODES_DIRECTORY'/*/lxc/$owner.conf";
+    return @containers ? () : '--movable';
+}
+
 sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
     my $link = device_link($storeid, $volname, $snapshot);
     my $read_only = $snapshot || is_template($volname);
-    my @map = ('volume', 'map', volume($scfg, $volname, $snapshot), $read_only ? '--read-only' : '--movable');
+    my @map = ('volume', 'map', volume($scfg, $volname, $snapshot), $read_only ? '--read-only' : sharing($volname));
     push @map, "--link=$link", '--io-timeout=' . ($scfg->{'ashlar-io-timeout'} // '1h');
     make_path(directory($storeid));
     symlink 'not-mapped', $link or $!{EEXIST} or die "Cannot create $link: $!\n";
