@@ -158,13 +158,15 @@ class VolumeMapTest {
   @Tag("slow")
   void aForcedDetachEndsTheMapping() {
     rig.volume("create taken 8m");
-    String device = map("taken");
+    String device = map("taken --link link");
     rig.sh(
         """
         exec 5< %1$s
         dd if=data of=%1$s bs=1M oflag=direct
         ./ashlar volume detach --force taken
         if dd if=/dev/zero of=%1$s bs=4k count=1 oflag=direct conv=notrunc,nocreat; then exit 1; fi
+        until ./ashlar volume mapped | grep stopped; do :; done
+        [ ! -e link ] # the next volume may get the same device
         """
             .formatted(device));
     rig.sh("cmp -n 4M data " + map("taken"));
@@ -199,6 +201,28 @@ class VolumeMapTest {
       rig.mustFail("sh elsewhere volume map --driver loop twice", "is attached by");
     } finally {
       rig.attempt("sh elsewhere volume unmap --force twice");
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void aNewMappingFencesAFrozenOneBeforeEitherHasWritten() {
+    rig.volume("create frozen 8m");
+    String device = map("frozen");
+    rig.sh("sed 's|$d/m |$d/n |' ashlar > elsewhere");
+    try {
+      rig.sh(
+          """
+          exec 5< %1$s
+          kill -STOP %2$s; trap 'kill -CONT %2$s' EXIT
+          new=$(sh elsewhere volume map --driver loop frozen)
+          kill -CONT %2$s
+          if dd if=data of=%1$s bs=4k count=1 oflag=direct conv=notrunc,nocreat; then exit 1; fi
+          dd if=data of=$new bs=4k count=1 oflag=direct
+          """
+              .formatted(device, mapped("gatewayPid")));
+    } finally {
+      rig.attempt("sh elsewhere volume unmap --force frozen");
     }
   }
 

@@ -1,6 +1,7 @@
 package dev.ashlar.mount.fuse;
 
 import dev.ashlar.linux.Errno;
+import dev.ashlar.protocol.internal.RateLimitedLog;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -23,6 +24,7 @@ import org.slf4j.LoggerFactory;
  */
 final class RequestLoop {
   private static final Logger LOG = LoggerFactory.getLogger(RequestLoop.class);
+  private static final RateLimitedLog FAILURES = new RateLimitedLog(LOG, 10, System::nanoTime);
   private static final int BUFFER_BYTES = FuseDevice.MAX_IO_BYTES + FuseDevice.PAGE;
   private static final int MAX_THREADS = 2048;
   private static final int MAX_LOCK_WAITS = MAX_THREADS / 2;
@@ -164,7 +166,8 @@ final class RequestLoop {
     } catch (IOException e) {
       int error = fs.errors().applyAsInt(e);
       if (error == Errno.EIO && !Thread.currentThread().isInterrupted()) {
-        LOG.warn("{} of inode {} failed: {}", request.opcode(), request.node(), e.getMessage());
+        FAILURES.warn(
+            request.opcode() + " of inode " + request.node() + " failed: " + e.getMessage());
       }
       return error;
     } catch (RuntimeException | Error e) { // without a reply, the caller could not even be killed

@@ -189,7 +189,7 @@ public final class MapAction {
     }
     Optional<String> usage = device == null ? Optional.empty() : device.usage();
     if (device != null && usage.isPresent()) {
-      device.detach(); // ends the I/O that an NBD device holds back
+      earlier.detach(device); // ends the I/O that an NBD device holds back
       throw inUse(
           "The earlier mapping of "
               + name
@@ -224,7 +224,12 @@ public final class MapAction {
         in.has("foreground") ? new MappingSet(directory) : MappingSet.withRoom(root(), setKey());
     requireMappable(set);
     long claim = 0;
-    if (in.has("movable") && !readOnly) {
+    if (!readOnly
+        && !admitsOthers()
+        && call.volumes().info(name).clients().stream().allMatch(VolumeInfo.Client::readOnly)) {
+      // A frozen writer is no longer listed, and could wake after this host has cached its blocks.
+      call.volumes().detachByForce(name);
+    } else if (in.has("movable") && !readOnly) {
       FeatureLevel.require(
           call.fs().featureLevel(), FeatureLevel.MOVABLE_MAPPINGS, "A movable mapping");
       claim =
@@ -378,10 +383,9 @@ public final class MapAction {
   }
 
   private void publish(Mapping mapping, LocalDevice device) throws IOException {
-    if (link != null) { // through the record, so that it never leads to a device that was reused
-      Path recorded = mapping.directory().resolve("device");
-      replaceLink(recorded, device.path());
-      replaceLink(link, recorded);
+    if (link != null) {
+      replaceLink(mapping.deviceLink(), device.path());
+      replaceLink(link, mapping.deviceLink());
     }
     in.terminal().out().println(device.path());
     in.terminal().out().flush();

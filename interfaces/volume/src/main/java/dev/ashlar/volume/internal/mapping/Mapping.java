@@ -220,6 +220,17 @@ record Mapping(
     return LocalDevice.find(label);
   }
 
+  /** The users' links lead through this one, so that none leads to a device that was reused. */
+  Path deviceLink() {
+    return directory.resolve("device");
+  }
+
+  /** The kernel releases the device when its last user has closed it. */
+  void detach(LocalDevice device) throws IOException {
+    Files.deleteIfExists(deviceLink());
+    device.detach();
+  }
+
   /** Only such a device outlives its supervisor. */
   boolean hasNbdDevice() {
     return device().filter(found -> found.driver() == LocalDevice.Driver.NBD).isPresent();
@@ -247,7 +258,7 @@ record Mapping(
     }
     Optional<LocalDevice> device = device();
     if (device.isPresent()) {
-      device.get().detach();
+      detach(device.get());
       if (!Deadline.await(DETACH_TIMEOUT, () -> device().isEmpty()) && !force) {
         throw MapAction.inUse(
             device.get().path()

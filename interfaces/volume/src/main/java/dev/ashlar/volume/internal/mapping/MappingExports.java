@@ -75,7 +75,7 @@ final class MappingExports implements Exports {
     }
     throw new AshlarException(
         ErrorCode.PERMISSION,
-        "The volume was written elsewhere, detached by force, replaced or removed");
+        "The volume was taken by another host, detached by force, replaced or removed; unmap it here");
   }
 
   /**

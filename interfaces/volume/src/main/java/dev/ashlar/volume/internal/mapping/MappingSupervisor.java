@@ -163,7 +163,7 @@ final class MappingSupervisor {
             device.get().path(),
             mapping.volume(),
             reason.getMessage());
-        device.get().detach();
+        mapping.detach(device.get());
       }
     }
   }
