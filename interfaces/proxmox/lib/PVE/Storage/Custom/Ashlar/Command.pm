@@ -25,7 +25,7 @@ sub attempt ($scfg, $arguments, %options) {
         my $value = $scfg->{"ashlar-$setting"};
         push @command, "--$setting=$value" if defined $value;
     }
-    # The program's own limit comes first, because its error names the cause.
+    # The program's own limit comes first, because its error has a reason and a remedy.
     push @command, '--timeout=' . ($seconds - 1) . 's' if $seconds > 1;
 
     my ($output, @errors) = (q{});

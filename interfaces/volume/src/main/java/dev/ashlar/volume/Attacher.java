@@ -224,7 +224,7 @@ record Attacher(
         name.title()
             + " is attached by "
             + user.orElse("another process")
-            + "; disconnect its clients first, or run 'ashlar volume detach --force "
+            + "; disconnect its clients first, wait 15 s if that process has died, or run 'ashlar volume detach --force "
             + name
             + "'");
   }

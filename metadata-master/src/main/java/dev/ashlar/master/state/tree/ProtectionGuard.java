@@ -67,7 +67,7 @@ public final class ProtectionGuard {
               + target.operand(t)
               + (hold.clientLease() == 0
                   ? " is held by '" + hold.holder() + "': if that holder no longer needs it, run"
-                  : " is mapped or being sent: unmap it or wait for the transfer, or run")
+                  : " is mapped or being sent: unmap it on the hosts that 'ashlar volume info' lists for it, wait for the transfer, or run")
               + (target.isOfVolume() ? " 'ashlar volume release " : " 'ashlar snapshot release ")
               + target.operand(t)
               + " "
