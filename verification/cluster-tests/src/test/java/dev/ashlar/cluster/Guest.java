@@ -40,6 +40,11 @@ final class Guest {
         cp "$(command -v busybox)" bin; cp -r "$ASHLAR_GUEST_KERNEL/modules" .
         find . | cpio --quiet -o -H newc > ../initramfs.cpio
         """);
+    return bootAnother(rig, devices);
+  }
+
+  /** Starts a further guest with the script of {@link #boot}. */
+  static VolumeRig.Job bootAnother(VolumeRig rig, String devices) throws IOException {
     return rig.background(
         """
         exec qemu-system-x86_64 -accel tcg -nodefaults -display none -serial stdio -no-reboot \

@@ -12,6 +12,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -21,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs a Linux guest on a volume, and kills the gateway and the servers that serve it. */
+/** Runs a Linux guest on a volume, kills the gateway and the servers, and migrates it. */
 @Tag("slow")
 class VolumeGuestTest {
   private static final Path MANUAL = SourceTree.ROOT.resolve("docs/use/VIRTUAL-MACHINES.md");
@@ -33,8 +34,7 @@ class VolumeGuestTest {
   /** The ports of a local cluster that clients use: the masters' and the first chunk servers'. */
   private static final int CLIENT_PORTS = 13;
 
-  /** The direct writer keeps acknowledged writes unflushed for most of the time. */
-  private static final String WRITERS =
+  private static final String WRITE_FUNCTION =
       """
       mount -t ext4 -o errors=remount-ro,discard /dev/vda /mnt
       head -c 4194304 /dev/urandom > /tmp/random
@@ -47,11 +47,17 @@ class VolumeGuestTest {
           echo "synced $sum $name-$i end"
         done
       }
-      write small 5000 &
-      write buffered 300000 bs=64k &
-      write direct 1048576 bs=4k oflag=direct &
-      wait
       """;
+
+  /** The direct writer keeps acknowledged writes unflushed for most of the time. */
+  private static final String WRITERS =
+      WRITE_FUNCTION
+          + """
+          write small 5000 &
+          write buffered 300000 bs=64k &
+          write direct 1048576 bs=4k oflag=direct &
+          wait
+          """;
 
   @TempDir Path dir;
 
@@ -84,15 +90,78 @@ class VolumeGuestTest {
       guest.awaitExit();
 
       assertFalse(guest.output().contains("FAILED"), guest.output());
-      Files.write(dir.resolve("sums"), syncedFiles(guest));
-      rig.volume("export vm1 ./copy");
-      rig.sh(
-          """
-          e2fsck -p -E journal_only copy; e2fsck -fn copy
-          mkdir files; debugfs -R 'rdump / files' copy
-          cd files; md5sum --quiet --strict -c ../sums
-          """);
+      requireSyncedFiles(rig, List.of(guest));
     }
+  }
+
+  /** As under Proxmox, the source of a migration ends only after the target has resumed. */
+  @Test
+  void aGuestMigratesThereAndBackAndItsFrozenCopyIsFenced() throws IOException {
+    VolumeRig.require("root, FUSE and loop devices", "[ -w /dev/fuse ] && losetup -f");
+    String writer =
+        WRITE_FUNCTION + "write $(head -c 8 /proc/sys/kernel/random/uuid) 20000 bs=4k oflag=direct";
+    try (LocalCluster cluster = LocalCluster.startOneProcess(3, "rs-2-1");
+        VolumeRig rig = VolumeShell.rig(cluster, dir)) {
+      VolumeShell.addHosts(rig, "a", "b");
+      rig.sh("mkfs.ext4 -q -E lazy_itable_init=0 image 1g; mkfifo {a,b}/monitor.{in,out}");
+      rig.volume("import ./image vm1");
+      List<VolumeRig.Job> guests = new ArrayList<>();
+      try {
+        guests.add(Guest.boot(rig, dir, writer, mapOn(rig, "a")));
+        awaitMoreFiles(guests.getLast());
+        for (String source : List.of("a", "b")) {
+          VolumeRig.Job before = guests.getLast();
+          String socket = "from-" + source;
+          String devices = mapOn(rig, source.equals("a") ? "b" : "a");
+          guests.add(Guest.bootAnother(rig, devices + " -incoming unix:" + socket));
+          Await.until("qemu listens", VolumeRig.LIMIT, () -> Files.exists(dir.resolve(socket)));
+          rig.sh("echo migrate -d unix:%s > %s/monitor.in".formatted(socket, source));
+          awaitMoreFiles(guests.getLast());
+          assertFalse(before.output().contains("FAILED"), before.output());
+          before.signal("KILL");
+          before.awaitExit();
+          rig.sh(source + "/ashlar volume unmap vm1");
+        }
+
+        VolumeRig.Job frozen = guests.getLast();
+        String host =
+            rig.sh("a/ashlar volume mapped --json | jq -j '.[] | .pid, \" \", .gatewayPid'")
+                + " "
+                + frozen.process().pid();
+        rig.sh("kill -STOP " + host);
+        guests.add(Guest.bootAnother(rig, mapOn(rig, "b")));
+        awaitMoreFiles(guests.getLast());
+        rig.sh("kill -CONT " + host);
+        frozen.awaitOutput("FAILED");
+        awaitMoreFiles(guests.getLast());
+      } finally {
+        guests.forEach(guest -> guest.process().destroyForcibly());
+        VolumeShell.unmapAll(rig, "a", "b");
+      }
+      requireSyncedFiles(rig, guests);
+    }
+  }
+
+  /** Returns the arguments for a qemu on this host. */
+  private static String mapOn(VolumeRig rig, String host) {
+    String device = rig.sh(host + "/ashlar volume map vm1 --movable").strip();
+    return "-m 192 -monitor pipe:%s/monitor -drive file=%s,format=raw,cache=none,if=virtio"
+        .formatted(host, device);
+  }
+
+  private void requireSyncedFiles(VolumeRig rig, List<VolumeRig.Job> guests) throws IOException {
+    List<String> sums = new ArrayList<>();
+    for (VolumeRig.Job guest : guests) {
+      sums.addAll(syncedFiles(guest));
+    }
+    Files.write(dir.resolve("sums"), sums);
+    rig.volume("export vm1 ./copy");
+    rig.sh(
+        """
+        e2fsck -p -E journal_only copy; e2fsck -fn copy
+        mkdir files; debugfs -R 'rdump / files' copy
+        cd files; md5sum --quiet --strict -c ../sums
+        """);
   }
 
   private static String diskFromTheManual(int port) throws IOException {
