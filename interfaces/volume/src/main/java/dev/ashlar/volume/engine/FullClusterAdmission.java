@@ -6,6 +6,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.map.Extent;
+import java.util.HashMap;
+import java.util.Map;
 
 /**
  * Decides which writes may use the reserve while the cluster is full.
@@ -30,8 +32,9 @@ final class FullClusterAdmission {
   private long spent;
   private boolean refused;
   private long refusedNs;
-  private boolean starved;
-  private long starvedSinceNs;
+
+  /** Since when the reserve has been too low for writes that add data, and for the others. */
+  private final Map<Boolean, Long> starvedSinceNs = new HashMap<>();
 
   FullClusterAdmission(VolumeState state, LogWriter writer, Cleaner cleaner) {
     this.state = state;
@@ -47,7 +50,7 @@ final class FullClusterAdmission {
     if (!writer.checkFull()) {
       state.change(() -> {
         allowance = -1;
-        starved = false;
+        starvedSinceNs.clear();
       });
       return false;
     }
@@ -57,7 +60,7 @@ final class FullClusterAdmission {
     if (state.locked(() -> tryAdmit(end - first, added))) {
       return true;
     }
-    if (state.locked(this::isBrieflyStarved) || cleaner.expectsSpace()) {
+    if (state.locked(() -> isBrieflyStarved(added > 0)) || cleaner.expectsSpace()) {
       var _ = cleaner.step(false);
       throw new AshlarException(
           ErrorCode.RETRY, "The cluster is full and space is being reclaimed; try again");
@@ -88,11 +91,10 @@ final class FullClusterAdmission {
     long available = state.space.remaining();
     long floor = Math.min(state.segmentFill, state.config.reserveBytes() / BLOCK_BYTES / 4);
     if (available - blocks < (added > 0 ? 5 * floor / 2 : 2 * floor)) {
-      starvedSinceNs = starved ? starvedSinceNs : now;
-      starved = true;
+      starvedSinceNs.putIfAbsent(added > 0, now);
       return false;
     }
-    starved = false;
+    starvedSinceNs.keySet().removeIf(adds -> !adds || added > 0);
     if (allowance < 0 || (refused && now - refusedNs >= RENEWAL_QUIET_NS)) {
       allowance = Math.min(available / 8, MAX_ALLOWANCE_BLOCKS);
       spent = 0;
@@ -106,7 +108,8 @@ final class FullClusterAdmission {
   }
 
   /** Whether the reserve has been low for so short a time that deletions may still refill it. */
-  private boolean isBrieflyStarved() {
-    return starved && state.config.clock().getAsLong() - starvedSinceNs < LogWriter.RESERVE_WAIT_NS;
+  private boolean isBrieflyStarved(boolean adds) {
+    Long since = starvedSinceNs.get(adds);
+    return since != null && state.config.clock().getAsLong() - since < LogWriter.RESERVE_WAIT_NS;
   }
 }

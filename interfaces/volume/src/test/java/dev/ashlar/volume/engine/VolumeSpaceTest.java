@@ -4,6 +4,7 @@ import static dev.ashlar.volume.engine.VolumeTest.filled;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
@@ -111,6 +112,24 @@ final class VolumeSpaceTest {
       volume.trim((long) block * BLOCK_BYTES, BLOCK_BYTES);
     }
     assertTrue(write(end, CAPACITY / 3));
+  }
+
+  @Test
+  void anOverwriteWaitsForTheReserveEvenAfterNewDataHasWaitedInVain() throws Exception {
+    assertTrue(write(0, 1));
+    log.capacityBlocks = log.allocatedBlocks();
+    assertTrue(write(0, 1));
+    volume.setFreeSpace(new FreeSpace(CAPACITY * BLOCK_BYTES, 0, 0));
+    assertEquals(ErrorCode.RETRY, refusalOfBlock(1));
+    now += 30 * SECOND;
+    assertEquals(ErrorCode.NO_SPACE, refusalOfBlock(1));
+    assertEquals(ErrorCode.RETRY, refusalOfBlock(0));
+  }
+
+  private ErrorCode refusalOfBlock(long block) {
+    return assertThrows(
+            AshlarException.class, () -> volume.write(block * BLOCK_BYTES, filled(1, BLOCK_BYTES)))
+        .code();
   }
 
   @Test

@@ -101,7 +101,13 @@ public final class MappedDevices {
           pid,
           gatewayPid,
           mapping.cluster(),
-          problem.map(Mapping.Problem::text).orElse(null));
+          problem.map(Mapping.Problem::text).orElse(pid == null ? remedy(mapping) : null));
+    }
+
+    private static String remedy(Mapping stopped) {
+      return stopped.hasNbdDevice()
+          ? "Its supervisor has died; run 'ashlar volume resume'"
+          : "Its supervisor has died; release the device, then map the volume again";
     }
   }
 
