@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [modules, crashes, xfs, volumes, guests, clusters, torture, csi, bench, packages, hosts, scenarios,
+        part: [lint, modules, crashes, xfs, volumes, guests, clusters, torture, csi, bench, packages, hosts, scenarios,
                remedies, disk-remedies, chart, seeds, cluster-seeds, simulation, plants]
     uses: ./.github/workflows/debian.yaml
     with:
