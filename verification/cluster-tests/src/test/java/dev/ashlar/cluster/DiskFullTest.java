@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Fills one disk, and then all of them. Stored files stay readable, writes that do not fit fail
  * with one clear error (P7 in CONSISTENCY.md), and deleting files frees space.
  */
-@Tag("extended")
+@Tag("slow")
 class DiskFullTest {
   private static final int FILE_BYTES = 6 << 20;
   private static final int TOO_BIG_BYTES = 160 << 20;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Kills a journaling writer, together with all but one of the journal's replicas. */
-@Tag("extended")
+@Tag("slow")
 class JournalKillTest {
   private static final int PAGE = 4096;
 

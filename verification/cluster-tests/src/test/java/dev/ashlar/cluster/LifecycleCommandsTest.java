@@ -24,6 +24,7 @@ class LifecycleCommandsTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
 
   @Test
+  @Tag("slow")
   void serversAndDisksLeaveWithoutLosingData(@TempDir Path dir) throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 4, "mirror-2")) {
       Corpus corpus = Corpus.make(dir.resolve("in"), Seed.random(), 15, 8 << 20);
