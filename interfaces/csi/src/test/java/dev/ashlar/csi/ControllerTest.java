@@ -400,19 +400,33 @@ class ControllerTest {
 
   @Test
   void usesTheSharedAttachmentsOfLevel5() throws IOException {
-    try (InputStream in = getClass().getResourceAsStream("/level-5-records.txt")) {
-      for (String line : new String(in.readAllBytes(), UTF_8).lines().toList()) {
-        String[] fields = line.split("[/ ]", 4);
-        new Records(fs, fields[0] + "/" + fields[1]).putIfAbsent(fields[2], fields[3]);
-      }
-    }
-    Id id = Id.parse("block:vm-0badcafe").orElseThrow();
-    new BlockStorage(fs).volumes().create(id.volumeName(), MIB, "");
+    Id id = restore("/level-5-records.txt", "block:vm-0badcafe");
     Attachments attachments = new Cluster(fs).attachments(id);
     assertEquals(Attachments.Access.WRITE, attachments.of("a").orElseThrow().access());
     assertEquals(Attachments.Access.READ, attachments.of("node b").orElseThrow().access());
     csi.detach(id.toString(), "");
     csi.delete(id.toString());
+  }
+
+  @Test
+  void usesTheMovableAttachmentsOfLevel6() throws IOException {
+    Id id = restore("/level-6-records.txt", "block:vm-0badf00d");
+    Attachments attachments = new Cluster(fs).attachments(id);
+    assertEquals(Attachments.Access.MOVABLE, attachments.of("a").orElseThrow().access());
+    csi.detach(id.toString(), "");
+    csi.delete(id.toString());
+  }
+
+  private Id restore(String records, String volume) throws IOException {
+    try (InputStream in = getClass().getResourceAsStream(records)) {
+      for (String line : new String(in.readAllBytes(), UTF_8).lines().toList()) {
+        String[] fields = line.split("[/ ]", 4);
+        new Records(fs, fields[0] + "/" + fields[1]).putIfAbsent(fields[2], fields[3]);
+      }
+    }
+    Id id = Id.parse(volume).orElseThrow();
+    new BlockStorage(fs).volumes().create(id.volumeName(), MIB, "");
+    return id;
   }
 
   @Test
