@@ -30,7 +30,7 @@ import java.util.stream.Stream;
 /** Derives health reasons from the state of masters, servers, disks and chunks. */
 public final class StatusChecks {
   static final String REPLACE_MASTER =
-      "run 'systemctl stop ashlar-master' on its host, and 'ashlar invite HOST | ssh HOST ashlar join - --master-disk DISK' on another server. For a host that was set up by hand, see 'ashlar masters replace --help'";
+      "run 'systemctl stop ashlar-master' on its host, and 'ashlar invite HOST | ssh HOST ashlar join - --master-disk DISK' on another server. For a host that was set up by hand, see 'ashlar masters replace --help'. In Kubernetes, empty the directory and delete the pod";
 
   private static final int NEARLY_FULL_PERCENT = 90;
 
