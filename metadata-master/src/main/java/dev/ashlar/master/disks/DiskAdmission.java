@@ -186,8 +186,15 @@ public final class DiskAdmission {
   }
 
   private @Nullable DiskHold decide(DiskSite site, BlankDisk now, Topology topology) {
-    if (isUnmounted(site.mountPoint(), now.mountPoint())) {
-      return hold(site, site.mountPoint() + " is no longer a mount point", true);
+    String point = site.mountPoint().split("\\[", 2)[0];
+    if (now.mountPoint().startsWith(point + "[")) {
+      // Without its disk, the same directory of the host lies deeper in another file system.
+      String root = site.mountPoint().substring(point.length()).replaceFirst("\\[", "");
+      if (!now.mountPoint().equals(site.mountPoint()) && now.mountPoint().endsWith(root)) {
+        return hold(site, "the file system of " + point + " is not mounted on its host", true);
+      }
+    } else if (isUnmounted(point, now.mountPoint())) {
+      return hold(site, point + " is no longer a mount point", true);
     }
     if (!site.holdReason().isEmpty()) {
       return hold(site, site.holdReason(), true);

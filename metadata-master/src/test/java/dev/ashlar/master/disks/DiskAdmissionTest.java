@@ -87,6 +87,18 @@ class DiskAdmissionTest {
   }
 
   @Test
+  void aContainerIsHeldIfItsHostHasNotMountedTheDisk() {
+    serve(1, 3, "/d");
+    serve(4, 6, "/d[/ashlar]");
+    serve(7, 9, "/d[/claim-1]");
+    assertEquals(
+        "the file system of /d is not mounted on its host", blank(1, "/d[/mnt/a]").reason());
+    assertNotNull(blank(4, "/d[/mnt/a/ashlar]"));
+    assertNull(blank(4, "/d[/ashlar]"));
+    assertNull(blank(7, "/d[/claim-22]"));
+  }
+
+  @Test
   void diskThatHangsBeforeItsIdIsReadIsAway() {
     DiskReport silent = new DiskReport(0, "/d", DiskState.OPENING, 0, 0, 0, 0, "");
     List<DiskReport> disks =

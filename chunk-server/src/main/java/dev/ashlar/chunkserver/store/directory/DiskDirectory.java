@@ -428,7 +428,11 @@ public final class DiskDirectory implements DiskHome {
     Mount local = Mount.of(directory);
     return !BootId.isAvailable() || local.equals(Mount.UNKNOWN)
         ? Mount.UNKNOWN
-        : new Mount(local.point(), local.type(), BootId.readLine().strip() + "/" + local.pool());
+        : new Mount(
+            local.point(),
+            local.type(),
+            BootId.readLine().strip() + "/" + local.pool(),
+            local.root());
   }
 
   @Override

@@ -363,7 +363,7 @@ public final class DiskStore implements BlockStore {
     FileSystemReport fileSystem =
         mount.equals(Mount.UNKNOWN)
             ? null
-            : new FileSystemReport(mount.poolId(), mount.point(), size, free);
+            : new FileSystemReport(mount.poolId(), mount.describe(), size, free);
     free = options.capacityBytes() > 0 ? Math.clamp(options.capacityBytes() - used, 0, free) : free;
     String full = readOnly ? null : writer.capacity.fullWhenMeasured(1 << 20);
     DiskState now = full != null ? DiskState.FULL : DiskState.UP;

@@ -15,14 +15,20 @@ import java.util.UUID;
  * @param point where it is mounted
  * @param type such as ext4 or btrfs
  * @param pool equal for mounts of this machine that share their free space
+ * @param root the directory of the file system that is mounted there
  */
-public record Mount(String point, String type, String pool) {
+public record Mount(String point, String type, String pool, String root) {
   /** For systems without a mount table. */
-  public static final Mount UNKNOWN = new Mount("", "", "");
+  public static final Mount UNKNOWN = new Mount("", "", "", "/");
 
   /** The mount of a path, or of its nearest existing parent. */
   public static Mount of(Path path) throws IOException {
     return find(nearestExisting(path).toRealPath().toString(), MountEntry.all());
+  }
+
+  /** The mount point, and in brackets the directory of a bind mount, as containers have them. */
+  public String describe() {
+    return root.equals("/") || point.equals("/") ? point : point + "[" + root + "]";
   }
 
   /** A hash of {@link #pool}, never 0. */
@@ -52,7 +58,7 @@ public record Mount(String point, String type, String pool) {
       if (contains && point.length() >= best.point.length()) {
         // Datasets of a ZFS pool have different device numbers.
         String pool = entry.type().equals("zfs") ? entry.source().split("/", 2)[0] : entry.device();
-        best = new Mount(point, entry.type(), pool);
+        best = new Mount(point, entry.type(), pool, entry.root());
       }
     }
     return best;

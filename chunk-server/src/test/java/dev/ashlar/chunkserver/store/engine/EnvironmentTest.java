@@ -40,7 +40,7 @@ class EnvironmentTest {
         3 1 0:41 / /z rw - zfs tank/a rw
         """;
     assertEquals(
-        new Mount("/my disk", "btrfs", "0:40"),
+        new Mount("/my disk", "btrfs", "0:40", "/"),
         Mount.find("/my disk/ashlar", MountEntry.parse(table)));
     assertEquals("/", Mount.find("/my disk2", MountEntry.parse(table)).point());
     assertEquals("tank", Mount.find("/z", MountEntry.parse(table)).pool());

@@ -20,7 +20,7 @@ final class HardDiskProbeTest {
     syncs = 0;
     return HardDiskProbe.judge(
         medium,
-        new Mount("/", type, ""),
+        new Mount("/", type, "", "/"),
         page -> ms[Math.min(page / 5 * 2, ms.length - 2) + syncs++ % 2] * 1_000_000);
   }
 
@@ -35,7 +35,7 @@ final class HardDiskProbeTest {
     assertEquals(Verdict.HARD_DISK, judge(Medium.UNKNOWN, "xfs", 16, 8));
     assertEquals(Verdict.HARD_DISK, judge(Medium.UNKNOWN, "btrfs", 24, 24));
     assertEquals(Verdict.OTHER, judge(Medium.UNKNOWN, "xfs", 8, 4));
-    assertFalse(new Mount("/", "zfs", "").overwritesInPlace());
+    assertFalse(new Mount("/", "zfs", "", "/").overwritesInPlace());
   }
 
   @Test
