@@ -12,7 +12,7 @@ public final class BatchSize {
   private static final int MAX_RANGES = 8;
 
   /** The limit for the batches of all sources and slots together, which bounds their memory. */
-  private static final int MAX_SERVER_RANGES = 64;
+  private static final int MAX_SERVER_RANGES = 128;
 
   private final int slots;
   private final long slowNs;
@@ -23,7 +23,7 @@ public final class BatchSize {
    */
   public BatchSize(int slots, Duration timeout) {
     this.slots = slots;
-    slowNs = timeout.toNanos() / 8;
+    slowNs = timeout.toNanos() / 3;
   }
 
   synchronized int ranges(int sources) {

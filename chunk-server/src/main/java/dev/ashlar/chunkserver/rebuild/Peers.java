@@ -4,6 +4,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
+import dev.ashlar.protocol.message.ChunkRequest;
 import io.netty.buffer.ByteBuf;
 import java.util.concurrent.CompletableFuture;
 
@@ -20,4 +21,7 @@ public interface Peers {
    */
   CompletableFuture<ByteBuf> read(
       BlockPlace place, BlockKey block, BlockToken token, long offset, int length);
+
+  /** The caller releases the buffer. */
+  CompletableFuture<ByteBuf> sum(BlockPlace place, ChunkRequest.SumBlocks request);
 }

@@ -8,9 +8,12 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The validated inputs of one rebuild, computed before any I/O.
@@ -92,17 +95,44 @@ public record RebuildPlan(
   }
 
   /**
-   * Returns this plan with the sources on the server at this address first, then those on its host.
+   * Returns this plan with the sources on the server at this address first, then those on its host,
+   * and then those of the hosts that have the most.
    */
   public RebuildPlan nearestFirst(String address) {
-    String host = address.substring(0, address.lastIndexOf(':') + 1);
-    Comparator<Integer> distance =
+    Comparator<List<Integer>> distance =
         Comparator.comparing(
-            i -> place(i).server(),
+            site -> place(site.getFirst()).server(),
             Comparator.comparingInt(
-                server -> server.equals(address) ? 0 : server.startsWith(host) ? 1 : 2));
-    return new RebuildPlan(
-        task, policy, lengths, candidates.stream().sorted(distance).toList(), needed);
+                server -> server.equals(address) ? 0 : host(server).equals(host(address)) ? 1 : 2));
+    return withCandidates(
+        bySite(candidates, address).stream()
+            .sorted(distance.thenComparingInt(site -> -site.size()))
+            .flatMap(List::stream)
+            .toList());
+  }
+
+  /** Groups sources by their host, or by their server on the host of this address. */
+  Collection<List<Integer>> bySite(List<Integer> sources, String address) {
+    Map<String, List<Integer>> sites = new LinkedHashMap<>();
+    for (int i : sources) {
+      String server = place(i).server();
+      String site = host(server).equals(host(address)) ? server : host(server);
+      sites.computeIfAbsent(site, _ -> new ArrayList<>()).add(i);
+    }
+    return sites.values();
+  }
+
+  private static String host(String address) {
+    return address.substring(0, address.lastIndexOf(':') + 1);
+  }
+
+  RebuildPlan withCandidates(List<Integer> order) {
+    return new RebuildPlan(task, policy, lengths, List.copyOf(order), needed);
+  }
+
+  /** The sources to use as long as none fails. */
+  List<Integer> preferred() {
+    return candidates.subList(0, Math.min(needed, candidates.size()));
   }
 
   /**
@@ -114,7 +144,7 @@ public record RebuildPlan(
     int data = (int) sources.stream().filter(i -> i < policy.k()).count();
     List<RebuildPlan> plans = new ArrayList<>();
     do {
-      plans.add(new RebuildPlan(task, policy, lengths, List.copyOf(sources), needed));
+      plans.add(withCandidates(sources));
       Collections.rotate(sources.subList(data, sources.size()), -1);
     } while (data < needed && needed < sources.size() && data + plans.size() < sources.size());
     return plans;

@@ -104,7 +104,7 @@ final class SourceSet {
   }
 
   /** The block itself at its old place, verified against the committed root. */
-  Source original() throws AshlarException {
+  private Source original() throws AshlarException {
     int own = plan.task().block().index();
     return verifyChecksums(own, wait.await(requestChecksums(own)));
   }

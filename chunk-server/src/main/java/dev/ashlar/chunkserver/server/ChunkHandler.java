@@ -1,5 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.rebuild.PartialSums;
+import dev.ashlar.chunkserver.rebuild.Peers;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -37,6 +39,7 @@ final class ChunkHandler implements RpcHandler {
   private final RequestRunner runner;
   private final BlockWrites writes;
   private final BlockReads reads;
+  private final PartialSums sums;
   private final RpcSender servers;
   private final World world;
 
@@ -51,6 +54,7 @@ final class ChunkHandler implements RpcHandler {
       BackgroundWindow window,
       Consumer<BlockReads.DiskBlock> suspects,
       RpcSender servers,
+      Peers peers,
       World world) {
     this.server = server;
     this.gate = gate;
@@ -59,6 +63,7 @@ final class ChunkHandler implements RpcHandler {
     this.servers = servers;
     this.world = world;
     runner = new RequestRunner(server, disks, load, window, world);
+    sums = new PartialSums(peers, ErasureCodes::of, world);
     writes = new BlockWrites(gate, disks, load);
     reads = new BlockReads(gate, disks, load, suspects, servers, world, runner);
   }
@@ -129,6 +134,10 @@ final class ChunkHandler implements RpcHandler {
       case ChunkRequest.FoldJournal f -> {
         new JournalRequests(gate, disks).checkToken(f.token(), true);
         runner.run(request, PerDiskExecutor.NO_DISK, () -> fold(request, f));
+      }
+      case ChunkRequest.SumBlocks s -> {
+        gate.checkReadAll(s.task().token());
+        sums.serve(request, s);
       }
       case ManifestRequest m -> runner.lookUp(request, m.disk(), () -> answer(request, m));
       case ChunkRequest.StatBlock s -> runner.lookUp(request, s.disk(), () -> stat(request, s));

@@ -16,6 +16,7 @@ import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.BlankDisk;
+import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
@@ -37,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongFunction;
@@ -176,7 +178,7 @@ public final class ChunkServer implements AutoCloseable {
               load::busy,
               world::nanoTime);
       BackgroundWindow window = new BackgroundWindow(config.rebuild(), load, gate::leaderClockMs);
-      RpcPeers peers = new RpcPeers(others, config.rebuild().slowSource());
+      RpcPeers peers = new RpcPeers(bypassingForOwnReads(others), config.rebuild().slowSource());
       parityRepair =
           new ParityRepair(
               new ParityVerifier(peers, ErasureCodes::of, world),
@@ -199,7 +201,8 @@ public final class ChunkServer implements AutoCloseable {
               config.name(), config.rebuild().slots(), config.disks().size(), work, outbox, world);
       drives = new DriveCache(environment::drives, tasks::submitMaintenance, world::nanoTime);
       ChunkHandler requests =
-          new ChunkHandler(config.name(), gate, disks, load, window, this::suspect, others, world);
+          new ChunkHandler(
+              config.name(), gate, disks, load, window, this::suspect, others, peers, world);
       MasterLink l =
           new MasterLink(world, config, masters, outbox, this::heartbeat, this::handleOrders);
       reporter = new BlockReporter(config.name(), l, tasks, world, config.reportBlocks());
@@ -319,6 +322,27 @@ public final class ChunkServer implements AutoCloseable {
       traffic.count(request.message(), request.payload().readableBytes());
       h.handle(request);
     }
+  }
+
+  private RpcSender bypassingForOwnReads(RpcSender network) {
+    return (to, message, payload, timeout) -> {
+      if (!(message instanceof ChunkRequest.ReadBlock read) || !to.equals(advertised())) {
+        return network.send(to, message, payload, timeout);
+      }
+      try {
+        HangGuard hang = disks.inService(read.disk()).hang();
+        LocalRequest request = new LocalRequest(read, new CompletableFuture<>());
+        handle(request);
+        return hang.untilHung(request.answer())
+            .whenComplete((_, failure) -> {
+              if (failure != null) {
+                RpcSender.discard(request.answer());
+              }
+            });
+      } catch (AshlarException e) {
+        return CompletableFuture.failedFuture(e);
+      }
+    };
   }
 
   private void requestHeartbeat() {

@@ -125,7 +125,7 @@ public record ChunkServerConfig(
       int rangeBytes,
       Duration slowSource) {
     public static final RebuildLimits DEFAULT =
-        new RebuildLimits(2, 1L << 30, 256L << 20, PayloadPool.SLOT_BYTES, Duration.ofSeconds(5));
+        new RebuildLimits(4, 1L << 30, 256L << 20, PayloadPool.SLOT_BYTES, Duration.ofSeconds(5));
 
     public RebuildLimits {
       if (slots < 1 || slots > 64) {

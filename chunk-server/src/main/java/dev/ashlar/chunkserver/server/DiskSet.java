@@ -450,6 +450,10 @@ final class DiskSet implements AutoCloseable {
     }
   }
 
+  int featureLevel() {
+    return level;
+  }
+
   /** Records the feature level of the cluster. SSDs stay out of service while it is too low. */
   void setFeatureLevel(int next) {
     level = next;

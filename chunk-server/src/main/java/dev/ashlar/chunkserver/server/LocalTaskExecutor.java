@@ -11,6 +11,7 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
@@ -110,17 +111,17 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   private long run(RebuildPlan plan) throws AshlarException {
     BlockStore disk = disks.serving(plan.task().disk());
-    return new Rebuild(
-            plan,
-            disk,
+    var server =
+        new Rebuild.Server(
+            ownAddress.get(),
             peers,
-            ErasureCodes.of(plan.policy()),
+            disks.featureLevel() >= FeatureLevel.PARTIAL_SUMS,
             limits.rangeBytes(),
             batchSize,
             hints,
             this::pause,
-            world)
-        .run();
+            world);
+    return new Rebuild(plan, disk, ErasureCodes.of(plan.policy()), server).run();
   }
 
   private void damaged(BadBlock block) {

@@ -59,6 +59,11 @@ record RpcPeers(RpcSender client, Duration limit) implements Peers {
     }
   }
 
+  @Override
+  public CompletableFuture<ByteBuf> sum(BlockPlace place, ChunkRequest.SumBlocks request) {
+    return client.send(place.server(), request, null, limit).thenApply(RpcReply::payload);
+  }
+
   private static CompletionException unexpected(RpcReply reply) {
     return new CompletionException(
         new AshlarException(ErrorCode.INTERNAL, "A chunk server answered with " + reply.message()));

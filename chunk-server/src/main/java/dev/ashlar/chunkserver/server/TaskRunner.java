@@ -33,8 +33,8 @@ final class TaskRunner {
   /** Rebuilds that may wait per slot, so that a slot need not idle until the next heartbeat. */
   private static final int AHEAD_PER_SLOT = 3;
 
-  /** One disk may take so many slots, so that one block is read while another is synced. */
-  private static final int MIN_SLOTS_PER_DISK = 2;
+  /** One disk may take so many slots, so that some blocks are read while others share a sync. */
+  private static final int MIN_SLOTS_PER_DISK = 4;
 
   /** Rebuilds of small blocks that run per slot, so that they share the syncs of a hard disk. */
   private static final int SMALL_PER_SLOT = 4;

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
+import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ScrubReply;
 import dev.ashlar.protocol.message.ScrubReport.Activity;
 import dev.ashlar.protocol.message.ScrubRequest;
@@ -176,5 +177,10 @@ class ParityPassTest implements Peers {
   public CompletableFuture<ByteBuf> read(
       BlockPlace place, BlockKey block, BlockToken token, long offset, int length) {
     return CompletableFuture.completedFuture(Unpooled.wrappedBuffer(BYTES, 0, length));
+  }
+
+  @Override
+  public CompletableFuture<ByteBuf> sum(BlockPlace place, ChunkRequest.SumBlocks request) {
+    throw new UnsupportedOperationException();
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.TokenSigner;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.MasterReply;
@@ -33,6 +34,7 @@ import java.util.function.Predicate;
 /** A fake master that hands out keys and tasks, and records the chunk servers' requests. */
 final class FakeMaster implements AutoCloseable {
   static final long CLUSTER = 0x1234;
+  volatile int featureLevel = FeatureLevel.LATEST;
   private static final long HOUR_MS = 3_600_000;
 
   private final byte[] secret = "fake".getBytes(java.nio.charset.StandardCharsets.UTF_8);
@@ -147,7 +149,8 @@ final class FakeMaster implements AutoCloseable {
             0)
         .withHeld(held)
         .withStamp(stamp)
-        .withScrubRequest(scrubRequest);
+        .withScrubRequest(scrubRequest)
+        .withFeatureLevel(featureLevel);
   }
 
   synchronized void cluster(long id) {

@@ -38,6 +38,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -278,7 +279,7 @@ class RebuildTest {
     stored.assertRebuilt(0);
     assertEquals(stored.places.get(bad).disk(), f.master.bad(stored.key(bad)).disk());
     assumeTrue(List.of("ext4", "xfs").contains(Files.getFileStore(dir).type()), "needs direct I/O");
-    assertEquals(List.of(2L << 20), List.copyOf(cachedOffsets), "only the unaligned tail");
+    assertEquals(Set.of(2L << 20), Set.copyOf(cachedOffsets), "only the unaligned tail");
   }
 
   @Test

@@ -6,6 +6,8 @@ import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.RebuildLimits;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
+import dev.ashlar.protocol.rpc.RpcClient;
+import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -28,6 +30,7 @@ final class ServerFixture implements AutoCloseable {
   final FakeMaster master = new FakeMaster();
   final TestClient client = new TestClient();
   final List<ChunkServer> servers = new ArrayList<>();
+  private final List<RpcClient> clients = new ArrayList<>();
   private final Path dir;
 
   ServerFixture(Path dir) throws IOException {
@@ -65,6 +68,13 @@ final class ServerFixture implements AutoCloseable {
   /** Starts a server whose stores are wrapped by {@code view}. */
   ChunkServer start(ChunkServerConfig config, UnaryOperator<BlockStore> view)
       throws IOException, InterruptedException {
+    return start(config, view, sender -> sender);
+  }
+
+  /** Also wraps its connections to other chunk servers. */
+  ChunkServer start(
+      ChunkServerConfig config, UnaryOperator<BlockStore> view, UnaryOperator<RpcSender> peers)
+      throws IOException, InterruptedException {
     ChunkServerEnvironment real = new RealChunkServerEnvironment(null, false);
     ChunkServerEnvironment seen =
         (ChunkServerEnvironment)
@@ -73,6 +83,10 @@ final class ServerFixture implements AutoCloseable {
                 new Class<?>[] {ChunkServerEnvironment.class},
                 (_, method, arguments) -> {
                   Object answer = method.invoke(real, arguments);
+                  if (method.getName().equals("servers")) {
+                    clients.add((RpcClient) answer);
+                    return peers.apply((RpcSender) answer);
+                  }
                   return answer instanceof BlockStore store ? view.apply(store) : answer;
                 });
     return started(config, ChunkServer.start(config, seen));
@@ -118,6 +132,7 @@ final class ServerFixture implements AutoCloseable {
   @Override
   public void close() {
     servers.forEach(ChunkServer::close);
+    clients.forEach(RpcClient::close);
     client.close();
     master.close();
   }

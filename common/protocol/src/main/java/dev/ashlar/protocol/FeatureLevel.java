@@ -153,6 +153,9 @@ public final class FeatureLevel {
   /** Volumes have claims, and attachments can be movable. */
   public static final int MOVABLE_MAPPINGS = 6;
 
+  /** Chunk servers send partial sums for rebuilds. */
+  public static final int PARTIAL_SUMS = 6;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 6;
 

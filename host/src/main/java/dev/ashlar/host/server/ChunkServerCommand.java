@@ -96,7 +96,7 @@ public final class ChunkServerCommand extends DescribedCommand {
             "SIZE",
             "read limit per disk in bytes per second, for checksums and for parity each (default 64m)"),
         CommandOptions.value(
-            "rebuild-slots", "N", "number of concurrent block rebuilds (default 2)"),
+            "rebuild-slots", "N", "number of concurrent block rebuilds (default 4)"),
         CommandOptions.value(
             "rebuild-rate",
             "SIZE",

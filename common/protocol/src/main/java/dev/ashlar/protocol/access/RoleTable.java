@@ -254,6 +254,7 @@ public final class RoleTable {
         ReplicaRequest.DeleteJournal.class);
     require(
         Privilege.CHUNK_SERVER,
+        ChunkRequest.SumBlocks.class,
         MasterRequest.Heartbeat.class,
         MasterRequest.BlockDigests.class,
         MonitorRequest.ReportTraffic.class,

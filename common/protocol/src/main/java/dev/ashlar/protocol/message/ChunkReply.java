@@ -43,6 +43,10 @@ public sealed interface ChunkReply extends Message {
   @Tag(3021)
   record BlocksData(List<BlockData> reads) implements ChunkReply {}
 
+  /** The payload is a partial sum, which has not been verified. */
+  @Tag(5901)
+  record Sum() implements ChunkReply {}
+
   @Tag(603)
   record BlockInfo(long length, int root, int[] crcs, boolean sealed, long epoch)
       implements ChunkReply {}

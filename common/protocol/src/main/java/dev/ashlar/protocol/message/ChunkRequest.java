@@ -68,6 +68,18 @@ public sealed interface ChunkRequest extends Message {
     public static final int MAX_BYTES = 64 << 10;
   }
 
+  /**
+   * The contribution of some blocks to a range of the block that a rebuild decodes. Needs a token
+   * for any chunk. Answered by {@link ChunkReply.Sum}.
+   *
+   * @param sources the indexes of all blocks that it is decoded from
+   * @param summed those among them whose contribution is wanted
+   */
+  @Tag(5900)
+  record SumBlocks(
+      MasterReply.Task.Rebuild task, int[] sources, int[] summed, long offset, int length)
+      implements ChunkRequest {}
+
   /** Length and checksums of a block. Answered by {@link ChunkReply.BlockInfo}. */
   @Tag(503)
   record StatBlock(BlockKey block, long disk, BlockToken token) implements ChunkRequest {}

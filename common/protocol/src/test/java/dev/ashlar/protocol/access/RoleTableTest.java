@@ -107,7 +107,7 @@ class RoleTableTest {
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
         ANY
             + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic PollDeliveries"
-            + " GetMasterTold GetServerTold GetEvictionObstacle");
+            + " GetMasterTold GetServerTold GetEvictionObstacle SumBlocks");
   }
 
   @Test
