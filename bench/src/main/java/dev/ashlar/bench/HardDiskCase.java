@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.ashlar.bench.DiskModel.Counters;
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.Libc;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.mount.block.LocalDevice;
@@ -29,6 +30,15 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 final class HardDiskCase implements AutoCloseable {
   static final String NAME = "hard-disks";
+  static final String REBUILD_NAME = "hard-disk-rebuild";
+  static final String AGING_NAME = "hard-disk-aging";
+  static final List<String> NAMES = List.of(NAME, REBUILD_NAME, AGING_NAME);
+  static final int DEFAULT_WRITES = 370_000;
+  private static final Duration MAX_IDLE = Duration.ofMinutes(10);
+
+  /** Longer than the pauses of the defragmenter. */
+  private static final Duration QUIET = Duration.ofSeconds(40);
+
   private static final String VOLUME = "bench";
   private static final long DISK_BYTES = 16L << 30;
   private static final long IDLE_BYTES = 4 << 20;
@@ -101,7 +111,10 @@ final class HardDiskCase implements AutoCloseable {
   }
 
   private void mount(HostCluster hosts, Path point, long bytes) throws IOException {
-    Path image = Path.of(Files.createDirectories(point).toRealPath() + ".image");
+    Files.createDirectories(point);
+    // In memory, so that the machine's own write-back does not decide a run.
+    Path image = Files.createTempFile(Path.of("/dev/shm"), "ashlar-bench", ".image");
+    hosts.own(() -> Files.deleteIfExists(image));
     hosts.execute(List.of("truncate", "--size=" + bytes, image.toString()));
     // As 'ashlar disk add' formats a disk, and with no initialisation left for later.
     hosts.execute(
@@ -134,7 +147,41 @@ final class HardDiskCase implements AutoCloseable {
     disks.put(point, disk);
   }
 
-  void run(Consumer<Result> out) throws IOException, InterruptedException {
+  void run(String name, Consumer<Result> out) throws IOException, InterruptedException {
+    switch (name) {
+      case REBUILD_NAME -> runRebuilds(out);
+      case AGING_NAME -> runAging(out);
+      default -> runJobs(out);
+    }
+  }
+
+  /** Reads the volume when it is new, after random writes, and after some idle minutes. */
+  private void runAging(Consumer<Result> out) throws IOException, InterruptedException {
+    String limit = "--runtime=" + settings.seconds();
+    gateway.fio("fill", VOLUME, VolumeJob.WRITE.options());
+    awaitIdleDisks();
+    out.accept(run(VolumeJob.READ, limit));
+    out.accept(
+        run(
+            VolumeJob.RANDOM_WRITE,
+            "--norandommap --io_size=" + 4L * settings.scatteredWrites() + "k"));
+    out.accept(run(VolumeJob.AGED_READ, limit));
+    evict();
+    Counters start = counters();
+    Duration idle = Duration.ZERO;
+    for (long read = -IDLE_BYTES;
+        counters().readBytes() - read >= IDLE_BYTES && idle.compareTo(MAX_IDLE) < 0;
+        idle = idle.plus(QUIET)) {
+      read = counters().readBytes();
+      evict(); // as if the volume were far larger than the memory
+      Thread.sleep(QUIET);
+    }
+    double busy = (counters().busyNs() - start.busyNs()) * 100.0 / idle.toNanos() / disks.size();
+    out.accept(Result.of("idle").with("s", (double) idle.toSeconds()).with("busy-%", busy));
+    out.accept(run("cold read 1 MiB, depth 8, after idling", VolumeJob.READ, limit));
+  }
+
+  private void runJobs(Consumer<Result> out) throws IOException, InterruptedException {
     awaitIdleDisks();
     gateway.fio("fill", VOLUME, VolumeJob.WRITE.options());
     for (int i = 0; i < settings.repeat(); i++) {
@@ -148,14 +195,49 @@ final class HardDiskCase implements AutoCloseable {
       out.accept(run(job.title() + ", no spares", job, "--runtime=" + settings.seconds()));
     }
     besideSlowDisk(out);
-    RebuildCase rebuild = new RebuildCase(settings, cluster, out);
-    evict();
-    out.accept(rebuild.replaceDisk("rebuild, idle"));
+  }
+
+  /** Measures rebuilds of files, first idle and then beside reads of a volume. */
+  private void runRebuilds(Consumer<Result> out) throws IOException, InterruptedException {
+    putFiles(settings.threads(), settings.bytes());
+    for (int i = 0; i < settings.repeat(); i++) {
+      out.accept(rebuildIdle());
+    }
+    gateway.fio("fill", VOLUME, VolumeJob.WRITE.options());
     out.accept(
-        rebuild.replaceDisk(
-            "rebuild under cold 4 KiB reads",
-            "IOPS",
-            () -> run(VolumeJob.RANDOM_READ, "--runtime=" + LOAD_SECONDS).figure("IOPS")));
+        new RebuildCase(settings, cluster, out)
+            .replaceDisk(
+                "rebuild under cold 4 KiB reads",
+                "IOPS",
+                () -> run(VolumeJob.RANDOM_READ, "--runtime=" + LOAD_SECONDS).figure("IOPS")));
+  }
+
+  /** Stores so many bytes in all. Concurrent writers interleave their blocks on the disks. */
+  void putFiles(int writers, long bytes) throws IOException {
+    Path source = settings.dir().resolve("source");
+    BasicCases.makeSource(source, bytes / writers);
+    var _ =
+        Parallel.run(writers, writers, i -> cluster.run("put", source.toString(), "/file-" + i));
+  }
+
+  /** Replaces a disk, and counts the work of all disks and of the network per written byte. */
+  Result rebuildIdle() throws IOException, InterruptedException {
+    awaitIdleDisks();
+    evict();
+    RebuildCase rebuild = new RebuildCase(settings, cluster, _ -> {});
+    try (AshlarFileSystem files = cluster.connect()) {
+      rebuild.startReplacement(files);
+      Counters before = counters();
+      ResourceUsage usage = cluster.usage();
+      Result result = rebuild.finishReplacement("rebuild, idle", files);
+      ResourceUsage used = cluster.usage().since(usage);
+      double bytes = counters().writtenBytes() - before.writtenBytes();
+      return result
+          .with("seeks/MiB", (counters().seeks() - before.seeks()) / bytes * (1 << 20))
+          .with("read-B/B", (counters().readBytes() - before.readBytes()) / bytes)
+          .with("sent-B/B", used.wireBytes() / bytes)
+          .with("cpu-s/GiB", used.cpuSeconds() / bytes * (1 << 30));
+    }
   }
 
   /** Runs jobs before and after one disk becomes slow. The first includes the time to notice it. */

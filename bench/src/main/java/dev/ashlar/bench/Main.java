@@ -52,7 +52,9 @@ public final class Main {
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
              ashlar bench volume-fsync mount-fsync only their 4 KiB write and flush, --repeat times
              ashlar bench mappings [OPTIONS]       measure the memory of many mapped volumes; needs root and fio
-             ashlar bench hard-disks [OPTIONS]     measure a volume and a rebuild on modelled hard disks; needs root and fio
+             ashlar bench hard-disks [OPTIONS]     measure a volume on modelled hard disks; needs root and fio
+             ashlar bench hard-disk-rebuild        measure rebuilds on them, of files that --threads writers have stored
+             ashlar bench hard-disk-aging          measure reads on them before and after --writes random writes, and after idling
              ashlar bench slow-network [OPTIONS]   measure a remote client and a rebuild on limited links; needs root and fio
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
              ashlar bench snapshots [OPTIONS]      measure snapshots of a million files, work below them, and send
@@ -80,7 +82,7 @@ public final class Main {
         --threads N      threads of the parallel cases, default 8; for s3 32
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
         --seconds N      duration of a timed workload, default 10; for volume 12; scale: idle time, default 60
-        --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000
+        --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000; hard-disk-aging: 370000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
         --servers N      default 10; for volume 7; for mount, mappings, s3 and sync 6; for scale, snapshots, reencode, metrics,
@@ -180,7 +182,8 @@ public final class Main {
       boolean sync = cases.equals(List.of(SyncCase.NAME));
       peer = line.hasOption("peer") ? S3Case.peer(line.getOptionValue("peer")) : null;
       boolean hosts =
-          cases.equals(List.of(HardDiskCase.NAME)) || cases.equals(List.of(SlowNetworkCase.NAME));
+          cases.equals(List.of(SlowNetworkCase.NAME))
+              || cases.size() == 1 && HardDiskCase.NAMES.containsAll(cases);
       boolean standalone =
           threeServers || hosts || s3 || sync || cases.equals(List.of(TlsCase.NAME));
       for (String c : cases) {
@@ -190,7 +193,7 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-jobs, mount, mappings, volume-fsync, mount-fsync, or one of hard-disks, slow-network, scale, snapshots, reencode, s3, sync, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, mappings, volume-fsync, mount-fsync, or one of hard-disks, hard-disk-rebuild, hard-disk-aging, slow-network, scale, snapshots, reencode, s3, sync, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = hosts || cases.stream().anyMatch(FIO_CASES::contains);
@@ -254,7 +257,7 @@ public final class Main {
                   scale
                       ? ScaleCase.DEFAULT_IDLE_SECONDS
                       : volume ? VolumeCase.DEFAULT_SECONDS : 10),
-              number(line, "writes", 1_000_000),
+              number(line, "writes", hosts ? HardDiskCase.DEFAULT_WRITES : 1_000_000),
               number(line, "tree", 500_000));
     } catch (ParseException e) {
       System.err.println("ashlar bench: " + e.getMessage() + " (see 'ashlar bench --help')");
@@ -327,9 +330,9 @@ public final class Main {
       SyncCase.run(settings, peer, out);
       return 0;
     }
-    if (cases.contains(HardDiskCase.NAME)) {
+    if (HardDiskCase.NAMES.containsAll(cases)) {
       try (HardDiskCase disks = new HardDiskCase(settings, ssd)) {
-        disks.run(out);
+        disks.run(cases.getFirst(), out);
       }
       return 0;
     }

@@ -157,14 +157,14 @@ final class RebuildCase {
   }
 
   /** Returns when the first block is rebuilt, so that the restart of the server does not count. */
-  private void startReplacement(AshlarFileSystem files) throws IOException {
+  void startReplacement(AshlarFileSystem files) throws IOException {
     poll(files);
     long rebuiltBefore = rebuiltBytes;
     loseFullestDisk(files, true);
     await(files, _ -> rebuiltBytes > rebuiltBefore, RebuildCase::sleep);
   }
 
-  private Result finishReplacement(String name, AshlarFileSystem files) throws IOException {
+  Result finishReplacement(String name, AshlarFileSystem files) throws IOException {
     long startNs = System.nanoTime();
     long firstTerm = term;
     long early = rebuiltBytes;

@@ -98,6 +98,17 @@ final class HardDiskTest {
     assertFalse(Files.exists(settings.dir()));
   }
 
+  @Test
+  @Tag("slow")
+  @Timeout(900)
+  void aRebuildOfFullSizeChunksSeeksRarely(@TempDir Path dir) throws Exception {
+    try (HardDiskCase disks = new HardDiskCase(settings(dir), /* ssd= */ false, 4L << 30)) {
+      disks.putFiles(1, 1536L * MIB);
+      Result result = disks.rebuildIdle();
+      assertTrue(result.figure("seeks/MiB") <= 1.5, result.text());
+    }
+  }
+
   private static void assertWithin(List<Bound> bounds, HardDiskCase disks) throws Exception {
     List<Executable> checks = new ArrayList<>();
     for (Bound bound : bounds) {
