@@ -46,8 +46,6 @@ final class TrainingGateway {
                   new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), exports, TIMEOUT);
           SocketChannel socket = SocketChannel.open(server.address())) {
         use(connect(OpenExport.negotiate(socket, VOLUME)));
-      } finally {
-        exports.stopBackgroundWork();
       }
     }
   }

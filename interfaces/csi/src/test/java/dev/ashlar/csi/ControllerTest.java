@@ -206,8 +206,6 @@ class ControllerTest {
         new VolumeHost(new BlockStorage(fs).volumes(), Volumes.DEFAULT_MEMORY_BYTES, true);
     try (VolumeConnection _ = gateway.connect(name, false, "a guest")) {
       fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));
-    } finally {
-      gateway.stopBackgroundWork();
     }
     try (var _ = new BlockStorage(fs).volumes().attach(name, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
       fails(Status.Code.FAILED_PRECONDITION, () -> csi.delete(id));

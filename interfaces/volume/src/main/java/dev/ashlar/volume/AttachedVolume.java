@@ -66,6 +66,7 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
+    noteRequest(target);
     retry(() -> {
       volume.read(offset, target);
       checkLease(); // a successor may have punched the log while this process was paused
@@ -74,6 +75,7 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
 
   @Override
   public void write(long offset, ByteBuffer source) throws AshlarException {
+    noteRequest(source);
     if (offset < 0 || offset > size() - source.remaining() || !source.hasRemaining()) {
       change(() -> volume.write(offset, source)); // fails, or does nothing
       return;
@@ -113,6 +115,12 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
 
   void skipLogTo(long offset) throws AshlarException {
     change(() -> volume.skipLogTo(offset));
+  }
+
+  private void noteRequest(ByteBuffer bytes) {
+    if (writing != null) {
+      writing.maintenance.noteRequest(bytes.remaining());
+    }
   }
 
   private void change(Calls.Action<AshlarException> action) throws AshlarException {

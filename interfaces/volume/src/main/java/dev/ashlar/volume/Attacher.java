@@ -10,7 +10,6 @@ import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
-import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.attachment.Claim;
@@ -235,18 +234,11 @@ record Attacher(
    * @param format the log is empty and gets an empty volume of the largest size
    */
   AttachedVolume serve(VolumeName name, LeasedLog log, boolean format) throws AshlarException {
-    return serve(name, log, () -> Volumes.DEFAULT_MEMORY_BYTES, format, new FragmentedRanges());
+    return serve(name, log, () -> Volumes.DEFAULT_MEMORY_BYTES, format);
   }
 
-  /**
-   * The same with another memory limit, taking over the ranges that earlier reads found fragmented.
-   */
-  AttachedVolume serve(
-      VolumeName name,
-      LeasedLog log,
-      LongSupplier memoryBytes,
-      boolean format,
-      FragmentedRanges fragmented)
+  /** The same with another memory limit. */
+  AttachedVolume serve(VolumeName name, LeasedLog log, LongSupplier memoryBytes, boolean format)
       throws AshlarException {
     try {
       World.Signal batchFull = catalog.world.signal();
@@ -256,9 +248,7 @@ record Attacher(
               catalog.world, catalog.gauge.reserveBytes(policy), memoryBytes, batchFull::raise);
       Volume volume =
           format ? Volume.create(log, Volume.MAX_BYTES, config) : Volume.open(log, config);
-      volume.track(fragmented);
-      Maintenance maintenance =
-          new Maintenance(catalog, name, policy, log, volume, fragmented, batchFull);
+      Maintenance maintenance = new Maintenance(catalog, name, policy, log, volume, batchFull);
       maintenance.start();
       return new AttachedVolume(
           volume,

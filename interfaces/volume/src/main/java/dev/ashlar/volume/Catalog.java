@@ -54,11 +54,13 @@ final class Catalog {
   final AshlarFileSystem fs;
   final World world;
   final SpaceGauge gauge;
+  final DefragmentationBudget defragmentation;
 
   Catalog(AshlarFileSystem fs, World world) {
     this.fs = fs;
     this.world = world;
     gauge = new SpaceGauge(fs, world);
+    defragmentation = new DefragmentationBudget(world::nanoTime);
   }
 
   /** The inode of the directory, which is created on first use. */

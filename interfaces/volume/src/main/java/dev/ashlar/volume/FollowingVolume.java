@@ -7,7 +7,6 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.volume.engine.BlockDevice;
-import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.log.LogSource;
@@ -40,7 +39,6 @@ final class FollowingVolume {
   private final World world;
   private final long inode;
   private final VolumeConfig config;
-  private final FragmentedRanges fragmented;
 
   /** Held while asking the leader. Taken before {@code viewLock}. */
   private final ReentrantLock refreshLock = new ReentrantLock();
@@ -103,9 +101,7 @@ final class FollowingVolume {
     }
   }
 
-  FollowingVolume(
-      Catalog catalog, long inode, LongSupplier memoryBytes, FragmentedRanges fragmented) {
-    this.fragmented = fragmented;
+  FollowingVolume(Catalog catalog, long inode, LongSupplier memoryBytes) {
     this.inode = inode;
     this.catalog = catalog;
     fs = catalog.fs;
@@ -234,7 +230,6 @@ final class FollowingVolume {
 
   private View open(MovingLog log) throws AshlarException {
     Volume volume = Volume.openReadOnly(log, config);
-    volume.track(fragmented);
     return new View(volume, log);
   }
 

@@ -4,7 +4,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.volume.engine.BlockDevice;
-import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
 import dev.ashlar.volume.internal.attachment.Claim;
 import java.util.concurrent.CompletableFuture;
@@ -45,7 +44,6 @@ final class HostedVolume {
   private final long inode;
   private final Mode mode;
   private final long attachment;
-  private final FragmentedRanges fragmented;
   private final World.Signal closing;
   private final CompletableFuture<String> revoked = new CompletableFuture<>();
   private volatile @Nullable Parts parts;
@@ -70,7 +68,6 @@ final class HostedVolume {
         key.claim() == 0
             ? plain
             : plain.claiming(new Claim(plain.catalog().fs, inode, key.claim()));
-    fragmented = host.defragmenter.rangesOf(inode);
     closing = attacher.catalog().world.signal();
     lastChangeNs = attacher.catalog().world.nanoTime() - BUSY_NS;
     var _ =
@@ -116,14 +113,7 @@ final class HostedVolume {
     } else {
       SharedVolume shared =
           new SharedVolume(
-              attacher,
-              name,
-              inode,
-              memoryBytes,
-              registration,
-              fragmented,
-              revoked,
-              mode == Mode.SHARED);
+              attacher, name, inode, memoryBytes, registration, revoked, mode == Mode.SHARED);
       BlockDevice device =
           host.writeThrough ? new WriteThrough(shared, attacher.catalog().world) : shared;
       opened = new Parts(registration, device, shared, null);
@@ -138,11 +128,13 @@ final class HostedVolume {
     try {
       while (!closing.await(POLL_NS) && !isRevoked()) {
         long since = attacher.catalog().world.nanoTime() - BUSY_NS;
-        setBusy(mode == Mode.FIXED || lastChangeNs - since > 0 || fragmented.wasReadSince(since));
+        setBusy(
+            watched.shared == null
+                || lastChangeNs - since > 0
+                || watched.shared.wasReadSince(since));
         try {
           if (watched.shared != null) {
             watched.shared.poll();
-            requestDefragmentation(watched.shared);
           }
           if (mode.writes() && watched.registration.wasDetached()) {
             revoked.complete(VolumeHost.DETACHED);
@@ -162,13 +154,6 @@ final class HostedVolume {
   private void setBusy(boolean now) {
     host.busyVolumes.addAndGet(Boolean.compare(now, busy));
     busy = now;
-  }
-
-  /** Requests background defragmentation, unless a writer holds the lease and does it itself. */
-  private void requestDefragmentation(SharedVolume shared) {
-    if (mode.writes() && !isRevoked() && !shared.holdsLease() && !fragmented.isEmpty()) {
-      host.defragmenter.request(name, inode, fragmented);
-    }
   }
 
   /** The next poll retries after a failure. */
@@ -193,7 +178,6 @@ final class HostedVolume {
     opened.registration.close();
     if (opened.shared != null) {
       opened.shared.close();
-      requestDefragmentation(opened.shared);
     }
     if (opened.fixed != null) {
       opened.fixed.abandon();

@@ -5,9 +5,9 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.WorkerThread;
-import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Volume;
 import java.time.Duration;
+import java.util.concurrent.atomic.LongAdder;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,8 +26,8 @@ final class Maintenance {
   private static final int REFRESHES_PER_CONFIRMATION = 10;
   private static final long CLEANER_POLL_NS = 100_000_000;
 
-  /** While clients use the volume, defragmentation handles one unit in this time. */
-  private static final long BUSY_DEFRAGMENT_NS = 250_000_000;
+  /** With fewer requests in a second, or as many times 256 KiB, a volume counts as idle. */
+  private static final int BUSY_REQUESTS = 50;
 
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
@@ -37,14 +37,16 @@ final class Maintenance {
   private final Policy policy;
   private final LeasedLog log;
   private final Volume volume;
-  private final FragmentedRanges fragmented;
+  private final DefragmentationPass pass;
+  private final LongAdder requests = new LongAdder();
   private final WorkerThread writer;
   private final WorkerThread cleaner;
   private volatile long lastWriteNs;
   private volatile long lastFlushNs;
   private long lastRefreshNs;
   private long refreshes;
-  private long lastDefragmentNs;
+  private long lastBusyNs;
+  private long sharedLogBytes;
 
   Maintenance(
       Catalog catalog,
@@ -52,9 +54,8 @@ final class Maintenance {
       Policy policy,
       LeasedLog log,
       Volume volume,
-      FragmentedRanges fragmented,
       World.Signal batchFull) {
-    this.fragmented = fragmented;
+    pass = new DefragmentationPass(catalog);
     this.catalog = catalog;
     this.name = name;
     this.policy = policy;
@@ -64,14 +65,18 @@ final class Maintenance {
     writer = new WorkerThread(world, "volume-writer-" + name, batchFull);
     cleaner = new WorkerThread(world, "volume-cleaner-" + name);
     lastFlushNs = world.nanoTime();
-    lastWriteNs = lastFlushNs - BUSY_DEFRAGMENT_NS;
-    lastDefragmentNs = lastWriteNs;
+    lastWriteNs = lastFlushNs;
+    lastBusyNs = lastFlushNs;
   }
 
   void start() throws AshlarException {
     refresh(false);
     writer.start(() -> repeat("Writing", this::write, writer, INTERVAL_NS));
     cleaner.start(() -> repeat("Cleaning", this::clean, cleaner, CLEANER_POLL_NS));
+  }
+
+  void noteRequest(int bytes) {
+    requests.add(1 + (bytes >> 18));
   }
 
   void noteWrite() {
@@ -95,28 +100,34 @@ final class Maintenance {
   private boolean clean() throws AshlarException {
     boolean idle = world.nanoTime() - lastWriteNs >= INTERVAL_NS;
     if (world.nanoTime() - lastRefreshNs >= INTERVAL_NS) {
+      lastBusyNs = requests.sumThenReset() >= BUSY_REQUESTS ? world.nanoTime() : lastBusyNs;
       refresh(refreshes++ % REFRESHES_PER_CONFIRMATION == 0);
       if (idle) {
         volume.releaseMemory();
       }
     }
-    // Idle cleaning would write a checkpoint for each segment that defragmentation empties.
-    return volume.clean(idle && fragmented.isEmpty()) || defragment();
-  }
-
-  private boolean defragment() throws AshlarException {
-    long recently = world.nanoTime() - BUSY_DEFRAGMENT_NS;
-    boolean busy = lastWriteNs - recently > 0 || fragmented.wasReadSince(recently);
-    if (busy && lastDefragmentNs - recently > 0) {
-      return false;
+    long now = world.nanoTime();
+    boolean quiet = now - lastBusyNs >= DefragmentationPass.QUIET_NS;
+    if (volume.clean(idle)) {
+      if (quiet) {
+        pass.noteCleaned(now);
+      }
+      return true;
     }
-    lastDefragmentNs = world.nanoTime();
-    return volume.defragment();
+    if (quiet) {
+      pass.startIfDue(log.size(), volume.size());
+      if (pass.search(volume, sharedLogBytes)) {
+        pass.rewrite(volume);
+      }
+    }
+    return false;
   }
 
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */
   private void refresh(boolean confirmClones) throws AshlarException {
-    new SharedLog(catalog, log.inode()).bounds(name, confirmClones).applyTo(volume);
+    SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(name, confirmClones);
+    shared.applyTo(volume);
+    sharedLogBytes = shared.sharedBytes();
     // The policy may change while the volume is attached. Unlike a stat, this folds no journal.
     Policy current =
         catalog.attribute(log.inode(), "ashlar.policy").map(Policy::parse).orElse(policy);

@@ -7,7 +7,6 @@ import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.volume.FollowingVolume.Query;
 import dev.ashlar.volume.engine.BlockDevice;
-import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.WriteThrough;
 import dev.ashlar.volume.internal.attachment.Claim;
 import java.nio.ByteBuffer;
@@ -38,7 +37,6 @@ final class SharedVolume implements BlockDevice {
   private final long inode;
   private final LongSupplier memoryBytes;
   private final ClientRegistration registration;
-  private final FragmentedRanges fragmented;
   private final FollowingVolume follower;
   private final CompletableFuture<String> revoked;
   private final boolean takesTurns;
@@ -48,6 +46,7 @@ final class SharedVolume implements BlockDevice {
 
   private volatile @Nullable AttachedVolume writer;
   private volatile long size;
+  private volatile @Nullable Long lastReadNs;
   private volatile boolean handingOver;
 
   /** Guarded by {@code transition}. */
@@ -70,18 +69,16 @@ final class SharedVolume implements BlockDevice {
       long inode,
       LongSupplier memoryBytes,
       ClientRegistration registration,
-      FragmentedRanges fragmented,
       CompletableFuture<String> revoked,
       boolean takesTurns) {
     this.takesTurns = takesTurns;
-    this.fragmented = fragmented;
     this.attacher = attacher;
     this.name = name;
     this.inode = inode;
     this.memoryBytes = memoryBytes;
     this.registration = registration;
     this.revoked = revoked;
-    follower = new FollowingVolume(attacher.catalog(), inode, memoryBytes, fragmented);
+    follower = new FollowingVolume(attacher.catalog(), inode, memoryBytes);
   }
 
   /** Learns the current size, and checks that the volume is readable. */
@@ -108,6 +105,7 @@ final class SharedVolume implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
+    lastReadNs = attacher.catalog().world.nanoTime();
     var _ = query(device -> Calls.asCall(() -> device.read(offset, target)).run());
   }
 
@@ -238,7 +236,7 @@ final class SharedVolume implements BlockDevice {
         throw e;
       }
       follower.release();
-      writer = attacher.serve(name, log, memoryBytes, false, fragmented);
+      writer = attacher.serve(name, log, memoryBytes, false);
       LOG.info("Attached {} for writing", name);
       return true;
     } finally {
@@ -302,8 +300,9 @@ final class SharedVolume implements BlockDevice {
     }
   }
 
-  boolean holdsLease() {
-    return writer != null;
+  boolean wasReadSince(long ns) {
+    Long last = lastReadNs;
+    return last != null && last - ns > 0;
   }
 
   /** Notices a takeover, growth, and another gateway's request for the lease. */

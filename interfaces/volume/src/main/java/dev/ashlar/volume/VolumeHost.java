@@ -26,7 +26,6 @@ public final class VolumeHost {
 
   final Volumes volumes;
   final boolean writeThrough;
-  final IdleDefragmenter defragmenter;
   final AtomicBoolean flushFailed = new AtomicBoolean();
   final AtomicInteger busyVolumes = new AtomicInteger();
   private final World world;
@@ -59,7 +58,6 @@ public final class VolumeHost {
     this.writeThrough = writeThrough;
     attacher = volumes.attacher();
     world = attacher.catalog().world;
-    defragmenter = new IdleDefragmenter(attacher.catalog(), this::memoryShare);
   }
 
   /**
@@ -214,10 +212,10 @@ public final class VolumeHost {
   }
 
   /**
-   * Ends the defragmentation of volumes without clients. Call before the cluster connection is
-   * closed.
+   * Does nothing.
+   *
+   * @deprecated a gateway no longer works on volumes without clients
    */
-  public void stopBackgroundWork() {
-    defragmenter.stop();
-  }
+  @Deprecated
+  public void stopBackgroundWork() {}
 }

@@ -21,7 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reclaims the garbage of detached volumes. The cluster runs one. For one thread.
+ * Reclaims the garbage of detached volumes, and defragments them. The cluster runs one. For one
+ * thread.
  *
  * <p>It takes a lease only if there is work, and only for a slice of time. Every other writer
  * breaks that lease; one that cannot, because it or the cluster is too old, gets it between slices.
@@ -59,6 +60,7 @@ public final class VolumeReclaimer {
   // By inode.
   private final Map<Long, Inputs> clean = new HashMap<>();
   private final Map<Long, Long> dueNs = new HashMap<>();
+  private final Map<Long, DefragmentationPass> passes = new HashMap<>();
 
   public VolumeReclaimer(AshlarFileSystem fs, World world) {
     this.world = world;
@@ -97,10 +99,11 @@ public final class VolumeReclaimer {
     var inodes = census.entries().stream().map(e -> e.file.inode()).collect(Collectors.toSet());
     clean.keySet().retainAll(inodes);
     dueNs.keySet().retainAll(inodes);
+    passes.keySet().retainAll(inodes);
     long now = world.nanoTime();
     List<VolumeCensus.Entry> candidates =
         census.entries().stream()
-            .filter(entry -> entry.isSettled() && entry.garbageBytes >= MIN_GARBAGE_BYTES)
+            .filter(VolumeCensus.Entry::isSettled)
             .filter(entry -> entry.endsWithCheckpoint || now - entry.unleasedNs > ABANDONED_NS)
             .filter(entry -> dueIn(entry, now) <= 0)
             .sorted(Comparator.comparingLong(entry -> dueIn(entry, now)))
@@ -118,32 +121,48 @@ public final class VolumeReclaimer {
     return due == null ? Long.MIN_VALUE : due - now;
   }
 
-  /** Returns whether it did any cleaning. */
+  /** Returns whether there is more to do soon. */
   private boolean visit(VolumeCensus.Entry entry) {
     long inode = entry.file.inode();
+    DefragmentationPass pass = passes.computeIfAbsent(inode, _ -> new DefragmentationPass(catalog));
+    if (world.nanoTime() - entry.unleasedNs >= DefragmentationPass.QUIET_NS) {
+      pass.startIfDue(entry.file.size(), entry.sizeBytes);
+    }
+    boolean searches = pass.isRunning() && catalog.defragmentation.isAvailable();
+    if (!searches && entry.garbageBytes < MIN_GARBAGE_BYTES) {
+      return pass.isRunning();
+    }
     entry.failure = null;
     try {
       Policy policy = Policy.parse(entry.file.policy());
       FreeSpace space = catalog.gauge.measure(policy);
       long freePercent = 100 * space.freeBytes() / Math.max(1, space.capacityBytes());
       Inputs inputs = new Inputs(entry.file.size(), entry.shared, Math.min(5, freePercent));
-      if (inputs.equals(clean.get(inode))) {
-        return false;
+      if (!searches && inputs.equals(clean.get(inode))) {
+        return pass.isRunning();
       }
       VolumeConfig config =
           VolumeConfig.standard(
               world, catalog.gauge.reserveBytes(policy), () -> MEMORY_BYTES, () -> {});
       // While clients read it, a volume may keep as much garbage as an attached one.
       boolean unused = new ClientRegistry(catalog).writableClient(inode).isEmpty();
-      if (!needsCleaning(entry, config, space, unused)) {
-        if (unused) {
-          clean.put(inode, inputs);
-        } else {
-          dueNs.put(inode, world.nanoTime() + RETRY_NS);
+      long beganNs = world.nanoTime();
+      switch (findWork(entry, config, space, unused, pass)) {
+        case CLEAN -> {
+          slice(entry, config, space, unused, this::clean);
+          pass.noteCleaned(beganNs);
         }
-        return false;
+        case DEFRAGMENT -> slice(entry, config, space, unused, pass::rewrite);
+        case NONE -> {
+          if (unused || pass.isRunning()) {
+            clean.put(inode, inputs);
+          } else {
+            dueNs.put(inode, world.nanoTime() + RETRY_NS);
+            clean.remove(inode);
+          }
+          return pass.isRunning();
+        }
       }
-      cleanSlice(entry, config, space, unused);
       dueNs.put(inode, world.nanoTime());
       return true;
     } catch (AshlarException | RuntimeException e) {
@@ -157,8 +176,22 @@ public final class VolumeReclaimer {
     }
   }
 
-  private boolean needsCleaning(
-      VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space, boolean unused)
+  private enum Work {
+    CLEAN,
+    DEFRAGMENT,
+    NONE
+  }
+
+  private interface Step {
+    void run(Volume volume) throws AshlarException;
+  }
+
+  private Work findWork(
+      VolumeCensus.Entry entry,
+      VolumeConfig config,
+      FreeSpace space,
+      boolean unused,
+      DefragmentationPass pass)
       throws AshlarException {
     try (PinnedLog log = new PinnedLog(catalog, entry.file.inode())) {
       Volume volume = Volume.openReadOnly(log, config, MAX_REPLAY_BYTES);
@@ -167,12 +200,28 @@ public final class VolumeReclaimer {
       }
       volume.setFreeSpace(space);
       volume.setClonedLogBytes(entry.shared.keptBytes());
-      return log.size() == entry.file.size() && volume.needsCleaning(entry.shared.sharedBytes());
+      long shared = entry.shared.sharedBytes();
+      if (log.size() != entry.file.size()) {
+        return Work.NONE;
+      }
+      if (entry.garbageBytes >= MIN_GARBAGE_BYTES && volume.needsCleaning(shared)) {
+        return Work.CLEAN;
+      }
+      return pass.search(volume, shared) ? Work.DEFRAGMENT : Work.NONE;
     }
   }
 
-  private void cleanSlice(
-      VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space, boolean unused)
+  private void clean(Volume volume) throws AshlarException {
+    Deadline deadline = new Deadline(world, SLICE);
+    // Finish the current segment even after the deadline, or the next slice would restart it.
+    boolean more = true;
+    while (more && (!deadline.expired() || volume.isCopying())) {
+      more = volume.clean(true);
+    }
+  }
+
+  private void slice(
+      VolumeCensus.Entry entry, VolumeConfig config, FreeSpace space, boolean unused, Step step)
       throws AshlarException {
     Optional<LeasedLog> lease = attacher.tryLease(entry.name, entry.file.inode());
     if (lease.isEmpty()) {
@@ -194,12 +243,7 @@ public final class VolumeReclaimer {
         throw new AshlarException(ErrorCode.LEASE_LOST, "Its snapshots or clones have changed");
       }
       shared.applyTo(volume);
-      Deadline deadline = new Deadline(world, SLICE);
-      // Finish the current segment even after the deadline, or the next slice would restart it.
-      boolean more = true;
-      while (more && (!deadline.expired() || volume.isCopying())) {
-        more = volume.clean(true);
-      }
+      step.run(volume);
       volume.checkpoint();
       log.endChunk();
       if (log.size() == before) {

@@ -19,7 +19,6 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.volume.engine.BlockDevice;
-import dev.ashlar.volume.engine.FragmentedRanges;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -148,8 +147,7 @@ public final class Volumes {
   /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
   public AttachedVolume attach(VolumeName name, LongSupplier memoryBytes) throws AshlarException {
     requireKind(name, false);
-    return attacher.serve(
-        name, attacher.takeOver(name), memoryBytes, false, new FragmentedRanges());
+    return attacher.serve(name, attacher.takeOver(name), memoryBytes, false);
   }
 
   /**

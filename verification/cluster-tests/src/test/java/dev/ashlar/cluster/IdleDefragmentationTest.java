@@ -3,7 +3,6 @@ package dev.ashlar.cluster;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNull;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
@@ -19,19 +18,17 @@ import dev.ashlar.volume.engine.BlockDevice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A gateway defragments volumes that its clients have only read, and yields to any writer. */
+/** Idle volumes are defragmented although nobody has read them, and any writer has priority. */
 @Tag("extended")
 class IdleDefragmentationTest {
   private static final long MEMORY = 32 << 20;
-  private static final int SIZE = 24 << 20;
+  private static final int SIZE = 8 << 20;
 
   private static LocalCluster cluster;
   private static AshlarFileSystem fs;
@@ -59,11 +56,6 @@ class IdleDefragmentationTest {
     }
   }
 
-  @AfterEach
-  void stopGateway() {
-    gateway.stopBackgroundWork();
-  }
-
   private static Volumes volumes() {
     return new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
   }
@@ -80,12 +72,6 @@ class IdleDefragmentationTest {
     }
     long inode = fs.resolve("/.volumes/" + volumeName).attr().inode();
     return new FragmentedVolume(name, inode, fs.getattr(inode).size());
-  }
-
-  private void scan(FragmentedVolume volume, boolean readOnly) throws AshlarException {
-    try (VolumeConnection reader = gateway.connect(volume.name, readOnly, "reader")) {
-      assertHoldsModel(reader.device());
-    }
   }
 
   private void assertHoldsModel(BlockDevice device) throws AshlarException {
@@ -106,60 +92,27 @@ class IdleDefragmentationTest {
   }
 
   @Test
-  void writerOnAnyGatewayInterruptsDefragmentation() throws IOException {
-    for (VolumeHost host : List.of(gateway, new VolumeHost(volumes(), MEMORY, true))) {
-      FragmentedVolume volume =
-          createFragmented(host.equals(gateway) ? "same-gateway" : "other-gateway");
-      scan(volume, false);
-      awaitStart(volume);
-      try (VolumeConnection writer = host.connect(volume.name, false, "writer")) {
+  void detachedAndAttachedVolumesAreRewrittenUnlessASnapshotSharesThem() throws IOException {
+    FragmentedVolume shared = createFragmented("shared");
+    volumes().snapshot(VolumeName.parse("shared@kept"));
+    FragmentedVolume interrupted = createFragmented("interrupted");
+    FragmentedVolume detached = createFragmented("detached");
+    FragmentedVolume attached = createFragmented("attached");
+    try (AttachedVolume idle = volumes().attach(attached.name, () -> MEMORY)) {
+      awaitStart(interrupted);
+      try (VolumeConnection writer = gateway.connect(interrupted.name, false, "writer")) {
         writer.beforeChange();
-        for (int at = 0; at < SIZE; at += 1 << 20) {
-          writer.device().write(at, ByteBuffer.wrap(new byte[] {++model[at]}));
-        }
+        writer.device().write(0, ByteBuffer.wrap(model, 0, 4096));
         assertHoldsModel(writer.device());
         assertFalse(writer.revoked().isDone());
       }
+      awaitRewritten(attached);
+      assertHoldsModel(idle);
     }
-  }
-
-  @Test
-  void stoppingReleasesTheLease() throws IOException {
-    FragmentedVolume volume = createFragmented("stopped");
-    scan(volume, false);
-    awaitStart(volume);
-    gateway.stopBackgroundWork();
-    // The background cleaner may hold the lease briefly. A lease that the gateway leaked would
-    // never expire.
-    Await.until("the lease is free", VolumeRig.LIMIT, () -> fs.leaseHolder(volume.inode).isEmpty());
-    scan(volume, false);
-  }
-
-  /**
-   * Volumes are defragmented in the order of their reads, so once the last is done, the others were
-   * considered.
-   */
-  @Test
-  void onlyAVolumeThatMayBeWrittenAndHasNoWriterIsRewritten() throws IOException {
-    FragmentedVolume readOnly = createFragmented("read-only");
-    FragmentedVolume removed = createFragmented("removed");
-    FragmentedVolume attached = createFragmented("attached");
-    FragmentedVolume idle = createFragmented("idle");
-    try (AttachedVolume writer = volumes().attach(attached.name, () -> MEMORY)) {
-      scan(readOnly, true);
-      scan(removed, false);
-      volumes().remove(removed.name);
-      scan(attached, false);
-      scan(idle, false);
-      awaitRewritten(idle);
-
-      assertEquals(0, readOnly.growth());
-      assertEquals(0, attached.growth());
-      assertNull(volumes().info(idle.name).servedBy());
-      scan(idle, false);
-      writer.write(0, ByteBuffer.wrap(new byte[] {++model[0]}));
-      writer.flush();
-      assertHoldsModel(writer);
+    awaitRewritten(detached);
+    try (VolumeConnection reader = gateway.connect(detached.name, true, "reader")) {
+      assertHoldsModel(reader.device());
     }
+    assertEquals(0, shared.growth());
   }
 }

@@ -122,7 +122,6 @@ final class VolumeWorkload {
       world.pause(3_000 * MS); // the cleaner does the most in an idle volume
       connection.read(0, BLOCKS);
     });
-    gateway.host.stopBackgroundWork();
     try (FileReader log = fs.reader(gateway.volumes.identity(NAME))) {
       if (log.dataRanges(0, BLOCK_BYTES, 1).isEmpty()) {
         trace.count(Coverage.VOLUME_CLEANED);

@@ -66,8 +66,9 @@ final class Cleaner {
     }
   }
 
-  boolean isShared(long position) {
-    return position < Math.max(sharedEnd, state.keptEnd);
+  /** The segments before this position are shared with other files. */
+  long sharedEnd() {
+    return Math.max(sharedEnd, state.keptEnd);
   }
 
   /** Admits a write, after cleaning on the caller's thread if there is too much garbage. */
@@ -110,11 +111,6 @@ final class Cleaner {
   /** Whether cleaning, or the deletions that it has caused, will soon free over two segments. */
   boolean expectsSpace() throws AshlarException {
     return policy().expectsSpace();
-  }
-
-  /** Whether the cluster has space for the garbage that optional rewrites produce. */
-  boolean hasAmpleSpace() throws AshlarException {
-    return policy().hasAmpleSpace();
   }
 
   private CleaningPolicy policy() throws AshlarException {

@@ -3,55 +3,53 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.engine.VolumeReader.Fragment;
 import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
-import java.util.OptionalLong;
 
 /**
- * Rewrites one unit of {@link FragmentedRanges} at a time to the end of the log, in address order.
- * The {@link Cleaner} reclaims the old copies, so blocks in shared segments stay where they are.
- * For one thread at a time.
+ * Finds the aligned MiBs whose blocks are scattered over the log, and rewrites them to its end in
+ * address order. The {@link Cleaner} reclaims the old copies.
+ *
+ * @param sharedEnd blocks in the segments before this position stay, because copies would take
+ *     space
  */
-final class Defragmenter {
-  private final VolumeState state;
-  private final LogWriter writer;
-  private final Cleaner cleaner;
-  private ByteBuffer buffer = ByteBuffer.allocate(0);
+record Defragmenter(VolumeState state, long sharedEnd) {
+  private static final int UNIT_BLOCKS = (1 << 20) / BLOCK_BYTES;
+
+  /** A unit is fragmented from this many jumps in the log; one overwritten block causes two. */
+  private static final int MIN_JUMPS = 16;
+
+  /** About one request for each disk. Concurrent requests would make it seek between them. */
+  private static final int FRAGMENTS_PER_READ = 96;
 
   private record Piece(long block, long position, int count) {}
 
-  Defragmenter(VolumeState state, LogWriter writer, Cleaner cleaner) {
-    this.state = state;
-    this.writer = writer;
-    this.cleaner = cleaner;
+  /** Returns the first block of the first fragmented unit in a range, or the end of the range. */
+  long find(long from, long to) throws AshlarException {
+    for (long block = from; block < to; ) {
+      Extent extent = state.lookup(block, to - block);
+      long unit = block - block % UNIT_BLOCKS;
+      if (!extent.isMapped()) {
+        block += extent.count();
+      } else if (jumps(pieces(unit)) >= MIN_JUMPS) {
+        return unit;
+      } else {
+        block = unit + UNIT_BLOCKS;
+      }
+    }
+    return to;
   }
 
-  /** Handles one unit. Returns false if there is none. While space is short, it drops them all. */
-  boolean step(FragmentedRanges ranges) throws AshlarException {
-    if (!ranges.isEmpty() && !cleaner.hasAmpleSpace()) {
-      ranges.clear();
-    }
-    OptionalLong next = ranges.take();
-    if (next.isEmpty()) {
-      buffer = ByteBuffer.allocate(0);
-      return false;
-    }
-    List<Piece> pieces = unsharedPieces(next.getAsLong() / BLOCK_BYTES);
-    if (isWorthRewriting(pieces)) {
-      rewrite(pieces);
-    }
-    return true;
-  }
-
-  private List<Piece> unsharedPieces(long first) throws AshlarException {
+  private List<Piece> pieces(long unit) throws AshlarException {
     List<Piece> pieces = new ArrayList<>();
-    long end = first + FragmentedRanges.UNIT_BYTES / BLOCK_BYTES;
-    for (long block = first; block < end; ) {
-      Extent extent = state.lookup(block, end - block);
-      if (extent.isMapped() && !cleaner.isShared(state.segments.segmentOf(extent.position()))) {
+    for (long block = unit; block < unit + UNIT_BLOCKS; ) {
+      Extent extent = state.lookup(block, unit + UNIT_BLOCKS - block);
+      if (extent.isMapped() && state.segments.segmentOf(extent.position()) >= sharedEnd) {
         pieces.add(new Piece(block, extent.position(), extent.count()));
       }
       block += extent.count();
@@ -59,39 +57,49 @@ final class Defragmenter {
     return pieces;
   }
 
-  private boolean isWorthRewriting(List<Piece> pieces) {
+  private static int jumps(List<Piece> pieces) {
     int jumps = 0;
     for (int i = 1; i < pieces.size(); i++) {
-      Piece before = pieces.get(i - 1);
-      jumps +=
-          VolumeReader.isJump(
-                  (before.position + before.count) * BLOCK_BYTES,
-                  pieces.get(i).position * BLOCK_BYTES)
-              ? 1
-              : 0;
+      long gap = pieces.get(i).position - pieces.get(i - 1).position - pieces.get(i - 1).count;
+      jumps += gap < 0 || gap > 1 ? 1 : 0; // a footer may lie between them
     }
-    return jumps >= FragmentedRanges.MIN_JUMPS;
+    return jumps;
   }
 
-  /** Copies the pieces to the end of the log, except for blocks that changed during the read. */
-  private void rewrite(List<Piece> pieces) throws AshlarException {
-    if (buffer.capacity() == 0) {
-      buffer = ByteBuffer.allocate(FragmentedRanges.UNIT_BYTES);
-    }
-    long first = pieces.getFirst().block;
-    long blocks = pieces.getLast().block + pieces.getLast().count - first;
-    var _ =
-        new VolumeReader(state)
-            .read(first * BLOCK_BYTES, buffer.slice(0, (int) blocks * BLOCK_BYTES));
-    writer.makeRoom();
-    state.change(() -> {
-      for (Piece piece : pieces) {
-        var _ =
-            state.relocate(
-                piece.block,
-                piece.position,
-                buffer.slice((int) (piece.block - first) * BLOCK_BYTES, piece.count * BLOCK_BYTES));
+  /**
+   * Rewrites as many units of a range as fit into the buffer, except for blocks that change
+   * meanwhile. It reads them in the order of the log, which is one sweep over the disks.
+   *
+   * @return the block at which to go on
+   */
+  long rewrite(long from, long to, ByteBuffer buffer, LogWriter writer) throws AshlarException {
+    List<Fragment> fragments = new ArrayList<>();
+    long next = find(from, to);
+    for (int used = 0;
+        next < to && used + UNIT_BLOCKS * BLOCK_BYTES <= buffer.capacity();
+        next = find(next + UNIT_BLOCKS, to)) {
+      for (Piece piece : pieces(next)) {
+        ByteBuffer target = buffer.slice(used, piece.count * BLOCK_BYTES);
+        fragments.add(
+            new Fragment(piece.block * BLOCK_BYTES, piece.position * BLOCK_BYTES, target));
+        used += target.capacity();
       }
-    });
+    }
+    List<Fragment> sweep =
+        fragments.stream().sorted(Comparator.comparingLong(Fragment::logOffset)).toList();
+    for (int i = 0; i < sweep.size(); i += FRAGMENTS_PER_READ) {
+      new VolumeReader(state)
+          .fetchAll(sweep.subList(i, Math.min(sweep.size(), i + FRAGMENTS_PER_READ)));
+    }
+    for (Fragment part : fragments) {
+      writer.makeRoom();
+      var _ =
+          state.locked(() ->
+              state.relocate(
+                  part.volumeOffset() / BLOCK_BYTES,
+                  part.logOffset() / BLOCK_BYTES,
+                  part.target().clear()));
+    }
+    return next;
   }
 }

@@ -80,7 +80,7 @@ final class FullClusterAdmission {
     long added = 0;
     for (long block = first; block < end; ) {
       Extent extent = state.lookup(block, end - block);
-      added += !extent.isMapped() || cleaner.isShared(extent.position()) ? extent.count() : 0;
+      added += !extent.isMapped() || extent.position() < cleaner.sharedEnd() ? extent.count() : 0;
       block += extent.count();
     }
     return added;

@@ -4,6 +4,8 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.ExtentCommand.Allocation;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
@@ -38,13 +40,8 @@ public final class Volume implements BlockDevice {
   private final ReentrantLock rebuildLock = new ReentrantLock();
   private boolean rebuildsLostPages;
   private final @Nullable WritePath writePath;
-  private volatile FragmentedRanges fragmented = new FragmentedRanges();
 
-  private record WritePath(
-      LogWriter writer,
-      Cleaner cleaner,
-      FullClusterAdmission admission,
-      Defragmenter defragmenter) {}
+  private record WritePath(LogWriter writer, Cleaner cleaner, FullClusterAdmission admission) {}
 
   Volume(VolumeState state, @Nullable LogFile file) {
     this.state = state;
@@ -56,12 +53,7 @@ public final class Volume implements BlockDevice {
           new LogWriter(
               file, state.tail, state.segments, state.lock, config::bufferBytes, config.clock());
       Cleaner cleaner = new Cleaner(state, writer);
-      writePath =
-          new WritePath(
-              writer,
-              cleaner,
-              new FullClusterAdmission(state, writer, cleaner),
-              new Defragmenter(state, writer, cleaner));
+      writePath = new WritePath(writer, cleaner, new FullClusterAdmission(state, writer, cleaner));
     }
   }
 
@@ -189,18 +181,20 @@ public final class Volume implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
-    int jumps =
+    var _ =
         query(
-            offset, target.remaining(), current -> new VolumeReader(current).read(offset, target));
-    fragmented.recordRead(offset, target.remaining(), jumps, state.config.clock().getAsLong());
+            offset,
+            target.remaining(),
+            current -> Calls.asCall(() -> new VolumeReader(current).read(offset, target)).run());
   }
 
   /**
-   * Makes reads and {@link #defragment} use ranges that are shared with other views of this volume.
+   * Does nothing.
+   *
+   * @deprecated reads no longer decide what is defragmented
    */
-  public void track(FragmentedRanges ranges) {
-    fragmented = ranges;
-  }
+  @Deprecated
+  public void track(FragmentedRanges ranges) {}
 
   /**
    * Declares that the log stays shared up to a byte offset, as with clones, so that nothing is
@@ -438,11 +432,40 @@ public final class Volume implements BlockDevice {
   }
 
   /**
-   * Rewrites up to 1 MiB that was read sequentially and is fragmented. Returns false if there is
-   * nothing to do. For one thread, which must {@link #clean} first.
+   * Returns the offset of the first fragmented MiB between two multiples of 1 MiB, or else {@code
+   * to}. It finds none while the cluster has too little space for the garbage of a rewrite. Also
+   * works on a read-only volume.
    */
+  public long nextFragmented(long from, long to, long sharedLogBytes) throws AshlarException {
+    boolean ample =
+        state.locked(() -> new CleaningPolicy(state, false, 0, Set.of())).hasAmpleSpace();
+    return ample
+        ? BLOCK_BYTES
+            * new Defragmenter(state, sharedLogBytes / BLOCK_BYTES)
+                .find(from / BLOCK_BYTES, to / BLOCK_BYTES)
+        : to;
+  }
+
+  /**
+   * Rewrites as many fragmented MiBs of such a range as fit into the buffer, and returns the offset
+   * at which to go on. For the thread that calls {@link #clean}.
+   */
+  public long defragment(long from, long to, ByteBuffer buffer) throws AshlarException {
+    WritePath path = writable();
+    return BLOCK_BYTES
+        * new Defragmenter(state, path.cleaner.sharedEnd())
+            .rewrite(from / BLOCK_BYTES, to / BLOCK_BYTES, buffer, path.writer);
+  }
+
+  /**
+   * Returns false.
+   *
+   * @deprecated use {@link #defragment(long, long, ByteBuffer)}
+   */
+  @Deprecated
+  @SuppressWarnings("InlineMeSuggester")
   public boolean defragment() throws AshlarException {
-    return writable().defragmenter.step(fragmented);
+    return false;
   }
 
   /** Releases memory that an idle volume does not need. */

@@ -7,6 +7,7 @@ import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 
 /** Reads byte ranges of a volume, fetching the extents of a fragmented range together. */
@@ -14,10 +15,10 @@ record VolumeReader(VolumeState state) {
 
   private static final byte[] ZEROS = new byte[64 << 10];
 
-  private record Fragment(long volumeOffset, long logOffset, ByteBuffer target) {}
+  record Fragment(long volumeOffset, long logOffset, ByteBuffer target) {}
 
-  /** Fills {@code target} without moving its position. Returns the number of jumps in the log. */
-  int read(long offset, ByteBuffer target) throws AshlarException {
+  /** Fills {@code target} without moving its position. */
+  void read(long offset, ByteBuffer target) throws AshlarException {
     List<Fragment> fragments = new ArrayList<>();
     for (int done = 0; done < target.remaining(); ) {
       long at = offset + done;
@@ -41,20 +42,9 @@ record VolumeReader(VolumeState state) {
       done += length;
     }
     fetchAll(fragments);
-    int jumps = 0;
-    for (int i = 1; i < fragments.size(); i++) {
-      Fragment before = fragments.get(i - 1);
-      jumps += isJump(before.logOffset + before.target.limit(), fragments.get(i).logOffset) ? 1 : 0;
-    }
-    return jumps;
   }
 
-  /** Whether a reader that has reached one byte offset of the log must seek to get to the next. */
-  static boolean isJump(long reached, long next) {
-    return next < reached || next - reached > BLOCK_BYTES; // a footer may lie between them
-  }
-
-  private void fetchAll(List<Fragment> fragments) throws AshlarException {
+  void fetchAll(List<Fragment> fragments) throws AshlarException {
     List<Fragment> stored =
         state.locked(() ->
             fragments.stream()
@@ -76,13 +66,15 @@ record VolumeReader(VolumeState state) {
             stored.stream()
                 .filter(part -> !state.segments.contains(part.logOffset / BLOCK_BYTES))
                 .toList())) {
-      var _ = read(reclaimed.volumeOffset, reclaimed.target.rewind());
+      read(reclaimed.volumeOffset, reclaimed.target.rewind());
     }
   }
 
   private void fetch(List<Fragment> fragments) throws AshlarException {
     long offset = fragments.getFirst().volumeOffset;
     long end = fragments.getLast().volumeOffset + fragments.getLast().target.remaining();
+    fragments.sort(
+        Comparator.comparingLong(Fragment::logOffset)); // which is the order on the disks
     try {
       state.source.read(
           fragments.stream().mapToLong(Fragment::logOffset).toArray(),

@@ -80,10 +80,11 @@ public final class VolumeExports implements Exports {
     return memoryBytes;
   }
 
-  /** See {@link VolumeHost#stopBackgroundWork}. */
-  public void stopBackgroundWork() {
-    host.stopBackgroundWork();
-  }
+  /**
+   * @deprecated see {@link VolumeHost#stopBackgroundWork}
+   */
+  @Deprecated
+  public void stopBackgroundWork() {}
 
   /** Whether a volume has been detached without its final flush since the last call. */
   public boolean takeFlushFailure() {

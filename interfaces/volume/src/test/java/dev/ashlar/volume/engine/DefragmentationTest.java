@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.log.LogSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -23,7 +24,6 @@ import org.junit.jupiter.api.Test;
 final class DefragmentationTest {
   private static final int MIB = 1 << 20;
   private static final int SIZE = 8 * MIB;
-  private static final int READ_BYTES = 128 << 10;
 
   private final VolumeConfig config =
       new VolumeConfig(
@@ -32,6 +32,8 @@ final class DefragmentationTest {
   private final SplittableRandom random = new SplittableRandom(1);
   private final MemoryLog log = new MemoryLog();
   private Volume volume;
+  private long sharedBytes;
+  private int bufferBytes = MIB;
 
   @BeforeEach
   void fill() throws AshlarException {
@@ -84,7 +86,10 @@ final class DefragmentationTest {
   /** Returns the bytes that defragmentation has appended. */
   private long defragment() throws AshlarException {
     long before = log.blocksWritten;
-    while (volume.defragment()) {
+    for (long at = volume.nextFragmented(0, SIZE, sharedBytes);
+        at < SIZE;
+        at = volume.nextFragmented(at, SIZE, sharedBytes)) {
+      at = volume.defragment(at, SIZE, ByteBuffer.allocate(bufferBytes));
       volume.flush();
       check(Volume.openReadOnly(log.committed(), config), 0, SIZE, SIZE);
     }
@@ -92,15 +97,38 @@ final class DefragmentationTest {
   }
 
   @Test
-  void onlySequentiallyReadRangesAreRewrittenOnce() throws AshlarException {
-    fragment(0, SIZE, 20);
-    check(volume, 0, SIZE / 2, READ_BYTES);
-    check(volume, SIZE / 2, SIZE / 2, BLOCK_BYTES);
+  void onlyFragmentedRangesAreRewrittenOnce() throws AshlarException {
+    fragment(0, SIZE / 2, 20);
+    fragment(SIZE / 2, SIZE / 2, 1);
+    assertTrue(requests(0, SIZE / 2) > 300);
     assertEquals(SIZE / 2 / MIB, defragment() / MIB);
     assertTrue(requests(0, SIZE / 2) < 20);
-    assertTrue(requests(SIZE / 2, SIZE / 2) > 300);
-    check(volume, 0, SIZE / 2, READ_BYTES);
     assertEquals(0, defragment());
+  }
+
+  @Test
+  void scatteredBlocksAreReadInTheOrderOfTheLog() throws AshlarException {
+    fragment(0, SIZE, 50);
+    List<Long> offsets = new ArrayList<>();
+    LogSource recording =
+        new LogSource() {
+          @Override
+          public long size() {
+            return log.size();
+          }
+
+          @Override
+          public void read(long offset, ByteBuffer target) throws AshlarException {
+            offsets.add(offset);
+            log.read(offset, target);
+          }
+        };
+    Volume reader = Volume.openReadOnly(recording, config);
+    check(reader, 0, MIB, MIB); // loads the map
+    offsets.clear();
+    check(reader, 0, MIB, MIB);
+    assertTrue(offsets.size() > 100);
+    assertEquals(offsets.stream().sorted().toList(), offsets);
   }
 
   @Test
@@ -110,17 +138,14 @@ final class DefragmentationTest {
       volume.trim(at, BLOCK_BYTES);
       Arrays.fill(model, at, at + BLOCK_BYTES, (byte) 0);
     }
-    check(volume, 0, SIZE, MIB);
     assertTrue(defragment() > SIZE / 2);
     assertFalse(volume.allocation(5 * BLOCK_BYTES, BLOCK_BYTES).allocated());
-    check(volume, 0, SIZE, MIB);
     assertEquals(0, defragment());
   }
 
   @Test
   void aWriteOrTrimDuringTheCopyWins() throws AshlarException {
     fragment(0, MIB, 20);
-    check(volume, 0, MIB, MIB);
     log.hook =
         _ -> {
           log.hook = _ -> {};
@@ -133,13 +158,13 @@ final class DefragmentationTest {
 
   @Test
   void onlyBlocksThatNoSnapshotSharesAreMoved() throws AshlarException {
-    volume.setSharedLogBytes(log.size());
+    sharedBytes = log.size();
+    bufferBytes = 3 * MIB;
+    volume.setSharedLogBytes(sharedBytes);
     volume.skipLogTo(log.size());
     fragment(0, SIZE, 80);
-    check(volume, 0, SIZE, MIB);
     long moved = defragment();
     assertTrue(moved > SIZE / 2 && moved < SIZE * 0.9, "moved " + moved);
-    check(volume, 0, SIZE, MIB);
     assertEquals(0, defragment());
   }
 
@@ -147,14 +172,12 @@ final class DefragmentationTest {
   void dataSharedWithTheOriginIsNotMoved() throws AshlarException {
     fragment(0, SIZE, 20);
     volume.setClonedLogBytes(log.size());
-    check(volume, 0, SIZE, MIB);
     assertEquals(0, defragment());
   }
 
   @Test
   void rewritingStopsBeforeAMeasurementShowsThatSpaceIsShort() throws AshlarException {
     fragment(0, SIZE, 20);
-    check(volume, 0, SIZE, MIB);
     volume.setFreeSpace(new FreeSpace(1000L * MIB, 142 * MIB, 150 * MIB));
     assertEquals(2, defragment() / MIB);
   }
@@ -172,7 +195,7 @@ final class DefragmentationTest {
           };
       for (boolean more = true; more; ) {
         try {
-          more = volume.clean(true) || volume.defragment();
+          more = volume.clean(true) || volume.defragment(0, SIZE, ByteBuffer.allocate(MIB)) < SIZE;
           volume.flush();
         } catch (AshlarException e) {
           assertEquals(ErrorCode.UNAVAILABLE, e.code());
@@ -187,7 +210,6 @@ final class DefragmentationTest {
   @Test
   void nothingIsRewrittenWhileSpaceIsShort() throws AshlarException {
     fragment(0, SIZE, 20);
-    check(volume, 0, SIZE, MIB);
     volume.setFreeSpace(new FreeSpace(1000L * MIB, 130 * MIB, 140 * MIB));
     assertEquals(0, defragment());
   }

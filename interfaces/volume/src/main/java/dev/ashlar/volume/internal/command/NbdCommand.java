@@ -137,7 +137,6 @@ public final class NbdCommand extends DescribedCommand {
       throws IOException {
     var _ = exports.takeFlushFailure(); // earlier ones have been logged
     server.close();
-    exports.stopBackgroundWork();
     fs.close();
     if (exports.takeFlushFailure()) {
       throw new FailedException("A volume could not be flushed");

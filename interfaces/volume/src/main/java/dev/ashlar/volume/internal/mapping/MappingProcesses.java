@@ -215,7 +215,6 @@ public final class MappingProcesses {
     fs.admin().announce("mapping", "mapped volumes");
     ShutdownHook.await(() -> {
       server.close();
-      host.stopBackgroundWork();
       fs.close();
     });
   }
