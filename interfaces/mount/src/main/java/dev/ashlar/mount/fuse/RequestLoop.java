@@ -1,7 +1,6 @@
 package dev.ashlar.mount.fuse;
 
 import dev.ashlar.linux.Errno;
-import dev.ashlar.protocol.internal.RateLimitedLog;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -24,7 +23,6 @@ import org.slf4j.LoggerFactory;
  */
 final class RequestLoop {
   private static final Logger LOG = LoggerFactory.getLogger(RequestLoop.class);
-  private static final RateLimitedLog FAILURES = new RateLimitedLog(LOG, 10, System::nanoTime);
   private static final int BUFFER_BYTES = FuseDevice.MAX_IO_BYTES + FuseDevice.PAGE;
   private static final int MAX_THREADS = 2048;
   private static final int MAX_LOCK_WAITS = MAX_THREADS / 2;
@@ -166,8 +164,7 @@ final class RequestLoop {
     } catch (IOException e) {
       int error = fs.errors().applyAsInt(e);
       if (error == Errno.EIO && !Thread.currentThread().isInterrupted()) {
-        FAILURES.warn(
-            request.opcode() + " of inode " + request.node() + " failed: " + e.getMessage());
+        LOG.warn("{} of inode {} failed: {}", request.opcode(), request.node(), e.getMessage());
       }
       return error;
     } catch (RuntimeException | Error e) { // without a reply, the caller could not even be killed
