@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AttrChange;
@@ -22,6 +23,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.CommonPrefix;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
+import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
 class S3VersionsTest extends S3Fixture {
@@ -217,7 +219,11 @@ class S3VersionsTest extends S3Fixture {
     assertEquals("text", get("k", id));
     String old = ".s3-versions/k/.s3-version-" + id;
     fails("NoSuchKey", () -> get(old, null));
-    fails("InvalidRequest", () -> put(old, "other"));
+    // An object that has to be staged is refused one step earlier, and with another code.
+    String code =
+        assertThrows(S3Exception.class, () -> put(old, "other")).awsErrorDetails().errorCode();
+    assertTrue(Set.of("InvalidRequest", "AccessDenied").contains(code), code);
+    assertEquals("text", get("k", id));
     fails("InvalidRequest", () -> delete(old, null));
   }
 
