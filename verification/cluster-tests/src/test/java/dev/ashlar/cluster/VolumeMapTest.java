@@ -207,22 +207,22 @@ class VolumeMapTest {
   @Test
   @Tag("slow")
   void aNewMappingFencesAFrozenOneBeforeEitherHasWritten() {
-    rig.volume("create frozen 8m");
-    String device = map("frozen");
+    rig.volume("create silent 8m");
+    String device = map("silent");
     rig.sh("sed 's|$d/m |$d/n |' ashlar > elsewhere");
     try {
       rig.sh(
           """
           exec 5< %1$s
           kill -STOP %2$s; trap 'kill -CONT %2$s' EXIT
-          new=$(sh elsewhere volume map --driver loop frozen)
+          new=$(sh elsewhere volume map --driver loop silent)
           kill -CONT %2$s
           if dd if=data of=%1$s bs=4k count=1 oflag=direct conv=notrunc,nocreat; then exit 1; fi
           dd if=data of=$new bs=4k count=1 oflag=direct
           """
               .formatted(device, mapped("gatewayPid")));
     } finally {
-      rig.attempt("sh elsewhere volume unmap --force frozen");
+      rig.attempt("sh elsewhere volume unmap --force silent");
     }
   }
 
