@@ -73,7 +73,7 @@ final class RangeRead implements AutoCloseable {
     return indexes.stream().mapToInt(Integer::intValue).toArray();
   }
 
-  /** Completes when the reads that have been started no longer make anybody wait. */
+  /** Completes when all reads that were started have succeeded or failed. */
   CompletableFuture<Void> arrived() {
     return CompletableFuture.allOf(reads.values().toArray(CompletableFuture[]::new));
   }

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import io.netty.buffer.ByteBuf;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -106,7 +107,11 @@ public final class Rebuild {
             List.of(List.of(own)),
             1,
             out,
-            range -> PayloadPool.buffer(range.length).writeBytes(range.unverified(own)));
+            range -> {
+              ByteBuffer bytes =
+                  range.unverified(own); // first, because a failure would leak the buffer
+              return PayloadPool.buffer(range.length).writeBytes(bytes);
+            });
       } else if (plan.preferred().size() == plan.needed()) {
         fetch(inputs(), plan.needed(), out, range -> range.total(decoder));
       }
