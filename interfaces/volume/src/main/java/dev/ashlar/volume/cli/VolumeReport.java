@@ -35,12 +35,12 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
     }
   }
 
-  /** Returns the exit code. An unreadable volume is reported without hiding the others. */
   private void warn(String volume, AshlarException fault) {
     ErrorReport.print(
         terminal, json, "ashlar volume: " + volume + ": " + fault.getMessage(), fault);
   }
 
+  /** Returns the exit code. An unreadable volume is reported without hiding the others. */
   int list(String prefix) throws AshlarException {
     int exit = ExitCode.GOOD;
     Map<VolumeName, Protection> protections = volumes.protections();

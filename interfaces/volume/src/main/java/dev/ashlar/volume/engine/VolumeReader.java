@@ -71,10 +71,14 @@ record VolumeReader(VolumeState state) {
   }
 
   private void fetch(List<Fragment> fragments) throws AshlarException {
-    long offset = fragments.getFirst().volumeOffset;
-    long end = fragments.getLast().volumeOffset + fragments.getLast().target.remaining();
-    fragments.sort(
-        Comparator.comparingLong(Fragment::logOffset)); // which is the order on the disks
+    long offset = fragments.stream().mapToLong(Fragment::volumeOffset).min().orElseThrow();
+    long end =
+        fragments.stream()
+            .mapToLong(part -> part.volumeOffset + part.target.remaining())
+            .max()
+            .orElseThrow();
+    // This is also their order on the disks.
+    fragments.sort(Comparator.comparingLong(Fragment::logOffset));
     try {
       state.source.read(
           fragments.stream().mapToLong(Fragment::logOffset).toArray(),
