@@ -103,7 +103,7 @@ final class HardDiskTest {
   @Timeout(900)
   void aRebuildOfFullSizeChunksSeeksRarely(@TempDir Path dir) throws Exception {
     try (HardDiskCase disks = new HardDiskCase(settings(dir), /* ssd= */ false, 4L << 30)) {
-      disks.putFiles(1, 1536L * MIB);
+      disks.putFiles(4, 1536L * MIB);
       Result result = disks.rebuildIdle();
       assertTrue(result.figure("seeks/MiB") <= 1.5, result.text());
     }

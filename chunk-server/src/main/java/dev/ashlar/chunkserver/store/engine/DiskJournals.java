@@ -145,9 +145,8 @@ final class DiskJournals implements JournalStore {
   private static Sealed put(
       StoreWriter core, BlockKey key, long epoch, int[] crcs, ByteBuffer... payload)
       throws IOException {
-    long length =
-        core.write(new BlockWrite(key, JournalFormat.GROUP, epoch, 0, 0, 0, crcs, true), payload);
-    return core.seal(key, JournalFormat.GROUP, epoch, 0, 0, length);
+    return core.writeAndSeal(
+        new BlockWrite(key, JournalFormat.GROUP, epoch, 0, 0, 0, crcs, true), payload);
   }
 
   private List<BlockRow> rows(long journal) throws IOException {

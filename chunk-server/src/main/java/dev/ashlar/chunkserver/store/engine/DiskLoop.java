@@ -109,6 +109,7 @@ final class DiskLoop implements Runnable {
       batch.forEach(o -> o.answer().completeExceptionally(reason));
     } finally {
       end();
+      writer.coalescer.close();
       state.index.rollback();
     }
   }

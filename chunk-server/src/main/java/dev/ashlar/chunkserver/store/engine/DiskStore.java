@@ -250,20 +250,7 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public CompletableFuture<Sealed> writeAndSeal(BlockWrite write, ByteBuffer... payload) {
-    long bytes = SegmentFile.remaining(payload);
-    return queue.submit(
-        c -> {
-          c.write(write, payload);
-          return c.seal(
-              write.block(),
-              write.group(),
-              write.epoch(),
-              write.base(),
-              write.keep(),
-              write.offset() + bytes);
-        },
-        bytes,
-        true);
+    return queue.submit(c -> c.writeAndSeal(write, payload), SegmentFile.remaining(payload), true);
   }
 
   @Override

@@ -45,14 +45,18 @@ final class StagedBlock {
     length = keep;
   }
 
-  synchronized void add(long address, int bytes, int[] slices) {
+  /** Accepts further bytes, whose extent may be added later. */
+  synchronized void grow(int bytes, int[] slices) {
     int sliceCount = BlockLayout.slices(length);
     if (sliceCount + slices.length > crcs.length) {
       crcs = Arrays.copyOf(crcs, Math.max(crcs.length * 2, sliceCount + slices.length));
     }
     System.arraycopy(slices, 0, crcs, sliceCount, slices.length);
-    extents.add(new Extent(address, bytes));
     length += bytes;
+  }
+
+  synchronized void addExtent(long address, int bytes) {
+    extents.add(new Extent(address, bytes));
   }
 
   synchronized int length() {

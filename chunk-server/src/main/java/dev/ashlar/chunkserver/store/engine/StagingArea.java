@@ -8,7 +8,7 @@ import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 
 /** Starts, continues and discards the unsealed blocks of a disk. Disk's thread only. */
-record StagingArea(StoreState state, StoreTransaction transaction) {
+record StagingArea(StoreState state, StoreTransaction transaction, WriteCoalescer coalescer) {
   /** The limit on concurrent unsealed blocks. Each takes memory until it is sealed or deleted. */
   private static final int MAX_STAGED = 65_536;
 
@@ -76,6 +76,7 @@ record StagingArea(StoreState state, StoreTransaction transaction) {
   /** Forgets a staged block and frees its unshared bytes. */
   void discard(StagedBlock s) throws IOException {
     state.staged.remove(s.key, s);
+    coalescer.forget(s);
     transaction.free(state.unshared(s.key, s.extents()));
   }
 }

@@ -4,6 +4,7 @@ import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.index.BlockIndex;
 import dev.ashlar.chunkserver.store.io.DiskIo;
+import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.chunkserver.store.log.BlockLog;
 import dev.ashlar.chunkserver.store.log.BlockRow;
 import dev.ashlar.protocol.AshlarException;
@@ -34,6 +35,7 @@ final class StoreWriter {
   final StoreTransaction transaction;
   final CapacityGuard capacity;
   final SpaceReclaimer reclaimer;
+  final WriteCoalescer coalescer;
 
   private final StoreState state;
   private final BlockLog log;
@@ -51,7 +53,8 @@ final class StoreWriter {
     capacity = new CapacityGuard(state, options);
     reclaimer = new SpaceReclaimer(state, options.punchBytes(), io.holesFreeSpace());
     fences = new ChunkFences(state, appender, transaction);
-    staging = new StagingArea(state, transaction);
+    coalescer = new WriteCoalescer(appender, Boolean.TRUE.equals(io.isHardDisk()));
+    staging = new StagingArea(state, transaction, coalescer);
   }
 
   /** Recovers a log and its index, which may be empty, and returns their writer. */
@@ -63,6 +66,17 @@ final class StoreWriter {
 
   /** Appends to a staged block; returns its length so far. Not durable. */
   long write(BlockWrite w, ByteBuffer... payload) throws IOException {
+    return write(w, /* last= */ false, payload);
+  }
+
+  /** Appends the last bytes of a block, and seals it. */
+  Sealed writeAndSeal(BlockWrite w, ByteBuffer... payload) throws IOException {
+    long length = w.offset() + SegmentFile.remaining(payload);
+    write(w, /* last= */ true, payload);
+    return seal(w.block(), w.group(), w.epoch(), w.base(), w.keep(), length);
+  }
+
+  private long write(BlockWrite w, boolean last, ByteBuffer... payload) throws IOException {
     log.requireWritable();
     int bytes = BlockChecks.payload(w, payload);
     writes++;
@@ -101,12 +115,10 @@ final class StoreWriter {
     }
     try {
       if (w.epoch() != JournalFormat.FENCE_EPOCH) {
-        capacity.requireSpace(w.leaveHeadroom() ? bytes + capacity.headroom() : bytes);
+        capacity.requireSpace(
+            bytes + coalescer.bufferedBytes() + (w.leaveHeadroom() ? capacity.headroom() : 0));
       }
-      s.add(
-          appender.appendData(key, w.epoch(), w.group(), w.offset(), w.crcs(), bytes, payload),
-          bytes,
-          w.crcs());
+      coalescer.write(s, w.crcs(), bytes, last, payload);
     } catch (AshlarException e) {
       if (stagedBytes == s.keep) {
         staging.discard(s);
@@ -137,7 +149,9 @@ final class StoreWriter {
         throw BlockChecks.conflict(
             key + " has " + s.length() + " bytes so far and cannot be sealed with " + length);
       }
+      coalescer.flush(s);
       row = appender.appendSeal(s.row());
+      coalescer.forget(s);
       transaction.insert(row);
       state.sealing.put(key, s);
       state.staged.remove(key, s);
@@ -173,10 +187,7 @@ final class StoreWriter {
       for (ByteBuffer part : payload) {
         int length = part.remaining();
         int[] crcs = Arrays.copyOfRange(w.crcs(), slice, slice + BlockLayout.slices(length));
-        s.add(
-            appender.appendData(key, w.epoch(), w.group(), s.length(), crcs, length, part),
-            length,
-            crcs);
+        coalescer.write(s, crcs, length, /* last= */ true, part);
         slice += crcs.length;
       }
       row = appender.appendSeal(s.row().sealed(log.oldestFrom(old.sealFrom()), 0));

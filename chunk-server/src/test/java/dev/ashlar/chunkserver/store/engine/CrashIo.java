@@ -32,6 +32,11 @@ final class CrashIo implements DiskIo {
 
   private static final int PAGE = 4096;
 
+  @Override
+  public Boolean isHardDisk() {
+    return kind.spares();
+  }
+
   /** The current content of a file, including unsynced writes. */
   static final class Content {
     private final int number;
