@@ -1,7 +1,7 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.bench.BenchCluster.Timed;
 import dev.ashlar.bench.Parallel.Times;
+import dev.ashlar.bench.Testbed.Timed;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileBatch;
 import dev.ashlar.client.FileReader;
@@ -153,7 +153,7 @@ final class BasicCases {
       try (AshlarFileSystem files = cluster.connect()) {
         putOnce(files, name, settings.bytes(), new TransferMeter());
       }
-      dropCaches();
+      cluster.dropCaches();
       measureCommand("get by command, cold", "get", "/" + name, "-");
       cluster.run("get", "/" + name, "-");
       measureCommand("get by command, warm", "get", "/" + name, "-");
@@ -189,14 +189,6 @@ final class BasicCases {
           throw new IOException("Read " + read + " of " + reader.size() + " bytes");
         }
       }
-    }
-  }
-
-  static void dropCaches() {
-    try {
-      Files.writeString(Path.of("/proc/sys/vm/drop_caches"), "1");
-    } catch (IOException e) {
-      System.err.println("Page cache not dropped (needs root): cold is warm here");
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.ashlar.bench;
 
+import dev.ashlar.bench.Testbed.Timed;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.launcher.local.ClusterDirectory;
@@ -8,33 +9,30 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** A local multi-process cluster for benchmarks, controlled through {@code bin/ashlar}. */
-sealed class BenchCluster implements AutoCloseable permits HostCluster {
-  private static final long COMMAND_SECONDS = 1800;
+sealed class BenchCluster extends Testbed permits HostCluster {
   private static final double MIB = 1 << 20;
 
   /** The maximum number of ports that a cluster uses. */
   private static final int PORTS = 60;
 
   private final String program;
-  private final Path dir;
   private final List<String> settings;
   private final String address;
   private final List<String> mapped = new CopyOnWriteArrayList<>();
 
   BenchCluster(String program, Path dir, List<String> settings, String address) {
+    super(dir);
     this.program = program;
-    this.dir = dir;
     this.settings = settings;
     this.address = address;
   }
@@ -145,40 +143,6 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
     return process.onExit().orTimeout(COMMAND_SECONDS, TimeUnit.SECONDS);
   }
 
-  /** Flushes the local file system, so that earlier writes do not affect the next measurement. */
-  void sync() throws IOException {
-    execute(List.of("sync", "-f", dir.toString()));
-  }
-
-  /** Evicts the files in a directory from the page cache. */
-  void evict(Path directory) throws IOException {
-    execute(List.of("sync", "-f", directory.toString()));
-    execute(
-        List.of(
-            "find",
-            directory.toString(),
-            "-ignore_readdir_race",
-            "-type",
-            "f",
-            "-exec",
-            "dd",
-            "if={}",
-            "iflag=nocache",
-            "count=0",
-            "status=none",
-            ";"));
-  }
-
-  /** Empties the page cache: all of it as root, otherwise of this cluster's files. */
-  void dropCaches() throws IOException {
-    try {
-      sync();
-      Files.writeString(Path.of("/proc/sys/vm/drop_caches"), "3", StandardOpenOption.WRITE);
-    } catch (IOException e) {
-      evict(dir); // only root may drop all caches
-    }
-  }
-
   /** Sends a signal, STOP or CONT, to a server. */
   void signal(String name, String signal) throws IOException {
     execute(List.of("kill", "-" + signal, "" + process(name).pid()));
@@ -198,43 +162,11 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
     execute(List.of("rm", "-r", path + ".destroyed"));
   }
 
-  /** The wall-clock and CPU time of a child process. */
-  record Timed(double wallSeconds, double cpuSeconds) {}
-
   /** Runs an {@code ashlar} command, discards its output, and throws if it fails. */
   Timed run(String... arguments) throws IOException {
     List<String> command = new ArrayList<>(List.of(program));
     command.addAll(List.of(arguments));
     return execute(command);
-  }
-
-  Timed execute(List<String> arguments) throws IOException {
-    List<String> command =
-        new ArrayList<>(
-            List.of("bash", "-c", "TIMEFORMAT='%R %U %S'; time \"$@\" >/dev/null", "time"));
-    command.addAll(arguments);
-    ProcessBuilder builder =
-        new ProcessBuilder(command).redirectOutput(ProcessBuilder.Redirect.DISCARD);
-    builder.environment().put("ASHLAR_CLUSTER", address);
-    builder.environment().put("ASHLAR_MAPPINGS", mappings().toString());
-    builder.environment().put(Credentials.VARIABLE, adminDirectory());
-    Path errors = Files.createTempFile("ashlar-bench", ".err");
-    try {
-      Process process = builder.redirectError(errors.toFile()).start();
-      if (!process.waitFor(COMMAND_SECONDS, TimeUnit.SECONDS) || process.exitValue() != 0) {
-        process.destroyForcibly();
-        throw new IOException(String.join(" ", arguments) + " failed: " + Files.readString(errors));
-      }
-      String[] times = Files.readAllLines(errors).getLast().split(" ", -1);
-      return new Timed(
-          Double.parseDouble(times[0]),
-          Double.parseDouble(times[1]) + Double.parseDouble(times[2]));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("Interrupted", e);
-    } finally {
-      Files.deleteIfExists(errors);
-    }
   }
 
   /** Stops all processes; {@link #up} starts them again. */
@@ -289,7 +221,18 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
     return link.toRealPath();
   }
 
-  /** Only for {@link Leftovers}, which does it once. */
+  @Override
+  Map<String, String> environment() {
+    return Map.of(
+        "ASHLAR_CLUSTER",
+        address,
+        "ASHLAR_MAPPINGS",
+        mappings().toString(),
+        Credentials.VARIABLE,
+        adminDirectory());
+  }
+
+  @Override
   void remove() throws IOException {
     for (String volume : mapped) {
       run("volume", "unmap", "--force", volume);
@@ -300,10 +243,5 @@ sealed class BenchCluster implements AutoCloseable permits HostCluster {
     }
     down();
     delete();
-  }
-
-  @Override
-  public void close() throws IOException {
-    Leftovers.remove(this);
   }
 }

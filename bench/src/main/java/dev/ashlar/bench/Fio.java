@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 
 /** Runs fio and reads its results. */
 final class Fio {
@@ -24,23 +25,30 @@ final class Fio {
   private Fio() {}
 
   static boolean isInstalled() {
+    return isInstalled("fio");
+  }
+
+  static boolean isInstalled(String program) {
     return Arrays.stream(System.getenv().getOrDefault("PATH", "").split(":", -1))
-        .anyMatch(directory -> Files.isExecutable(Path.of(directory, "fio")));
+        .anyMatch(directory -> Files.isExecutable(Path.of(directory, program)));
   }
 
   /** Runs one job. A job that writes ends with a flush, which counts towards its time. */
   static Result run(String name, List<String> job, Path output)
+      throws IOException, InterruptedException {
+    return run(name, job, output, Map.of());
+  }
+
+  static Result run(String name, List<String> job, Path output, Map<String, String> environment)
       throws IOException, InterruptedException {
     List<String> command =
         new ArrayList<>(
             List.of(
                 "fio", "--name=bench", "--minimal", "--percentile_list=50:99", "--end_fsync=1"));
     command.addAll(job);
-    Process fio =
-        new ProcessBuilder(command)
-            .redirectErrorStream(true)
-            .redirectOutput(output.toFile())
-            .start();
+    ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+    builder.environment().putAll(environment);
+    Process fio = builder.redirectOutput(output.toFile()).start();
     try {
       if (!fio.waitFor(JOB_TIMEOUT) || fio.exitValue() != 0) {
         throw new IOException(String.join(" ", command) + " failed: " + Files.readString(output));

@@ -1,31 +1,22 @@
 package dev.ashlar.bench;
 
-import static java.nio.file.StandardOpenOption.READ;
-import static java.nio.file.StandardOpenOption.WRITE;
-
 import dev.ashlar.bench.DiskModel.Counters;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.linux.Libc;
-import dev.ashlar.linux.MountEntry;
-import dev.ashlar.mount.block.LocalDevice;
-import dev.ashlar.mount.block.LoopDriver;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * Measures a volume and a rebuild on ext4 over {@link DiskModel}s. The masters and the SSDs use the
- * machine's own disk. This process serves the disks, so it leaves all file I/O on them to child
- * processes: a thread that waits for its own process cannot be killed.
+ * Measures a volume and a rebuild on ext4 over {@link ModelledDisk}s. The masters and the SSDs use
+ * the machine's own disk.
  */
 @NullMarked
 final class HardDiskCase implements AutoCloseable {
@@ -40,7 +31,7 @@ final class HardDiskCase implements AutoCloseable {
   private static final Duration QUIET = Duration.ofSeconds(40);
 
   private static final String VOLUME = "bench";
-  private static final long DISK_BYTES = 16L << 30;
+  static final long DISK_BYTES = 16L << 30;
   private static final long IDLE_BYTES = 4 << 20;
 
   /** Without a pause, this uses up the zeros that idle disks have written. */
@@ -82,7 +73,9 @@ final class HardDiskCase implements AutoCloseable {
             _ -> "127.0.0.1",
             (hosts, host) -> {
               for (int disk = 1; disk <= HostCluster.DISKS_PER_HOST; disk++) {
-                mount(hosts, hosts.disk(host, disk), diskBytes);
+                Path point = hosts.disk(host, disk);
+                disks.put(
+                    point, ModelledDisk.attach(hosts, point, diskBytes, /* ext4= */ true).model());
               }
               String option = "--ssd=" + hosts.disk(host, 1).resolveSibling("ssd") + "=" + SSD_SIZE;
               return new HostCluster.Host(List.of(), ssd ? List.of(option) : List.of());
@@ -108,43 +101,6 @@ final class HardDiskCase implements AutoCloseable {
     return Libc.isRoot()
         && Files.exists(Path.of("/dev/fuse"))
         && Files.exists(Path.of("/dev/loop-control"));
-  }
-
-  private void mount(HostCluster hosts, Path point, long bytes) throws IOException {
-    Files.createDirectories(point);
-    // In memory, so that the machine's own write-back does not decide a run.
-    Path image = Files.createTempFile(Path.of("/dev/shm"), "ashlar-bench", ".image");
-    hosts.own(() -> Files.deleteIfExists(image));
-    hosts.execute(List.of("truncate", "--size=" + bytes, image.toString()));
-    // As 'ashlar disk add' formats a disk, and with no initialisation left for later.
-    hosts.execute(
-        List.of(
-            "mkfs.ext4",
-            "-qm0",
-            "-i262144",
-            "-Elazy_itable_init=0,lazy_journal_init=1",
-            image.toString()));
-    FileChannel file = FileChannel.open(image, READ, WRITE);
-    hosts.own(file);
-    DiskModel disk = new DiskModel(file);
-    String label = "ashlar-bench-" + UUID.randomUUID();
-    LoopDriver.attach(label, disk, bytes, false, point, () -> {});
-    LocalDevice device = LocalDevice.find(label).orElseThrow();
-    String real = point.toRealPath().toString();
-    hosts.own(() -> {
-      if (MountEntry.all().stream().anyMatch(mount -> mount.point().equals(real))) {
-        hosts.execute(List.of("umount", real));
-      }
-    });
-    try {
-      // Without direct I/O, the driver sends one request at a time, and so keeps their order.
-      hosts.execute(List.of("losetup", "--direct-io=off", device.path().toString()));
-      Files.writeString(Path.of("/sys/block/loop" + device.index(), "queue/rotational"), "1");
-      hosts.execute(List.of("mount", "-o", "noinit_itable", device.path().toString(), real));
-    } finally {
-      device.detach(); // takes effect when the device is unmounted
-    }
-    disks.put(point, disk);
   }
 
   void run(String name, Consumer<Result> out) throws IOException, InterruptedException {
@@ -283,8 +239,7 @@ final class HardDiskCase implements AutoCloseable {
     return run(job.title(), job, limit);
   }
 
-  private Result run(String title, VolumeJob job, String limit)
-      throws IOException, InterruptedException {
+  Result run(String title, VolumeJob job, String limit) throws IOException, InterruptedException {
     if (job.isCold()) {
       evict();
     }

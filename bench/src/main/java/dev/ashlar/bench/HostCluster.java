@@ -5,15 +5,11 @@ import dev.ashlar.launcher.local.ClusterDirectory;
 import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ClusterStatus;
-import java.io.Closeable;
 import java.io.IOException;
-import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,9 +36,6 @@ final class HostCluster extends BenchCluster {
   private final Map<String, List<String>> commands = new LinkedHashMap<>();
 
   private final Map<String, Process> started = new LinkedHashMap<>();
-
-  /** Processes, mounts and devices, newest first. */
-  private final Deque<Closeable> resources = new ArrayDeque<>();
 
   private boolean stopped;
 
@@ -155,23 +148,6 @@ final class HostCluster extends BenchCluster {
     return directory.disk("server-" + host, disk);
   }
 
-  /** Releases a resource when the cluster is removed, after all that are added later. */
-  void own(Closeable resource) {
-    resources.push(resource);
-  }
-
-  /** Starts a process that ends with the cluster. */
-  Process spawn(ProcessBuilder builder) throws IOException {
-    Process process = builder.start();
-    own(() ->
-        process
-            .destroyForcibly()
-            .onExit()
-            .completeOnTimeout(process, TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-            .join());
-    return process;
-  }
-
   /** Starts the servers that do not run. */
   @Override
   synchronized void up() throws IOException {
@@ -179,12 +155,7 @@ final class HostCluster extends BenchCluster {
     for (Map.Entry<String, List<String>> server : commands.entrySet()) {
       String name = server.getKey();
       if (!Processes.running(directory).containsKey(name)) {
-        started.put(
-            name,
-            spawn(
-                new ProcessBuilder(server.getValue())
-                    .redirectErrorStream(true)
-                    .redirectOutput(Redirect.appendTo(directory.log(name).toFile()))));
+        started.put(name, spawn(server.getValue(), directory.log(name)));
       }
     }
   }
@@ -219,8 +190,6 @@ final class HostCluster extends BenchCluster {
   @Override
   synchronized void down() throws IOException {
     stopped = true;
-    while (!resources.isEmpty()) {
-      resources.pop().close();
-    }
+    releaseResources();
   }
 }

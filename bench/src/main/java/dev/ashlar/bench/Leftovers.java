@@ -8,7 +8,7 @@ import org.jspecify.annotations.NullMarked;
 /** Removes the clusters that are still running when a benchmark is interrupted. Thread-safe. */
 @NullMarked
 final class Leftovers {
-  private static final Set<BenchCluster> CLUSTERS = new HashSet<>();
+  private static final Set<Testbed> CLUSTERS = new HashSet<>();
   private static boolean exiting;
 
   static {
@@ -17,14 +17,14 @@ final class Leftovers {
 
   private Leftovers() {}
 
-  static synchronized void add(BenchCluster cluster) throws IOException {
+  static synchronized void add(Testbed cluster) throws IOException {
     if (exiting) {
       throw new IOException("Interrupted");
     }
     CLUSTERS.add(cluster);
   }
 
-  static synchronized void remove(BenchCluster cluster) throws IOException {
+  static synchronized void remove(Testbed cluster) throws IOException {
     if (CLUSTERS.remove(cluster)) {
       cluster.remove();
     }
@@ -35,7 +35,7 @@ final class Leftovers {
     if (!CLUSTERS.isEmpty()) {
       ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
     }
-    for (BenchCluster cluster : CLUSTERS) {
+    for (Testbed cluster : CLUSTERS) {
       try {
         cluster.remove();
       } catch (IOException e) {

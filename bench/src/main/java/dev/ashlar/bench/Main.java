@@ -47,6 +47,8 @@ public final class Main {
   private static final String USAGE =
       """
       Usage: ashlar bench [CASE...] [OPTIONS]      start a temporary cluster and measure it
+             ashlar bench compare [TABLE...]       measure the tables of the performance page beside Ceph, GlusterFS and MinIO:
+                                                   volumes, hard-disks, hard-disks-ssd, rebuilds, mounts, s3; needs root
              ashlar bench volume [OPTIONS]         measure volumes over NBD: speed, space and memory; needs fio
              ashlar bench volume-jobs [OPTIONS]    only their speed, on the work of a VM or database
              ashlar bench mount [OPTIONS]          measure a FUSE mount; needs fio
@@ -78,11 +80,12 @@ public final class Main {
                          for mappings 100
         --files N        number of small files, default 2000; scale: the larger size, default 10000000;
                          snapshots, and keys of the s3 listing: default 1000000; mappings: volumes, default 30;
-                         sync: default 100000
+                         sync: default 100000; compare: default 1000
         --threads N      threads of the parallel cases, default 8; for s3 32
         --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
-        --seconds N      duration of a timed workload, default 10; for volume 12; scale: idle time, default 60
-        --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000; hard-disk-aging: 370000
+        --seconds N      duration of a timed workload, default 10; for volume 12; for compare 8; scale: idle time, default 60
+        --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000; hard-disk-aging: 370000;
+                         compare: 20000
         --tree N         mount: files that find(1) visits, default 500000
         --masters N      default 3
         --servers N      default 10; for volume 7; for mount, mappings, s3 and sync 6; for scale, snapshots, reencode, metrics,
@@ -96,6 +99,7 @@ public final class Main {
         --ssd            hard-disks: give each host an SSD of 4 GiB, on the machine's own disk
         --link MBIT      slow-network: rate of each link in Mbit/s, default 1000
         --queue MS       slow-network: delay at which a link drops packets, default 50
+        --update         compare: rewrite the tables in the manual, and redraw their chart
         --no-fsck        scale: do not measure fsck
         --json           one object per line
 
@@ -132,6 +136,7 @@ public final class Main {
     return options
         .addOption(null, "json", false, "")
         .addOption(null, "no-fsck", false, "")
+        .addOption(null, "update", false, "")
         .addOption(null, "ssd", false, "");
   }
 
@@ -171,6 +176,9 @@ public final class Main {
       if (line.getArgList().equals(List.of("planner"))) {
         return planner(line);
       }
+      if (line.getArgList().indexOf(Comparison.NAME) == 0) {
+        return compare(line, arguments);
+      }
       cases = line.getArgList().isEmpty() ? CASES : line.getArgList();
       boolean scale = cases.equals(List.of(SCALE));
       boolean metrics = cases.equals(List.of(MetricsCase.NAME));
@@ -193,7 +201,7 @@ public final class Main {
                   + c
                   + "': use "
                   + String.join(", ", CASES)
-                  + ", volume, volume-jobs, mount, mappings, volume-fsync, mount-fsync, or one of hard-disks, hard-disk-rebuild, hard-disk-aging, slow-network, scale, snapshots, reencode, s3, sync, metrics, tls, codec, jmh and planner alone");
+                  + ", volume, volume-jobs, mount, mappings, volume-fsync, mount-fsync, or one of compare, hard-disks, hard-disk-rebuild, hard-disk-aging, slow-network, scale, snapshots, reencode, s3, sync, metrics, tls, codec, jmh and planner alone");
         }
       }
       boolean fio = hosts || cases.stream().anyMatch(FIO_CASES::contains);
@@ -288,6 +296,37 @@ public final class Main {
     return dir;
   }
 
+  private static int compare(CommandLine line, String... arguments)
+      throws IOException, InterruptedException, ParseException {
+    List<Comparison.Part> parts =
+        Comparison.parts(line.getArgList().subList(1, line.getArgList().size()));
+    if (!PrivateNetwork.isEntered()) {
+      return PrivateNetwork.run(arguments);
+    }
+    Settings settings =
+        new Settings(
+            System.getProperty("ashlar.program", "bin/ashlar"),
+            clusterDirectory(line),
+            3,
+            3,
+            "rs-4-2",
+            number(line, "port", 7920),
+            (long) number(line, "size", 1024) << 20,
+            number(line, "files", 1000),
+            8,
+            number(line, "repeat", 3),
+            number(line, "seconds", 8),
+            number(line, "writes", 20_000),
+            0);
+    try {
+      new Comparison(settings).run(parts, line.hasOption("update"));
+      return 0;
+    } catch (IOException e) {
+      System.err.println("ashlar bench: " + e.getMessage());
+      return 1;
+    }
+  }
+
   private static int planner(CommandLine line) throws ParseException {
     try {
       PlannerCase.run(
@@ -323,7 +362,7 @@ public final class Main {
       return 0;
     }
     if (cases.contains(S3Case.NAME)) {
-      S3Case.run(settings, peer, out);
+      S3Case.run(settings, peer, /* listings= */ true, out);
       return 0;
     }
     if (cases.contains(SyncCase.NAME)) {

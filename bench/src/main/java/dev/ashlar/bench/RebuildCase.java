@@ -84,7 +84,7 @@ final class RebuildCase {
   private void rebuildIdle(String name, AshlarFileSystem files, boolean needsNewDisk)
       throws IOException {
     cluster.sync();
-    BasicCases.dropCaches();
+    cluster.dropCaches();
     poll(files);
     long rebuiltBefore = rebuiltBytes;
     loseFullestDisk(files, needsNewDisk);

@@ -65,7 +65,14 @@ final class S3Case {
     return new S3Connection.Endpoint("peer", URI.create(url), id, secret);
   }
 
-  static void run(Settings settings, S3Connection.@Nullable Endpoint peer, Consumer<Result> out)
+  /**
+   * @param listings whether listings and versions are measured too
+   */
+  static void run(
+      Settings settings,
+      S3Connection.@Nullable Endpoint peer,
+      boolean listings,
+      Consumer<Result> out)
       throws IOException {
     try (BenchCluster cluster =
             BenchCluster.start(settings, List.of("--s3", "--backup-every=off"));
@@ -79,8 +86,10 @@ final class S3Case {
               key.secret());
       S3Case bench = new S3Case(settings, cluster, out);
       bench.transfers(peer == null ? List.of(own) : List.of(own, peer));
-      bench.listings(fs, own);
-      bench.versions(fs, own);
+      if (listings) {
+        bench.listings(fs, own);
+        bench.versions(fs, own);
+      }
       out.accept(
           Result.of("gateway")
               .with("peak-MiB", ResourceUsage.peakResidentMib(cluster.process("s3").pid())));

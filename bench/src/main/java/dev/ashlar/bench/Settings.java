@@ -29,6 +29,40 @@ record Settings(
     int seconds,
     int scatteredWrites,
     int treeFiles) {
+  Settings withCluster(int masterCount, int serverCount) {
+    return new Settings(
+        program,
+        dir,
+        masterCount,
+        serverCount,
+        policy,
+        port,
+        bytes,
+        files,
+        threads,
+        repeat,
+        seconds,
+        scatteredWrites,
+        treeFiles);
+  }
+
+  Settings withLoad(long largeBytes, int threadCount, int runs) {
+    return new Settings(
+        program,
+        dir,
+        masters,
+        servers,
+        policy,
+        port,
+        largeBytes,
+        files,
+        threadCount,
+        runs,
+        seconds,
+        scatteredWrites,
+        treeFiles);
+  }
+
   /** A cluster without a workload. */
   static Settings ofCluster(
       String program, Path dir, int masters, int servers, String policy, int port) {

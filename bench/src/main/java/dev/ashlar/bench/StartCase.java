@@ -1,6 +1,6 @@
 package dev.ashlar.bench;
 
-import dev.ashlar.bench.BenchCluster.Timed;
+import dev.ashlar.bench.Testbed.Timed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;

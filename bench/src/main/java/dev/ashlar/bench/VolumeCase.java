@@ -54,7 +54,7 @@ final class VolumeCase {
     cluster.run("rm", FILE);
   }
 
-  private double rate(BenchCluster.Timed command) {
+  private double rate(Testbed.Timed command) {
     return settings.bytes() / 1e6 / command.wallSeconds();
   }
 
