@@ -90,7 +90,10 @@ final class RangeRead implements AutoCloseable {
   }
 
   private ByteBuffer await(CompletableFuture<ByteBuf> read, int expected) throws AshlarException {
-    ByteBuf bytes = read.state() == Future.State.SUCCESS ? read.resultNow() : wait.await(read);
+    ByteBuf bytes =
+        read.state() == Future.State.SUCCESS
+            ? read.resultNow()
+            : wait.await(read, peers.limit().toSeconds() + 1, "A source did not answer");
     if (bytes.readableBytes() != expected) {
       throw new AshlarException(
           ErrorCode.INTERNAL,

@@ -180,6 +180,11 @@ class ParityPassTest implements Peers {
   }
 
   @Override
+  public Duration limit() {
+    return Duration.ZERO;
+  }
+
+  @Override
   public CompletableFuture<ByteBuf> sum(BlockPlace place, ChunkRequest.SumBlocks request) {
     throw new UnsupportedOperationException();
   }
