@@ -230,7 +230,7 @@ record Comparison(Settings settings) {
         };
     MountJobs jobs =
         new MountJobs(
-            settings.withLoad(settings.bytes(), settings.threads(), 1),
+            settings.withLoad(settings.bytes(), settings.files(), settings.threads(), 1),
             system,
             Files.createDirectory(directory),
             out);
@@ -246,7 +246,11 @@ record Comparison(Settings settings) {
     Settings load =
         settings
             .withCluster(3, 6)
-            .withLoad(settings.bytes() / 4, S3Case.DEFAULT_CONNECTIONS, settings.repeat());
+            .withLoad(
+                settings.bytes() / 4,
+                10 * settings.files(),
+                S3Case.DEFAULT_CONNECTIONS,
+                settings.repeat());
     try (Peer minio = new Peer(peerDirectory(), Map.of())) {
       S3Case.run(
           load,

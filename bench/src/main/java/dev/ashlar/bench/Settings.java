@@ -46,7 +46,7 @@ record Settings(
         treeFiles);
   }
 
-  Settings withLoad(long largeBytes, int threadCount, int runs) {
+  Settings withLoad(long largeBytes, int fileCount, int threadCount, int runs) {
     return new Settings(
         program,
         dir,
@@ -55,7 +55,7 @@ record Settings(
         policy,
         port,
         largeBytes,
-        files,
+        fileCount,
         threadCount,
         runs,
         seconds,
