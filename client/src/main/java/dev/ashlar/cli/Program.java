@@ -9,6 +9,7 @@ import dev.ashlar.cli.internal.process.ProgramInfo;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.internal.WriteTuning;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
@@ -104,6 +105,11 @@ public final class Program {
     Optional<CliCommand> command = find(word);
     if (command.isEmpty()) {
       return unknown(word);
+    }
+    Optional<String> error = WriteTuning.check(terminal.variable(WriteTuning.VARIABLE));
+    if (error.isPresent()) {
+      terminal.err().println("ashlar: " + sentence(error.get()));
+      return ExitCode.USAGE;
     }
     arguments.addAll(0, leading);
     return run(command.get(), arguments);

@@ -51,17 +51,12 @@ public final class FileHandle implements Closeable {
   }
 
   /**
-   * Sets whether large appends are uploaded while they are written, rather than when a buffer is
-   * full. For a writer that syncs after every few MiB.
+   * Does nothing: an upload begins when a buffer is full.
    *
-   * @deprecated for the volume engine; use {@link #startUpload}
+   * @deprecated use {@link #startUpload}
    */
   @Deprecated
-  public void uploadEarly(boolean enabled) {
-    if (file instanceof MutableFile mutable) {
-      mutable.uploadEarly(enabled);
-    }
-  }
+  public void uploadEarly(boolean enabled) {}
 
   /**
    * Syncs the file and gives its lease back, like {@link AshlarFileSystem#release}. Does nothing if

@@ -203,6 +203,18 @@ class ProgramTest {
   }
 
   @Test
+  void anUnknownNameOfAnOptimizationIsRefused() {
+    assertEquals(
+        ExitCode.GOOD,
+        print(
+            TestTerminal.create(Map.of("ASHLAR_TUNING_OFF", "Write_Ahead, zero-ahead")),
+            ExitCode.GOOD));
+    TestTerminal typo = TestTerminal.create(Map.of("ASHLAR_TUNING_OFF", "coalescing,spares"));
+    assertEquals(ExitCode.USAGE, print(typo, ExitCode.GOOD));
+    assertTrue(typo.err().contains("unknown name 'spares': use write-ahead, "), typo.err());
+  }
+
+  @Test
   void debugModePrintsTheStackTrace() {
     TestTerminal debug = TestTerminal.create(Map.of("ASHLAR_DEBUG", "1"));
     Body body =

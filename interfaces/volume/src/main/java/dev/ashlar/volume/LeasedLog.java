@@ -170,22 +170,15 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   @Override
   public void write(long offset, ByteBuffer source) throws AshlarException {
     syncSize = offset + source.remaining();
-    change(current -> append(current, offset, source, /* mayGrow= */ true));
+    change(current -> append(current, offset, source));
   }
 
-  /**
-   * The data of a commit that may still grow is uploaded in parts. Complete data takes fewer
-   * requests.
-   */
-  @SuppressWarnings("deprecation")
-  private void append(FileHandle target, long offset, ByteBuffer source, boolean mayGrow)
-      throws AshlarException {
+  private void append(FileHandle target, long offset, ByteBuffer source) throws AshlarException {
     appendLock.lock();
     try {
       // A handle keeps its data after a failure. Writing it again would take twice the space.
       if (offset >= target.size()) {
         writtenSize = Math.max(writtenSize, offset + source.remaining());
-        target.uploadEarly(mayGrow);
         fs.write(target, offset, source);
       }
     } finally {
@@ -220,7 +213,7 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
       if (current.size() == receivedBytes) {
         current.startUpload(); // ends the chunk of the earlier data
         for (ByteBuffer batch : batches) {
-          append(current, Math.max(offset, current.size()), batch, /* mayGrow= */ false);
+          append(current, Math.max(offset, current.size()), batch);
         }
         current.startUpload();
       }

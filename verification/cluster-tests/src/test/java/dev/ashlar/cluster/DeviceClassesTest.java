@@ -18,8 +18,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.JournalFormat;
-import dev.ashlar.protocol.RealWorld;
-import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -35,7 +33,6 @@ import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
-import java.lang.reflect.Proxy;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.FileSystem;
@@ -56,6 +53,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Three servers with a hard disk and an SSD each. */
 @Tag("extended")
@@ -181,24 +180,16 @@ class DeviceClassesTest {
     }
   }
 
-  /** The client's clock stands still, so that no measured time affects the route of an fsync. */
-  @Test
-  void fsyncOfAMebibyteUsesAJournalOnSsds() throws IOException {
+  @ParameterizedTest
+  @CsvSource({"'', true", "mirror-2@ssd, false"})
+  void fsyncOfAMebibyteUsesAJournalUnlessItsFileIsOnSsds(String policy, boolean expected)
+      throws IOException {
     byte[] content = new byte[10 << 20];
     new Random(2).nextBytes(content);
-    World frozen =
-        (World)
-            Proxy.newProxyInstance(
-                World.class.getClassLoader(),
-                new Class<?>[] {World.class},
-                (_, method, arguments) ->
-                    method.getName().equals("nanoTime")
-                        ? Long.valueOf(0)
-                        : method.invoke(RealWorld.INSTANCE, arguments));
     AtomicBoolean journaled = new AtomicBoolean();
-    try (InterceptedClient client =
-            new InterceptedClient(ClientConfig.of(cluster.address()), null, frozen);
-        FileHandle file = client.files().create(Attr.ROOT, "large fsyncs", 0644, true, "")) {
+    try (InterceptedClient client = new InterceptedClient(ClientConfig.of(cluster.address()));
+        FileHandle file =
+            client.files().create(Attr.ROOT, "large fsyncs" + policy, 0644, true, policy)) {
       client.intercept((request, forward) -> {
         journaled.compareAndSet(false, request instanceof ReplicaRequest.AppendJournal);
         return forward.get();
@@ -207,7 +198,7 @@ class DeviceClassesTest {
         client.files().append(file, ByteBuffer.wrap(content, at, 1 << 20));
         client.files().force(file);
       }
-      assertTrue(journaled.get());
+      assertEquals(expected, journaled.get());
       assertArrayEquals(content, read(file.inode()));
     }
   }

@@ -39,12 +39,10 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -493,78 +491,6 @@ class MutableFilesTest {
     fs.reencode(handle.inode(), "mirror-3", (_, _) -> {});
     assertTrue(refreshed.get());
     assertArrayEquals(model, committed(handle.inode()));
-  }
-
-  @Test
-  @SuppressWarnings("deprecation")
-  void earlyUploadBeginsAndEndsWithoutAnFsync() throws Exception {
-    CompletableFuture<Boolean> sent = new CompletableFuture<>();
-    FileHandle handle = create("early", "", new byte[0]);
-    client.intercept((request, forward) -> {
-      if (request instanceof ChunkRequest.WriteBlock write && write.seal()) {
-        sent.complete(true);
-      }
-      return forward.get();
-    });
-    handle.uploadEarly(true);
-    byte[] model = new byte[7 * MIB / 2];
-    overwrite(handle, model, 0, 3 * MIB);
-    assertTrue(sent.get(60, TimeUnit.SECONDS));
-    overwrite(handle, model, 3 * MIB, MIB / 2);
-    fs.fsync(handle);
-    assertArrayEquals(model, committed(handle.inode()));
-  }
-
-  @Test
-  @SuppressWarnings("deprecation")
-  void earlyUploadIncludesAnAppendAfterAHoleAtTheEnd() throws IOException {
-    FileHandle handle = create("early", "", new byte[0]);
-    handle.uploadEarly(true);
-    byte[] model = new byte[2 * MIB];
-    overwrite(handle, model, 0, 2 * MIB);
-    fs.punchHole(handle, MIB, MIB);
-    overwrite(handle, model, 0, KIB);
-    overwrite(handle, model, MIB, MIB);
-    fs.fsync(handle);
-    assertArrayEquals(model, committed(handle.inode()));
-  }
-
-  /** Any other change may hit bytes that were sent already. Some uploads fail halfway. */
-  @Test
-  @SuppressWarnings("deprecation")
-  void changesDuringAnEarlyUploadAreKept() throws IOException {
-    FileHandle handle = create("early", "", new byte[0]);
-    handle.uploadEarly(true);
-    AtomicBoolean fails = new AtomicBoolean();
-    client.intercept((request, forward) ->
-        request instanceof ChunkRequest.WriteBlock && fails.getAndSet(false)
-            ? InterceptedClient.failure(ErrorCode.INTERNAL, "not now")
-            : forward.get());
-    byte[] model = new byte[4 * MIB];
-    for (int round = 0; round < 24; round++) {
-      fails.set(round % 5 == 4);
-      int end = 2 * MIB + 1 + random.nextInt(MIB);
-      overwrite(handle, model, 0, end);
-      overwrite(handle, model, end, 1 + random.nextInt(100 * KIB));
-      int at = random.nextInt(end - KIB);
-      switch (round % 4) {
-        case 0 -> overwrite(handle, model, at, KIB);
-        case 1 -> {
-          fs.punchHole(handle, at, KIB);
-          Arrays.fill(model, at, at + KIB, (byte) 0);
-        }
-        case 2 -> overwrite(handle, model, 3 * MIB + 500 * KIB, KIB);
-        default -> {}
-      }
-      byte[] expected = Arrays.copyOf(model, (int) handle.size());
-      assertArrayEquals(expected, read(handle));
-      fs.fsync(handle);
-      assertArrayEquals(expected, committed(handle.inode()));
-    }
-    byte[] before = committed(handle.inode());
-    overwrite(handle, model, 0, 3 * MIB);
-    fs.abort(handle);
-    assertArrayEquals(before, committed(handle.inode()));
   }
 
   /** The reads cover buffered, uploaded and committed data, holes, and offsets past the end. */

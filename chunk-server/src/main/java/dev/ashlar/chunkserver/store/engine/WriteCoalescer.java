@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.engine;
 
+import dev.ashlar.protocol.internal.WriteTuning;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
@@ -36,7 +37,7 @@ final class WriteCoalescer implements AutoCloseable {
 
   WriteCoalescer(RecordAppender appender, boolean hardDisk) {
     this.appender = appender;
-    maxBytes = hardDisk ? MAX_BYTES : 0;
+    maxBytes = hardDisk && WriteTuning.COALESCING.isOn() ? MAX_BYTES : 0;
   }
 
   /** The bytes that are not in the log yet. */
@@ -62,6 +63,7 @@ final class WriteCoalescer implements AutoCloseable {
           .computeIfAbsent(block, _ -> new ArrayDeque<>())
           .add(new Piece(block.length(), crcs, copy));
       bufferedBytes += bytes;
+      WriteTuning.COALESCING.count(bytes);
     }
     block.grow(bytes, crcs);
   }

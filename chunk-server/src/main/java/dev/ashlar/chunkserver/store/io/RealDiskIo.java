@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.io;
 
+import dev.ashlar.protocol.internal.WriteTuning;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
@@ -96,9 +97,8 @@ public final class RealDiskIo implements DiskIo {
 
   @Override
   public boolean prepareFiles(int bytes) throws IOException {
-    return direct
-        && overwritesInPlace()
-        && spares.step(bytes, usableBytes(), Boolean.TRUE.equals(hardDisk));
+    boolean wanted = Boolean.TRUE.equals(hardDisk) && WriteTuning.SPARE_FILES.isOn();
+    return direct && overwritesInPlace() && spares.step(bytes, usableBytes(), wanted);
   }
 
   @Override

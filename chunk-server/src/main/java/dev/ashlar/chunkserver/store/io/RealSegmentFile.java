@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.store.io;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.WriteTuning;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -220,8 +221,12 @@ public final class RealSegmentFile implements SegmentFile {
   private void sync(DirectAppender direct) throws IOException {
     long filled = direct.filled();
     long size = zeros.beforeSync(direct.end(), filled, System.currentTimeMillis());
-    if (size > filled && owner.overwritesInPlace() && owner.usableBytes() > ZEROS_FREE_BYTES) {
+    if (size > filled
+        && WriteTuning.ZERO_AHEAD.isOn()
+        && owner.overwritesInPlace()
+        && owner.usableBytes() > ZEROS_FREE_BYTES) {
       direct.fillTo(tryReserve(size) ? size : 0);
+      WriteTuning.ZERO_AHEAD.count(direct.filled() - filled);
     }
     direct.flush();
     long startNs = System.nanoTime();

@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.store.io;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.ashlar.protocol.internal.WriteTuning;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -107,7 +108,9 @@ final class SpareSegments {
       if (size == 0) {
         var _ = LinuxFiles.reserve(file, 0, segmentBytes); // keeps the file contiguous
       }
-      return channel.write(Zeros.BYTES.slice(0, STEP_BYTES), size) > 0;
+      int written = channel.write(Zeros.BYTES.slice(0, STEP_BYTES), size);
+      WriteTuning.SPARE_FILES.count(written);
+      return written > 0;
     }
   }
 

@@ -51,13 +51,6 @@ final class FileEdits {
   private final OverlayReader reader;
   private final UnsyncedWrites unsynced;
   private volatile boolean closed;
-  volatile boolean uploadsEarly;
-
-  /** The sync after which an early upload timed out. Further ones would only make small chunks. */
-  private volatile long slowSince = -1;
-
-  /** The version whose journal grows too slowly for early uploads. */
-  private volatile long slowJournalVersion = -1;
 
   /** The attributes for which the set-ID bits were last cleared. Guarded by the write lock. */
   private @Nullable Attr unprivileged;
@@ -128,33 +121,8 @@ final class FileEdits {
       }
     }
     unsynced.add(offset, length);
-    // Data is uploaded early if it is too large for a journal. So is the data of large journaled
-    // fsyncs, because the commit that ends the journal would otherwise have to upload all of it.
-    boolean streams =
-        unsynced.exceedsEveryJournal()
-            || unsynced.isLarge()
-                && pending.bytes() > 2 * LargeFsyncs.MAX_BYTES
-                && publisher.attr().version() != slowJournalVersion;
     if (!pending.hasRoom(1)) {
       flushBuffer();
-    } else if (uploadsEarly && streams && unsynced.since() != slowSince) {
-      uploadEarly(unsynced.since());
-    }
-  }
-
-  private void uploadEarly(long since) {
-    PendingChanges.Flush flush = pending.startGrowing();
-    if (flush != null) {
-      publisher.uploadEarly(
-          flush,
-          () -> {
-            if (mutate(() -> pending.stopGrowing(flush))) {
-              slowSince = since;
-              if (flush.length() < 2 * LargeFsyncs.MAX_BYTES) {
-                slowJournalVersion = publisher.attr().version();
-              }
-            }
-          });
     }
   }
 

@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.file;
 
 import dev.ashlar.client.internal.session.ClientServices;
+import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.Detached;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.ServerHealth;
@@ -10,6 +11,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.internal.WriteTuning;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.JournalCommand;
@@ -52,14 +54,19 @@ final class JournalWriter {
   /** Bounds the encoded numbers of an entry, and those of each of its writes. */
   private static final int MAX_HEADER_BYTES = 40;
 
+  /** Large fsyncs look for SSDs again this long after a journal was on other disks. */
+  private static final long SSD_RETRY_NS = 60_000_000_000L;
+
   private static final int MIN_SKIPPED = 2;
   private static final int MAX_SKIPPED = 64;
 
   private final ClientServices services;
   private final Lease lease;
-  private final LargeFsyncs large;
   private @Nullable ChunkPlace active;
-  private boolean onSsds;
+
+  /** Where the last journal was. Before the first, SSDs are worth a try. */
+  private boolean onSsds = true;
+
   private long openedNs;
   private int records;
   private int bytes;
@@ -70,14 +77,23 @@ final class JournalWriter {
 
   private int skipped;
 
-  JournalWriter(ClientServices services, Lease lease, LargeFsyncs large) {
-    this.large = large;
+  JournalWriter(ClientServices services, Lease lease) {
     this.services = services;
     this.lease = lease;
   }
 
   boolean isActive() {
     return active != null;
+  }
+
+  /**
+   * Whether a journal is worth sending a large fsync m+1 more times. It is if the journal is on
+   * SSDs, and a commit would wait for hard disks.
+   */
+  boolean takesLargeFsyncs(String policy) throws AshlarException {
+    return WriteTuning.LARGE_RECORDS.isOn()
+        && !CodeCache.policy(policy).ssd()
+        && (onSsds || services.world().nanoTime() - openedNs > SSD_RETRY_NS);
   }
 
   /** The time until the active journal is due for its commit. */
@@ -136,17 +152,13 @@ final class JournalWriter {
       RecordCodec.encode(entry, record);
       bytes += record.readableBytes();
       ranges += entry.writes().size();
-      if (record.readableBytes() > JournalFormat.MAX_RECORD_BYTES && !onSsds) {
-        large.avoidJournal();
-      } else if (records < JournalFormat.MAX_RECORDS
+      if ((onSsds || record.readableBytes() <= JournalFormat.MAX_RECORD_BYTES)
+          && records < JournalFormat.MAX_RECORDS
           && bytes <= JournalFormat.maxBytes(onSsds)
           && ranges <= JournalFormat.MAX_RANGES
           && remainingMs() > 0) {
-        long startNs = services.world().nanoTime();
         replicate(journal, record);
-        if (onSsds && dataBytes > LargeFsyncs.MIN_BYTES) {
-          large.appended(dataBytes, services.world().nanoTime() - startNs);
-        }
+        WriteTuning.LARGE_RECORDS.count(dataBytes > UnsyncedWrites.LARGE_BYTES ? dataBytes : 0);
         if (records == 0) {
           // A replica cannot tell the first record of a new journal from that of a deleted one.
           services.masters().confirm(new JournalRequest.ConfirmJournal(journal.chunk()));
@@ -221,7 +233,6 @@ final class JournalWriter {
   void stop() {
     if (active != null) {
       active = null;
-      large.journalEnded();
       adaptBackoff();
     }
   }

@@ -55,7 +55,6 @@ public final class MutableFile implements WritableFile {
   private final JournalWriter journal;
   private final JournalPolicy journalPolicy;
   private final UnsyncedWrites unsynced = new UnsyncedWrites();
-  private final LargeFsyncs largeFsyncs = new LargeFsyncs();
   private final Mutex commitLock;
   private final Mutex writeLock;
   private final Runnable flusher = this::flushBuffer;
@@ -106,7 +105,7 @@ public final class MutableFile implements WritableFile {
     this.publisher = new Publisher(services, name, lease, attr, allocator, pending);
     allocator.demand(this::uncommitted);
     this.reader = new OverlayReader(services, name, pending, publisher.committed());
-    this.journal = new JournalWriter(services, lease, largeFsyncs);
+    this.journal = new JournalWriter(services, lease);
     this.commitLock = new Mutex(services.world());
     this.writeLock = new Mutex(services.world());
     this.edits = new FileEdits(services, name, lease, pending, publisher, reader, unsynced);
@@ -230,11 +229,6 @@ public final class MutableFile implements WritableFile {
     edits.flushBuffer();
   }
 
-  /** See {@code FileHandle#uploadEarly}. */
-  public void uploadEarly(boolean enabled) {
-    edits.uploadsEarly = enabled;
-  }
-
   public void punchHole(long offset, long length) throws AshlarException {
     var _ = punch(offset, length);
   }
@@ -309,16 +303,10 @@ public final class MutableFile implements WritableFile {
 
   private void commit() throws AshlarException {
     PendingChanges.Snapshot snapshot;
-    boolean oneLargeFsync;
     try (var _ = writeLock.lock()) {
-      oneLargeFsync = unsynced.isLarge() && pending.bytes() <= 2 * LargeFsyncs.MAX_BYTES;
       snapshot = snapshot();
     }
-    long startNs = services.world().nanoTime();
     publish(snapshot, modifiedClock.getAsLong(), null, false);
-    if (oneLargeFsync) {
-      largeFsyncs.committed(services.world().nanoTime() - startNs);
-    }
     applyThrottle();
   }
 
@@ -339,7 +327,8 @@ public final class MutableFile implements WritableFile {
     try (var _ = writeLock.lock()) {
       // A record must continue the previous record or the committed version, without a gap.
       boolean continues = journal.isActive() || publisher.isPublished(unsynced.since());
-      boolean suitable = !usingReserve && (!unsynced.isLarge() || largeFsyncs.prefersJournal());
+      boolean suitable =
+          !usingReserve && (!unsynced.isLarge() || journal.takesLargeFsyncs(attr().policy()));
       entry = continues && suitable ? unsynced.toEntry(pending, modifiedClock.getAsLong()) : null;
       if (entry == null) {
         return false;
@@ -364,16 +353,10 @@ public final class MutableFile implements WritableFile {
   private void publish(
       PendingChanges.Snapshot snapshot, long modifiedNs, @Nullable Name newName, boolean release)
       throws AshlarException {
-    boolean endsJournal = hasJournal();
-    long bytes = pending.bytes();
-    long startNs = services.world().nanoTime();
     if (smallFiles == null
         || newName != null
         || !publisher.tryPublishShared(smallFiles, snapshot, modifiedNs, release)) {
       publisher.publish(snapshot, modifiedNs, newName, release);
-    }
-    if (endsJournal) {
-      largeFsyncs.journalCommitted(bytes, services.world().nanoTime() - startNs);
     }
   }
 

@@ -54,7 +54,7 @@ final class PendingChanges {
       return length;
     }
 
-    /** Only for the thread that claimed the upload, and not while the buffer is open. */
+    /** Only for the thread that claimed the upload. */
     void writeTo(ContentWriter writer) throws AshlarException {
       for (WriteBuffer.Run run : buffer.runs().toList()) {
         writer.write(buffer.views(run));
@@ -74,13 +74,6 @@ final class PendingChanges {
   /** The changes up to {@code sequence}, to be published together. At most one exists at a time. */
   record Snapshot(long sequence, long size, List<Change> changes, List<Flush> flushes) {}
 
-  /**
-   * Further bytes of a flush whose upload began early.
-   *
-   * @param changed completes when there is more to ask for; null if these are the last bytes
-   */
-  record Appended(List<ByteBuffer> views, @Nullable CompletableFuture<Boolean> changed) {}
-
   private final WriteBackMemory memory;
   private final int bufferBytes;
   private final Consumer<ChunkUpload.Result> discard;
@@ -89,10 +82,6 @@ final class PendingChanges {
   private final Set<Flush> inMemory = new LinkedHashSet<>();
   private WriteBuffer open;
 
-  /** The flush that the open buffer will become, if its upload has begun. It has a single run. */
-  private @Nullable Flush growing;
-
-  private CompletableFuture<Boolean> growingChanged = new CompletableFuture<>();
   private long size;
   private long sequence;
   private long flushedBytes;
@@ -159,13 +148,9 @@ final class PendingChanges {
 
   /** Takes all of {@code source}, or nothing if memory is short. */
   synchronized boolean tryWrite(long offset, ByteBuffer source) {
-    if (growing != null && firstRun(open).end() != offset) {
-      stopGrowing();
-    }
     if (!open.tryWrite(offset, source)) {
       return false;
     }
-    growingChanged.complete(true);
     size = Math.max(size, offset + source.remaining());
     sequence++;
     return true;
@@ -173,9 +158,6 @@ final class PendingChanges {
 
   synchronized void punch(long from, long to) {
     if (from < to) {
-      if (!open.runs().within(from, to).isEmpty()) {
-        stopGrowing();
-      }
       open.runs().remove(from, to);
       changes.put(new Change(from, to, null, 0, ++sequence));
     }
@@ -192,53 +174,13 @@ final class PendingChanges {
     size = committedSize;
   }
 
-  /**
-   * Returns the flush for an early upload, or null if one has begun or the buffer is unsuitable.
-   */
-  synchronized @Nullable Flush startGrowing() {
-    if (growing != null || open.runs().size() != 1 || firstRun(open).length() != open.usedBytes()) {
-      return null;
-    }
-    growing = new Flush(open);
-    return growing;
-  }
-
-  private static WriteBuffer.Run firstRun(WriteBuffer buffer) {
-    return buffer.runs().toList().getFirst();
-  }
-
-  /** Closes the buffer of this flush. Returns false if it was closed already. */
-  synchronized boolean stopGrowing(Flush flush) {
-    return flush == growing && closeBuffer() != null;
-  }
-
-  /** Closes the buffer if its upload has begun. */
-  private void stopGrowing() {
-    if (growing != null) {
-      var _ = closeBuffer();
-    }
-  }
-
-  /** The bytes after the first {@code sent}. Only for the thread that claimed the upload. */
-  synchronized Appended appended(Flush flush, long sent) {
-    WriteBuffer.Run run = firstRun(flush.buffer);
-    List<ByteBuffer> views = flush.buffer.views(run.slice(run.offset() + sent, run.end()));
-    if (flush != growing) {
-      return new Appended(views, null);
-    }
-    growingChanged = new CompletableFuture<>();
-    return new Appended(views, growingChanged);
-  }
-
   /** Turns the open buffer into a flush. Returns null if it was empty. */
   synchronized @Nullable Flush closeBuffer() {
     if (open.runs().size() == 0) {
       open.release();
       return null;
     }
-    Flush flush = growing != null ? growing : new Flush(open);
-    growing = null;
-    growingChanged.complete(true);
+    Flush flush = new Flush(open);
     List<Change> merged = new ArrayList<>();
     for (WriteBuffer.Run run : open.runs().toList()) {
       long start =
@@ -264,7 +206,7 @@ final class PendingChanges {
   }
 
   synchronized boolean needsUpload(Flush flush) {
-    return inMemory.contains(flush) || flush == growing;
+    return inMemory.contains(flush);
   }
 
   /** Returns true if the caller must now upload the flush and call {@link #uploadEnded}. */
@@ -469,7 +411,6 @@ final class PendingChanges {
 
   /** Drops all changes. Memory in use by an upload or a snapshot is released when that ends. */
   synchronized void clear() {
-    stopGrowing();
     open.release();
     changes.clear();
   }

@@ -16,7 +16,6 @@ import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.client.internal.stripe.ChunkAllocator;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
-import dev.ashlar.client.internal.stripe.ContentWriter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -50,9 +49,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class Publisher implements AutoCloseable {
   private static final int MAX_REWRITES = 3;
-
-  /** An early upload holds shared memory, so it waits only this long for the rest of its buffer. */
-  private static final long MAX_GROWTH_NS = 200_000_000;
 
   private record Commit(
       PendingChanges.Snapshot snapshot,
@@ -129,58 +125,29 @@ final class Publisher implements AutoCloseable {
 
   /** Starts an upload. If it fails, {@link #upload} repeats it and reports the error. */
   void uploadInBackground(PendingChanges.Flush flush) {
-    startUpload(flush, flush.length(), flush::writeTo);
-  }
 
-  /**
-   * Like {@link #uploadInBackground}, for a buffer that is still open.
-   *
-   * @param tooSlow must close the buffer, if it is still open
-   */
-  void uploadEarly(PendingChanges.Flush flush, Runnable tooSlow) {
-    startUpload(flush, LargeFsyncs.MAX_BYTES, writer -> follow(flush, writer, tooSlow));
-  }
-
-  private void startUpload(PendingChanges.Flush flush, long length, ChunkUpload.Source source) {
     String failure = "Write-back of " + name + " failed and will be retried";
     new WorkerThread(services.world(), "ashlar-client-upload")
-        .start(() -> Failures.tolerate(() -> tryUpload(flush, length, source), failure));
+        .start(() -> Failures.tolerate(() -> tryUpload(flush), failure));
   }
 
   /** Returns once the flush is durable or no longer needed. */
   void upload(PendingChanges.Flush flush) throws AshlarException {
-    while (pending.needsUpload(flush) && !tryUpload(flush, flush.length(), flush::writeTo)) {
+    while (pending.needsUpload(flush) && !tryUpload(flush)) {
       Waits.await(services.world(), pending.runningUpload(flush));
     }
   }
 
-  private boolean tryUpload(PendingChanges.Flush flush, long length, ChunkUpload.Source source)
-      throws AshlarException {
+  private boolean tryUpload(PendingChanges.Flush flush) throws AshlarException {
     if (!pending.claimUpload(flush)) {
       return false;
     }
     ChunkUpload.Result result = null;
     try {
-      result = ChunkUpload.run(services, name, allocator, policy(), length, source);
+      result = ChunkUpload.run(services, name, allocator, policy(), flush.length(), flush::writeTo);
       return true;
     } finally {
       pending.uploadEnded(flush, result);
-    }
-  }
-
-  /** Uploads a buffer as it grows. */
-  private void follow(PendingChanges.Flush flush, ContentWriter writer, Runnable tooSlow)
-      throws AshlarException {
-    long endNs = services.world().nanoTime() + MAX_GROWTH_NS;
-    while (true) {
-      PendingChanges.Appended next = pending.appended(flush, writer.size());
-      writer.write(next.views());
-      if (next.changed() == null) {
-        return;
-      }
-      if (!Waits.await(services.world(), next.changed(), endNs - services.world().nanoTime())) {
-        tooSlow.run();
-      }
     }
   }
 

@@ -13,6 +13,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnsyncedWrites {
 
+  /** Above this, only a journal on SSDs takes an fsync. */
+  static final int LARGE_BYTES = 256 << 10;
+
+  /** Above this, it is always cheaper to stripe the data at once. */
+  private static final int MAX_BYTES = 2 << 20;
+
   private static final int MAX_RANGES = 256;
 
   private final List<ByteRange> ranges = new ArrayList<>();
@@ -22,7 +28,7 @@ final class UnsyncedWrites {
 
   void add(long offset, int length) {
     bytes += length;
-    needsCommit |= exceedsEveryJournal() || ranges.size() == MAX_RANGES;
+    needsCommit |= bytes > MAX_BYTES || ranges.size() == MAX_RANGES;
     if (!needsCommit) {
       long start =
           !ranges.isEmpty() && ranges.getLast().end() == offset
@@ -39,11 +45,7 @@ final class UnsyncedWrites {
 
   /** Whether only a journal on SSDs could take the writes. */
   boolean isLarge() {
-    return !needsCommit && bytes > LargeFsyncs.MIN_BYTES;
-  }
-
-  boolean exceedsEveryJournal() {
-    return bytes > LargeFsyncs.MAX_BYTES;
+    return !needsCommit && bytes > LARGE_BYTES;
   }
 
   /** The sequence number of the last change that is not tracked here. */

@@ -3,6 +3,7 @@ package dev.ashlar.monitor.metrics;
 import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.client.ClientStats;
 import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.protocol.internal.WriteTuning;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.security.Credentials;
@@ -17,6 +18,11 @@ public final class LocalMetrics {
 
   public static void process(Samples out, String version, @Nullable Credentials credentials) {
     out.with("version", version).gauge("build_info", "The version of this process.", 1);
+    for (WriteTuning tuning : WriteTuning.values()) {
+      Samples each = out.with("mechanism", tuning.toString());
+      each.gauge("tuning_enabled", "1 unless this optimization is turned off.", tuning.isOn());
+      each.counter("tuning_bytes", "The bytes that this optimization has handled.", tuning.bytes());
+    }
     if (credentials != null) {
       out.gauge(
           "certificate_expiry_timestamp_seconds",

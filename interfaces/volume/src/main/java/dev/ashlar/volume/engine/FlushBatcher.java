@@ -47,8 +47,12 @@ final class FlushBatcher {
     this.clock = clock;
   }
 
-  /** Returns after a flush that began after the call. */
-  void flush() throws AshlarException {
+  /**
+   * Returns after a flush that began after the call.
+   *
+   * @param bytes the size of the caller's write
+   */
+  void flush(long bytes) throws AshlarException {
     Batch batch;
     boolean leads;
     lock.lock();
@@ -57,7 +61,7 @@ final class FlushBatcher {
       batch = open == null ? new Batch() : open;
       open = batch;
       lastEventNs = clock.getAsLong();
-      size.observe(++batch.writers + flushingWriters);
+      size.observe(bytes, ++batch.writers + flushingWriters);
       if (leads) {
         gather(batch);
       } else if (batch.writers >= size.wanted()) {
@@ -116,7 +120,6 @@ final class FlushBatcher {
         lastEventNs = clock.getAsLong();
         flushNs += (lastEventNs - startNs - flushNs) / 4;
         flushingWriters -= batch.writers;
-        size.committed(batch.writers, lastEventNs);
         changed.raise();
       } finally {
         lock.unlock();

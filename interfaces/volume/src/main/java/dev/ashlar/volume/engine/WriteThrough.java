@@ -57,7 +57,7 @@ public final class WriteThrough implements BlockDevice {
     changing.add(range);
     try {
       change.applyTo(device);
-      commits.flush();
+      commits.flush(length);
     } finally {
       changing.remove(range);
     }

@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.WriteTuning;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,7 +31,7 @@ public final class LogWriter {
   private static final long SPACE_PROBE_INTERVAL_NS = 500_000_000;
 
   /** The smallest early upload. Each becomes a chunk, so less data waits for its commit. */
-  private static final long MIN_WRITE_AHEAD_BYTES = 3 << 20;
+  public static final long MIN_WRITE_AHEAD_BYTES = 3 << 20;
 
   private final LogFile file;
   private final LogTail tail;
@@ -84,7 +85,10 @@ public final class LogWriter {
     if (durableEnd >= target) {
       return;
     }
-    if (file instanceof PipelinedLogFile pipelined && !isFull() && isCommitting()) {
+    if (file instanceof PipelinedLogFile pipelined
+        && WriteTuning.WRITE_AHEAD.isOn()
+        && !isFull()
+        && isCommitting()) {
       writeAhead(pipelined);
     }
     ioLock.lock();
@@ -136,6 +140,7 @@ public final class LogWriter {
       tailLock.unlock();
     }
     pipelined.writeAhead(received, start * BLOCK_BYTES, upload);
+    WriteTuning.WRITE_AHEAD.count((end - start) * BLOCK_BYTES);
     aheadEnd = Math.max(aheadEnd, Math.min(end, pipelined.receivedBytes() / BLOCK_BYTES));
   }
 

@@ -18,6 +18,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
@@ -33,7 +34,6 @@ final class FlushBatcherTest {
   private final AtomicInteger durable = new AtomicInteger();
 
   private volatile boolean failing;
-  private long nowNs;
   private final FlushBatcher commits =
       new FlushBatcher(this::flush, this::frozenClock, RealWorld.INSTANCE.signal());
 
@@ -79,7 +79,7 @@ final class FlushBatcherTest {
       FutureTask<Boolean> write =
           new FutureTask<>(() -> {
             int number = written.incrementAndGet();
-            commits.flush();
+            commits.flush(0);
             return durable.get() >= number;
           });
       writers.add(new Writer(Thread.ofPlatform().daemon().start(write), write));
@@ -127,73 +127,33 @@ final class FlushBatcherTest {
     assertDurable(writers);
   }
 
-  /**
-   * Runs the commits of eight writers, with occasional stalls. Returns the mean time per write
-   * without the stalls.
-   */
-  private double timePerWrite(
-      FlushBatchSize size, long inFullBatchNs, long inHalfBatchNs, int commits) {
-    long writes = 0;
-    long totalNs = 0;
-    for (int i = 0; i < commits; i++) {
-      size.observe(8);
-      int writers = size.wanted();
-      size.closed();
-      long tookNs = writers * (writers == 8 ? inFullBatchNs : inHalfBatchNs);
-      writes += writers;
-      totalNs += tookNs;
-      nowNs += tookNs + (i % 50 == 7 ? 8_000 : 0);
-      size.committed(writers, nowNs);
-    }
-    return (double) totalNs / writes;
-  }
-
-  @Test
-  void batchSizeFollowsTheHigherThroughputDespiteStalls() {
+  @ParameterizedTest
+  @CsvSource({"4096, 16, 16", "524288, 8, 8", "1048576, 8, 4", "4194304, 1, 1"})
+  void onlyLargeWritesFormTwoBatches(long bytes, int writers, int wanted) {
     FlushBatchSize size = new FlushBatchSize();
-    assertEquals(100, timePerWrite(size, 100, 200, 2_000), 10);
-    assertEquals(100, timePerWrite(size, 150, 100, 10_000), 10, "after the disks have changed");
-  }
-
-  @Test
-  void batchSizeRecoversFromATrialThatRanInAQuietMoment() {
-    FlushBatchSize size = new FlushBatchSize();
-    do {
-      var _ = timePerWrite(size, 200, 100, 2);
-      size.observe(8);
-    } while (size.wanted() < 8);
-    var _ = timePerWrite(size, 10, 100, 12);
-    assertEquals(100, timePerWrite(size, 200, 100, 2_000), 15);
-  }
-
-  @Test
-  void streamSplitsItsWritersAfterItsFirstCommit() {
-    FlushBatchSize size = new FlushBatchSize();
-    var _ = timePerWrite(size, 100, 100, 1);
-    assertEquals(4, size.wanted());
+    size.observe(bytes, writers);
+    assertEquals(wanted, size.wanted());
   }
 
   @Test
   void singleWriterWaitsForNoOther() {
     FlushBatchSize size = new FlushBatchSize();
-    size.observe(8);
+    size.observe(1 << 20, 8);
     size.closed();
-    size.observe(1);
+    size.observe(1 << 20, 1);
     size.closed();
-    size.observe(1);
+    size.observe(1 << 20, 1);
     assertEquals(1, size.wanted());
   }
 
   @Test
   void batchesThatEndTogetherKeepTheirSize() {
     FlushBatchSize size = new FlushBatchSize();
-    size.observe(4);
+    size.observe(1 << 20, 4);
     size.closed();
-    size.observe(8);
+    size.observe(1 << 20, 8);
     size.closed();
-    size.committed(4, 4);
-    size.committed(4, 4);
-    size.observe(1);
+    size.observe(1 << 20, 1);
     assertEquals(4, size.wanted());
   }
 }
