@@ -16,14 +16,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps concurrent writers from interleaving their blocks on a hard disk, where each piece would
- * later cost a seek. One block at a time goes straight to the log. The pieces of the others wait in
- * memory until they form a long run, or their block is sealed. Disk's thread only.
+ * later cost a seek. While the pieces of several blocks alternate, they wait in memory until their
+ * block is sealed. Those of a single writer go straight to the log. Disk's thread only.
  */
 final class WriteCoalescer implements AutoCloseable {
-  /** A seek takes about a quarter of the time to read such a run. */
-  private static final int RUN_BYTES = 4 << 20;
+  static final int MAX_BYTES = 48 << 20;
 
-  static final int MAX_BYTES = 24 << 20;
+  /** A writer counts as the only one after so many consecutive pieces. */
+  private static final int SINGLE_WRITER_PIECES = 8;
 
   private record Piece(long offset, int[] crcs, ByteBuf bytes) {}
 
@@ -32,8 +32,10 @@ final class WriteCoalescer implements AutoCloseable {
   private final Map<StagedBlock, Deque<Piece>> buffered = new HashMap<>();
   private int bufferedBytes;
 
-  /** The unsealed block whose run is at the end of the log. */
-  private @Nullable StagedBlock current;
+  /** The block of the last piece that did not end it, until it is sealed. */
+  private @Nullable StagedBlock previous;
+
+  private int consecutive = SINGLE_WRITER_PIECES;
 
   WriteCoalescer(RecordAppender appender, boolean hardDisk) {
     this.appender = appender;
@@ -52,10 +54,14 @@ final class WriteCoalescer implements AutoCloseable {
    */
   void write(StagedBlock block, int[] crcs, int bytes, boolean last, ByteBuffer... payload)
       throws IOException {
-    if (last || !canBuffer(block, bytes)) {
+    if (!last) {
+      boolean alternates = previous != null && previous != block;
+      consecutive = alternates ? 0 : Math.min(consecutive + 1, SINGLE_WRITER_PIECES);
+      previous = block;
+    }
+    if (last || consecutive == SINGLE_WRITER_PIECES || bufferedBytes + bytes > maxBytes) {
       flush(block);
       append(block, block.length(), crcs, bytes, payload);
-      current = last ? current : block;
     } else {
       ByteBuf copy = PayloadPool.buffer(bytes);
       Arrays.stream(payload).forEach(copy::writeBytes);
@@ -66,15 +72,6 @@ final class WriteCoalescer implements AutoCloseable {
       WriteTuning.COALESCING.count(bytes);
     }
     block.grow(bytes, crcs);
-  }
-
-  private boolean canBuffer(StagedBlock block, int bytes) {
-    Deque<Piece> pieces = buffered.get(block);
-    long run = bytes + (pieces == null ? 0 : block.length() - pieces.getFirst().offset);
-    return current != null
-        && current != block
-        && run < RUN_BYTES
-        && bufferedBytes + bytes <= maxBytes;
   }
 
   /** Appends the buffered pieces of a block. After a failure, the rest of them stay buffered. */
@@ -97,7 +94,7 @@ final class WriteCoalescer implements AutoCloseable {
   /** Ends a block that is sealed or discarded. */
   void forget(StagedBlock block) {
     Optional.ofNullable(buffered.remove(block)).ifPresent(pieces -> pieces.forEach(this::release));
-    current = current == block ? null : current;
+    previous = previous == block ? null : previous;
   }
 
   private void release(Piece piece) {

@@ -62,23 +62,36 @@ class WriteCoalescerTest {
   }
 
   @Test
-  void interleavedWritesAreStoredInRunsOfFourMib() throws IOException {
+  void interleavedWritesAreStoredInOneRunEach() throws IOException {
     for (int index = 0; index < PIECES; index++) {
       for (int chunk = 1; chunk <= 4; chunk++) {
         write(chunk, index, MIB);
       }
     }
     for (int chunk = 1; chunk <= 4; chunk++) {
-      int seeks = seal(chunk, PIECES * MIB);
-      assertTrue(seeks <= 2, "Block " + chunk + " needs " + seeks + " seeks");
+      assertEquals(1, seal(chunk, PIECES * MIB));
     }
+  }
+
+  @Test
+  void anAbandonedBlockDoesNotDelayALaterWriterForLong() throws IOException {
+    write(1, 0, MIB);
+    for (int chunk = 2; chunk <= 3; chunk++) {
+      for (int index = 0; index < PIECES; index++) {
+        write(chunk, index, MIB);
+      }
+      assertEquals(1, seal(chunk, PIECES * MIB));
+    }
+    long before = script.store().state().space.allocated();
+    write(4, 0, MIB);
+    assertTrue(script.store().state().space.allocated() - before >= MIB);
   }
 
   @Test
   void bufferedWritesAreLimitedAndDeletionFreesThem() throws IOException {
     int writers = WriteCoalescer.MAX_BYTES / MIB + 5;
     StoreState state = script.store().state();
-    for (int round = 0; round < 2; round++) {
+    for (int round = 0; round < 2; round++) { // the first piece of the first round is not buffered
       long before = state.space.allocated();
       for (int chunk = 1; chunk <= writers; chunk++) {
         write(chunk, 0, MIB);
