@@ -140,6 +140,6 @@ final class CephPeer extends Peer {
     shell("ceph osd unset norecover; ceph osd unset nobackfill");
     long startNs = System.nanoTime();
     await(CLEAN);
-    return storedBytes / 4 * 1e3 / (System.nanoTime() - startNs);
+    return storedBytes / 4.0 * 1e3 / (System.nanoTime() - startNs);
   }
 }

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class WriteCoalescer implements AutoCloseable {
   static final int MAX_BYTES = 48 << 20;
+
+  /** Bounds the bytes of all disks together, because the process's direct memory is limited. */
+  private static final Semaphore PROCESS_BYTES =
+      new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / 5, 0, 1 << 30));
 
   /** A writer counts as the only one after so many consecutive pieces. */
   private static final int SINGLE_WRITER_PIECES = 8;
@@ -59,7 +64,10 @@ final class WriteCoalescer implements AutoCloseable {
       consecutive = alternates ? 0 : Math.min(consecutive + 1, SINGLE_WRITER_PIECES);
       previous = block;
     }
-    if (last || consecutive == SINGLE_WRITER_PIECES || bufferedBytes + bytes > maxBytes) {
+    if (last
+        || consecutive == SINGLE_WRITER_PIECES
+        || bufferedBytes + bytes > maxBytes
+        || !PROCESS_BYTES.tryAcquire(bytes)) {
       flush(block);
       append(block, block.length(), crcs, bytes, payload);
     } else {
@@ -99,6 +107,7 @@ final class WriteCoalescer implements AutoCloseable {
 
   private void release(Piece piece) {
     bufferedBytes -= piece.bytes.readableBytes();
+    PROCESS_BYTES.release(piece.bytes.readableBytes());
     piece.bytes.release();
   }
 

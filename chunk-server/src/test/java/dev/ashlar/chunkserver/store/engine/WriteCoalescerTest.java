@@ -91,7 +91,7 @@ class WriteCoalescerTest {
   void bufferedWritesAreLimitedAndDeletionFreesThem() throws IOException {
     int writers = WriteCoalescer.MAX_BYTES / MIB + 5;
     StoreState state = script.store().state();
-    for (int round = 0; round < 2; round++) { // the first piece of the first round is not buffered
+    for (int round = 0; round < 2; round++) {
       long before = state.space.allocated();
       for (int chunk = 1; chunk <= writers; chunk++) {
         write(chunk, 0, MIB);
