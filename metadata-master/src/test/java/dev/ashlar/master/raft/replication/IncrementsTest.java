@@ -14,6 +14,7 @@ import dev.ashlar.master.raft.snapshot.SnapshotFiles;
 import dev.ashlar.master.raft.snapshot.SnapshotFiles.Snapshot;
 import dev.ashlar.master.raft.snapshot.SnapshotManager;
 import dev.ashlar.protocol.AshlarException;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -141,8 +142,10 @@ final class IncrementsTest {
       RatisReplicator back = g.start(away);
       TestGroup.await("the follower", () -> TestGroup.read(back, KEY) == 120);
       assertFalse(Files.exists(snapshots(g, away).resolve(damaged.getFileName())));
-      String[] abandoned = snapshots(g, away).resolveSibling("tmp").toFile().list();
-      assertEquals(List.of(), abandoned == null ? List.of() : List.of(abandoned));
+      File transfers = snapshots(g, away).resolveSibling("tmp").toFile();
+      TestGroup.await(
+          "the deletion of the abandoned transfer",
+          () -> Objects.requireNonNullElse(transfers.list(), new String[0]).length == 0);
       assertEquals(List.of(), g.fatal);
     }
   }
