@@ -3,6 +3,7 @@ package dev.ashlar.bench;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -26,6 +27,9 @@ class Peer extends Testbed {
 
   /** Creates the directory, and registers the peer for cleanup. */
   void open() throws IOException {
+    if (Files.exists(dir, LinkOption.NOFOLLOW_LINKS)) {
+      throw new IOException(dir + " exists, and the benchmark would delete it: name another --dir");
+    }
     Leftovers.add(this);
     Files.createDirectories(dir);
   }

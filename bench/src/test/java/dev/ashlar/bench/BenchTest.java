@@ -2,6 +2,7 @@ package dev.ashlar.bench;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -10,12 +11,14 @@ import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.testing.Ports;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -30,6 +33,15 @@ final class BenchTest {
   @Tag("slow")
   void someCasesRun(@TempDir Path dir) throws Exception {
     measure(dir, "put", "meta");
+  }
+
+  @Test
+  void anExistingDirectoryIsNotGivenToAPeer(@TempDir Path dir) throws Exception {
+    Path kept = Files.writeString(dir.resolve("kept"), "text");
+    try (Peer peer = new Peer(dir, Map.of())) {
+      assertThrows(IOException.class, peer::open);
+    }
+    assertTrue(Files.exists(kept));
   }
 
   @Test
