@@ -12,9 +12,7 @@ import java.util.UUID;
 final class CephPeer extends Peer {
   private static final int OSDS = 6;
 
-  /**
-   * The recovery throttles are opened; the other values are Ceph's defaults or describe the host.
-   */
+  /** The recovery throttles are opened, and each OSD gets 1 GiB of memory instead of 4. */
   private static final String CONFIGURATION =
       """
       [global]
