@@ -125,7 +125,6 @@ final class Publisher implements AutoCloseable {
 
   /** Starts an upload. If it fails, {@link #upload} repeats it and reports the error. */
   void uploadInBackground(PendingChanges.Flush flush) {
-
     String failure = "Write-back of " + name + " failed and will be retried";
     new WorkerThread(services.world(), "ashlar-client-upload")
         .start(() -> Failures.tolerate(() -> tryUpload(flush), failure));

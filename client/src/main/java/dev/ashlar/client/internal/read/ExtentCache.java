@@ -12,6 +12,7 @@ import java.util.List;
  */
 public final class ExtentCache implements ExtentSource {
   private static final int MAX_EXTENTS = 32_768;
+  private static final int MAX_SCATTERED_PAGE = 256;
   private static final long REFRESH_INTERVAL_NS = 1_000_000_000L;
 
   /** Asks the masters for at most {@code limit} extents from {@code offset}. */
@@ -85,20 +86,24 @@ public final class ExtentCache implements ExtentSource {
     return page.extents();
   }
 
-  /** Pages grow while the file is read in order. */
+  /**
+   * Pages grow while the file is read in order. Those of scattered reads grow with the cached part
+   * of the map, for as long as all of it may fit.
+   */
   private synchronized int nextPageSize(long offset) {
     pageSize = offset == lastPageEnd ? Math.min(ExtentPage.LARGE, pageSize * 4) : ExtentPage.SMALL;
-    return pageSize;
+    return Math.max(pageSize, hasRoom() ? Math.min(extents.size() / 4, MAX_SCATTERED_PAGE) : 0);
+  }
+
+  private boolean hasRoom() {
+    return extents.size() + 2 * ExtentPage.LARGE <= capacity;
   }
 
   synchronized void add(ExtentPage page) {
     lastPageEnd = page.end();
     List<Extent> listed = page.extents();
     // Prefetched pages must not evict others, so prefetching stops when the cache is nearly full.
-    boolean scanning =
-        pageSize > ExtentPage.SMALL
-            && lastPageEnd < Long.MAX_VALUE
-            && extents.size() + 2 * ExtentPage.LARGE <= capacity;
+    boolean scanning = pageSize > ExtentPage.SMALL && lastPageEnd < Long.MAX_VALUE && hasRoom();
     prefetchFrom = scanning ? listed.get(listed.size() / 4).offset() : Long.MAX_VALUE;
     if (page.version() >= version) { // otherwise a commit overtook the answer
       insert(page.extents());

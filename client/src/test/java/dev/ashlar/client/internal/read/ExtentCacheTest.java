@@ -10,6 +10,7 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ChunkPlace;
 import java.util.List;
+import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -33,9 +34,11 @@ class ExtentCacheTest {
 
   private int fetches;
   private int prefetches;
+  private int lastLimit;
 
   private ExtentPage versionOne(long offset, int limit) {
     fetches++;
+    lastLimit = limit;
     return new ExtentPage(
         null,
         1,
@@ -80,6 +83,26 @@ class ExtentCacheTest {
       assertEquals(offset + 10, cache.at(offset + 10).offset());
     }
     assertEquals(0, prefetches);
+  }
+
+  @Test
+  void manyScatteredLookupsFetchLargerPages() throws Exception {
+    ExtentCache cache = new ExtentCache(worldThatPrefetchesAtOnce(), this::versionOne);
+    Random random = new Random(1);
+    for (int i = 0; i < 10_000; i++) {
+      int offset = random.nextInt(10_000);
+      assertEquals(offset, cache.at(offset).offset());
+    }
+    assertTrue(fetches < 300, fetches + " fetches");
+  }
+
+  @Test
+  void scatteredLookupsInMoreThanTheCacheHoldsFetchSmallPages() throws Exception {
+    ExtentCache cache = new ExtentCache(worldThatPrefetchesAtOnce(), this::versionOne);
+    for (long i = 0; i < 1_000; i++) {
+      var _ = cache.at(i << 20);
+    }
+    assertEquals(ExtentPage.SMALL, lastLimit);
   }
 
   @Test
