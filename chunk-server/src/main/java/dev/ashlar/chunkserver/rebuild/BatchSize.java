@@ -11,26 +11,37 @@ public final class BatchSize {
   /** A whole block, at the default size of a range. */
   private static final int MAX_RANGES = 8;
 
-  /** The limit for the batches of all sources and slots together, which bounds their memory. */
-  private static final int MAX_SERVER_RANGES = 128;
+  /** The limit for the reads of all batches together, which bounds their memory. */
+  private static final int MAX_READS = 128;
 
-  private final int slots;
   private final long slowNs;
   private int ranges = 1;
+  private int reads;
 
   /**
    * @param timeout the timeout of each read
    */
-  public BatchSize(int slots, Duration timeout) {
-    this.slots = slots;
+  public BatchSize(Duration timeout) {
     slowNs = timeout.toNanos() / 3;
   }
 
-  synchronized int ranges(int sources) {
-    return Math.clamp(MAX_SERVER_RANGES / slots / Math.max(1, sources), 1, ranges);
+  synchronized int ranges(int inputs) {
+    return Math.clamp(MAX_READS / Math.max(1, inputs), 1, ranges);
   }
 
-  synchronized void record(long tookNs) {
-    ranges = Math.clamp(tookNs < slowNs ? ranges + 1 : ranges / 2, 1, MAX_RANGES);
+  /** If this returns false, the batch waits for others: a shorter one would cost more seeks. */
+  synchronized boolean tryBegin(int batchReads) {
+    boolean fits = reads == 0 || reads + batchReads <= MAX_READS;
+    reads += fits ? batchReads : 0;
+    return fits;
+  }
+
+  synchronized void end(int batchReads, boolean succeeded, long tookNs) {
+    reads -= batchReads;
+    if (tookNs >= slowNs) {
+      ranges = Math.max(1, ranges / 2);
+    } else if (succeeded) {
+      ranges = Math.min(ranges + 1, MAX_RANGES);
+    }
   }
 }

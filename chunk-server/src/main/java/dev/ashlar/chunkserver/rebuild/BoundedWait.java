@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.rebuild;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -31,6 +32,30 @@ public record BoundedWait(World world) {
       throw new AshlarException(ErrorCode.INTERNAL, "Unexpected failure: " + e.getCause(), e);
     } catch (TimeoutException e) {
       throw new AshlarException(ErrorCode.TIMEOUT, timeoutText + " within " + seconds + " s", e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw stopping();
+    }
+  }
+
+  /** Fails a future that has no timeout of its own after this time. Does not block. */
+  public <T> CompletableFuture<T> limit(
+      CompletableFuture<T> future, Duration timeout, String timeoutText) {
+    world.startLight(
+        "timeout",
+        () -> {
+          try {
+            var _ = await(future, Math.max(1, timeout.toSeconds()), timeoutText);
+          } catch (AshlarException e) {
+            future.completeExceptionally(e);
+          }
+        });
+    return future;
+  }
+
+  void pause(Duration time) throws AshlarException {
+    try {
+      world.sleep(time.toNanos());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw stopping();

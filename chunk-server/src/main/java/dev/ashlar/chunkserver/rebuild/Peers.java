@@ -6,14 +6,13 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.ChunkRequest;
 import io.netty.buffer.ByteBuf;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
-/** Reads blocks from chunk servers. No method blocks. Futures fail with an AshlarException. */
+/**
+ * Reads blocks from chunk servers. No method blocks. Futures fail with an AshlarException, at the
+ * latest after the implementation's timeout.
+ */
 public interface Peers {
-  /** The timeout of a request. For a read of this server's own disk, the caller must enforce it. */
-  Duration limit();
-
   CompletableFuture<BlockInfo> stat(BlockPlace place, BlockKey block, BlockToken token);
 
   /**

@@ -12,10 +12,13 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The reads of one range from all sources of a rebuild, in flight or completed. Owns the buffers
@@ -28,7 +31,7 @@ final class RangeRead implements AutoCloseable {
   private final Peers peers;
   private final BoundedWait wait;
   private final Map<Integer, CompletableFuture<ByteBuf>> reads = new HashMap<>();
-  private final List<CompletableFuture<ByteBuf>> sums = new ArrayList<>();
+  private final Map<List<Integer>, CompletableFuture<ByteBuf>> sums = new LinkedHashMap<>();
 
   /**
    * @param length the length of the range in the block that is being rebuilt
@@ -66,7 +69,7 @@ final class RangeRead implements AutoCloseable {
     var request =
         new ChunkRequest.SumBlocks(
             plan.task(), toArray(plan.preferred()), toArray(summed), offset, length);
-    sums.add(peers.sum(plan.place(summed.getFirst()), request));
+    sums.put(summed, peers.sum(plan.place(summed.getFirst()), request));
   }
 
   private static int[] toArray(List<Integer> indexes) {
@@ -90,10 +93,7 @@ final class RangeRead implements AutoCloseable {
   }
 
   private ByteBuffer await(CompletableFuture<ByteBuf> read, int expected) throws AshlarException {
-    ByteBuf bytes =
-        read.state() == Future.State.SUCCESS
-            ? read.resultNow()
-            : wait.await(read, peers.limit().toSeconds() + 1, "A source did not answer");
+    ByteBuf bytes = read.state() == Future.State.SUCCESS ? read.resultNow() : wait.await(read);
     if (bytes.readableBytes() != expected) {
       throw new AshlarException(
           ErrorCode.INTERNAL,
@@ -109,7 +109,7 @@ final class RangeRead implements AutoCloseable {
       bytes.put(index, unverified(index));
     }
     List<ByteBuffer> parts = new ArrayList<>();
-    for (CompletableFuture<ByteBuf> sum : sums) {
+    for (CompletableFuture<ByteBuf> sum : sums.values()) {
       parts.add(await(sum, length));
     }
     ByteBuf total = decoder.decode(bytes, length);
@@ -142,13 +142,28 @@ final class RangeRead implements AutoCloseable {
     return view;
   }
 
+  /** The sources whose read or partial sum has timed out. */
+  List<Integer> timedOut() {
+    return Stream.concat(
+            reads.keySet().stream().filter(index -> hasTimedOut(reads.get(index))),
+            sums.keySet().stream().filter(all -> hasTimedOut(sums.get(all))).flatMap(List::stream))
+        .toList();
+  }
+
+  private static boolean hasTimedOut(@Nullable Future<?> read) {
+    return read != null
+        && read.state() == Future.State.FAILED
+        && read.exceptionNow() instanceof AshlarException e
+        && e.code() == ErrorCode.TIMEOUT;
+  }
+
   /** Releases the received buffers now, and the outstanding ones when they arrive. */
   @Override
   public void close() {
-    sums.addAll(reads.values());
-    for (CompletableFuture<ByteBuf> read : sums) {
-      var _ = read.thenAccept(ByteBuf::release);
-    }
+    Stream.concat(reads.values().stream(), sums.values().stream())
+        .forEach(read -> {
+          var _ = read.thenAccept(ByteBuf::release);
+        });
     reads.clear();
     sums.clear();
   }

@@ -11,8 +11,12 @@ import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -28,12 +32,16 @@ import org.slf4j.LoggerFactory;
  */
 public final class Rebuild {
   private static final Logger LOG = LoggerFactory.getLogger(Rebuild.class);
+  private static final Duration MEMORY_POLL = Duration.ofMillis(10);
 
   private final RebuildPlan plan;
   private final BlockStore disk;
   private final RangeDecoder decoder;
   private final Server server;
   private final BoundedWait wait;
+
+  /** The sources that have timed out, which the verified reads try last. */
+  private final Set<Integer> silent = new HashSet<>();
 
   /** Blocks until the rate limit allows this many more bytes. */
   public interface RateLimiter {
@@ -84,7 +92,6 @@ public final class Rebuild {
     }
     try (BlockOutput out = new BlockOutput(plan, disk, wait)) {
       if (!fetchUnverified(out)) {
-        out.clear();
         decodeVerified(out);
       }
       if (found == LocalCopy.NOTHING) {
@@ -101,31 +108,61 @@ public final class Rebuild {
   /** Returns whether that has produced the right block. One that is only being moved is copied. */
   private boolean fetchUnverified(BlockOutput out) {
     int own = plan.task().block().index();
+    boolean moves = plan.place(own).exists() && plan.place(own).disk() != plan.task().disk();
+    return (moves && attempt(out, () -> copy(own, out)))
+        || (plan.preferred().size() == plan.needed() && attempt(out, () -> decode(out)));
+  }
+
+  private boolean attempt(BlockOutput out, Calls.Action<AshlarException> fetch) {
     try {
-      if (plan.place(own).exists() && plan.place(own).disk() != plan.task().disk()) {
-        fetch(
-            List.of(List.of(own)),
-            1,
-            out,
-            range -> {
-              ByteBuffer bytes =
-                  range.unverified(own); // first, because a failure would leak the buffer
-              return PayloadPool.buffer(range.length).writeBytes(bytes);
-            });
-      } else if (plan.preferred().size() == plan.needed()) {
-        fetch(inputs(), plan.needed(), out, range -> range.total(decoder));
-      }
+      fetch.run();
     } catch (AshlarException e) {
-      LOG.debug("{} needs verified reads: {}", plan.task().block(), e.getMessage());
+      LOG.debug("An attempt to rebuild {} failed: {}", plan.task().block(), e.getMessage());
     }
-    return out.hasCommittedRoot();
+    boolean complete = out.hasCommittedRoot();
+    if (!complete) {
+      out.clear();
+    }
+    return complete;
+  }
+
+  private void copy(int index, BlockOutput out) throws AshlarException {
+    fetch(
+        1,
+        1,
+        out,
+        range -> range.start(index),
+        range -> {
+          ByteBuffer bytes = range.unverified(index); // first, or a failure would leak the buffer
+          return PayloadPool.buffer(range.length).writeBytes(bytes);
+        });
+  }
+
+  private void decode(BlockOutput out) throws AshlarException {
+    try {
+      decode(inputs(server.partialSums()), out);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.RETRY) {
+        throw e;
+      }
+      decode(inputs(false), out); // a server is too busy for sums; this reads the rest
+    }
+  }
+
+  private void decode(List<List<Integer>> inputs, BlockOutput out) throws AshlarException {
+    fetch(
+        inputs.size(),
+        plan.needed(),
+        out,
+        range -> inputs.forEach(range::start),
+        range -> range.total(decoder));
   }
 
   /** Each element is one source to read, or several that another server adds up. */
-  private List<List<Integer>> inputs() {
+  private List<List<Integer>> inputs(boolean sums) {
     List<List<Integer>> inputs = new ArrayList<>();
     for (List<Integer> site : plan.bySite(plan.preferred(), server.address())) {
-      if (server.partialSums() && !plan.place(site.getFirst()).server().equals(server.address())) {
+      if (sums && !plan.place(site.getFirst()).server().equals(server.address())) {
         inputs.add(site);
       } else {
         site.forEach(index -> inputs.add(List.of(index)));
@@ -138,27 +175,38 @@ public final class Rebuild {
     ByteBuf of(RangeRead range) throws AshlarException;
   }
 
-  /** Requests a batch of adjacent ranges at once, so that a hard disk seeks once for the batch. */
-  private void fetch(List<List<Integer>> inputs, int sources, BlockOutput out, Decoding decoding)
+  /**
+   * Completes the output. It requests a batch of adjacent ranges at once, so that a hard disk seeks
+   * once for the batch.
+   *
+   * @param inputs the replies for each range
+   * @param sources the blocks that are read for them
+   */
+  private void fetch(
+      int inputs, int sources, BlockOutput out, Consumer<RangeRead> start, Decoding decoding)
       throws AshlarException {
     BatchSize batchSize = server.batchSize();
     while (out.length() < plan.length()) {
-      List<RangeRead> batch = ranges(out.length(), batchSize.ranges(inputs.size()));
+      List<RangeRead> batch = ranges(out.length(), batchSize.ranges(inputs));
       server.limiter().take(batch.stream().mapToLong(range -> range.length).sum() * (sources + 1));
+      while (!batchSize.tryBegin(batch.size() * inputs)) {
+        wait.pause(MEMORY_POLL); // the other batches end within their timeouts
+      }
       long startNs = server.world().nanoTime();
+      boolean succeeded = false;
       try {
         synchronized (batchSize) { // interleaved batches would cost a seek for each range
-          for (RangeRead range : batch) {
-            inputs.forEach(range::start);
-          }
+          batch.forEach(start);
         }
         for (RangeRead range : batch) {
           out.add(decoding.of(range));
           range.close();
         }
+        succeeded = true;
       } finally {
+        batch.forEach(range -> silent.addAll(range.timedOut()));
         batch.forEach(RangeRead::close);
-        batchSize.record(server.world().nanoTime() - startNs);
+        batchSize.end(batch.size() * inputs, succeeded, server.world().nanoTime() - startNs);
       }
     }
   }
@@ -174,14 +222,12 @@ public final class Rebuild {
 
   private void decodeVerified(BlockOutput out) throws AshlarException {
     server.limiter().take(0); // ends a rebuild whose server is stopping
+    RebuildPlan order =
+        plan.withCandidates(
+            plan.candidates().stream().sorted(Comparator.comparing(silent::contains)).toList());
     var verifying =
-        new VerifyingDecoder(decoder, new SourceSet(plan, server.peers(), wait, server.bad()));
-    for (RangeRead range : ranges(0, Integer.MAX_VALUE)) {
-      try (range) {
-        server.limiter().take((long) range.length * (plan.needed() + 1));
-        out.add(verifying.decode(range));
-      }
-    }
+        new VerifyingDecoder(decoder, new SourceSet(order, server.peers(), wait, server.bad()));
+    fetch(plan.needed(), plan.needed(), out, verifying::start, verifying::decode);
     if (!out.hasCommittedRoot()) {
       throw new AshlarException(
           ErrorCode.CORRUPT,

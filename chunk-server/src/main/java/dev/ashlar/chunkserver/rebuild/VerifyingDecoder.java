@@ -42,14 +42,19 @@ final class VerifyingDecoder {
     }
   }
 
+  /** Starts the reads that {@link #decode} will probably need. */
+  void start(RangeRead range) {
+    for (int slot = 0; damaged == null && slot < plan.needed(); slot++) {
+      range.start(sources.get(slot).index());
+    }
+  }
+
   /** Decodes one range of the block into a buffer that the caller owns. */
   ByteBuf decode(RangeRead range) throws AshlarException {
     List<Source> verifiedSources = damaged;
     if (verifiedSources == null) {
       try {
-        for (int slot = 0; slot < plan.needed(); slot++) {
-          range.start(sources.get(slot).index());
-        }
+        start(range); // some sources may have been replaced
         Map<Integer, ByteBuffer> bytes = new HashMap<>();
         for (int slot = 0; slot < plan.needed(); slot++) {
           ByteBuffer taken = take(range, slot);

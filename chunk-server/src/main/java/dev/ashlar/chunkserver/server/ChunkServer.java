@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.rebuild.BoundedWait;
 import dev.ashlar.chunkserver.scrub.ParityRepair;
 import dev.ashlar.chunkserver.scrub.ParityVerifier;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
@@ -333,7 +334,8 @@ public final class ChunkServer implements AutoCloseable {
         HangGuard hang = disks.inService(read.disk()).hang();
         LocalRequest request = new LocalRequest(read, new CompletableFuture<>());
         handle(request);
-        return hang.untilHung(request.answer())
+        return new BoundedWait(world)
+            .limit(hang.untilHung(request.answer()), timeout, "A local disk did not answer")
             .whenComplete((_, failure) -> {
               if (failure != null) {
                 RpcSender.discard(request.answer());

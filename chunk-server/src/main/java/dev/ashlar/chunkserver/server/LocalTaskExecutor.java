@@ -67,7 +67,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
     this.disks = disks;
     this.peers = peers;
     this.limits = limits;
-    batchSize = new BatchSize(limits.slots(), limits.slowSource());
+    batchSize = new BatchSize(limits.slowSource());
     this.throttle = throttle;
     this.window = window;
     this.ownAddress = ownAddress;

@@ -8,14 +8,10 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.MasterReply.Task;
-import java.lang.reflect.Proxy;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -49,24 +45,6 @@ class RebuildPlanTest {
     RebuildPlan plan = RebuildPlan.of(task("xor-2-1", 3, 1, 65_536 + 100));
     assertEquals(100, plan.length());
     assertEquals(16_384, plan.sourceBytes(0, 0, 100));
-  }
-
-  @Test
-  void aReadWithoutItsOwnTimeoutIsNotAwaitedForLong() throws AshlarException {
-    Peers silent =
-        (Peers)
-            Proxy.newProxyInstance(
-                Peers.class.getClassLoader(),
-                new Class<?>[] {Peers.class},
-                (_, method, _) ->
-                    method.getName().equals("limit") ? Duration.ZERO : new CompletableFuture<>());
-    RebuildPlan plan = RebuildPlan.of(task("xor-2-1", 3, 1, 1 << 20));
-    try (RangeRead range = new RangeRead(plan, silent, new BoundedWait(RealWorld.INSTANCE), 0, 1)) {
-      range.start(0);
-      assertEquals(
-          "A source did not answer within 1 s",
-          assertThrows(AshlarException.class, () -> range.unverified(0)).getMessage());
-    }
   }
 
   @Test

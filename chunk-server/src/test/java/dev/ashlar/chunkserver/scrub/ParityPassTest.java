@@ -180,11 +180,6 @@ class ParityPassTest implements Peers {
   }
 
   @Override
-  public Duration limit() {
-    return Duration.ZERO;
-  }
-
-  @Override
   public CompletableFuture<ByteBuf> sum(BlockPlace place, ChunkRequest.SumBlocks request) {
     throw new UnsupportedOperationException();
   }

@@ -1,19 +1,32 @@
 package dev.ashlar.chunkserver.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.MasterReply.Task;
+import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.RpcSender;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -29,6 +42,12 @@ class RebuildTrafficTest {
 
   @TempDir Path dir;
   private final AtomicLong receivedBytes = new AtomicLong();
+  private final List<Message> sent = new CopyOnWriteArrayList<>();
+
+  private UnaryOperator<BlockStore> ownStore = store -> store;
+
+  /** The error with which the network answers a request, if any. */
+  private volatile Function<Message, ErrorCode> fault = _ -> null;
 
   @ParameterizedTest
   @CsvSource({"rs-4-2, 6, 2", "rs-6-3, 6, 2", "rs-4-2, 5, 3"})
@@ -64,18 +83,86 @@ class RebuildTrafficTest {
     }
   }
 
+  @Test
+  void aServerThatIsTooBusyForSumsIsReadWithoutVerification() throws Exception {
+    fault = message -> message instanceof ChunkRequest.SumBlocks ? ErrorCode.RETRY : null;
+    try (ServerFixture f = new ServerFixture(dir)) {
+      var _ = rebuild(f, start(f), 1, Policy.parse("rs-4-2"), _ -> {});
+      assertTrue(sent.stream().anyMatch(ChunkRequest.SumBlocks.class::isInstance));
+      assertTrue(sent.stream().noneMatch(ChunkRequest.StatBlock.class::isInstance));
+    }
+  }
+
+  @Test
+  void aSourceThatHasTimedOutIsNotAskedAgain() throws Exception {
+    AtomicReference<BlockKey> silent = new AtomicReference<>();
+    fault =
+        message ->
+            message instanceof ChunkRequest.ReadBlock read
+                    && (silent.compareAndSet(null, read.block())
+                        || silent.get().equals(read.block()))
+                ? ErrorCode.TIMEOUT
+                : null;
+    try (ServerFixture f = new ServerFixture(dir)) {
+      f.master.featureLevel = 5;
+      var _ = rebuild(f, start(f), 1, Policy.parse("rs-4-2"), _ -> {});
+      List<BlockKey> verified =
+          sent.stream()
+              .filter(ChunkRequest.StatBlock.class::isInstance)
+              .map(message -> ((ChunkRequest.StatBlock) message).block())
+              .toList();
+      assertEquals(4, verified.size());
+      assertFalse(verified.contains(silent.get()));
+    }
+  }
+
+  @Test
+  void aReadOfTheServersOwnDiskTimesOutToo() throws Exception {
+    CountDownLatch ended = new CountDownLatch(1);
+    ownStore =
+        store ->
+            (BlockStore)
+                Proxy.newProxyInstance(
+                    BlockStore.class.getClassLoader(),
+                    new Class<?>[] {BlockStore.class},
+                    (_, method, arguments) -> {
+                      if (method.getName().equals("readUncached")) {
+                        ended.await();
+                      }
+                      try {
+                        return method.invoke(store, arguments);
+                      } catch (InvocationTargetException e) {
+                        throw e.getCause();
+                      }
+                    });
+    try (ServerFixture f = new ServerFixture(dir);
+        AutoCloseable _ = ended::countDown) {
+      List<ChunkServer> hosts = start(f);
+      var _ = rebuild(f, hosts, 1, Policy.parse("rs-4-2"), _ -> {});
+      long own = ServerFixture.disk(hosts.getFirst());
+      assertTrue(
+          sent.stream()
+              .noneMatch(m -> m instanceof ChunkRequest.StatBlock stat && stat.disk() == own));
+    }
+  }
+
   private List<ChunkServer> start(ServerFixture f) throws Exception {
     UnaryOperator<RpcSender> counting =
         network ->
-            (to, message, payload, timeout) ->
-                network
-                    .send(to, message, payload, timeout)
-                    .whenComplete((reply, _) ->
-                        receivedBytes.addAndGet(
-                            reply == null ? 0 : reply.payload().readableBytes()));
+            (to, message, payload, timeout) -> {
+              sent.add(message);
+              ErrorCode error = fault.apply(message);
+              return error != null
+                  ? CompletableFuture.failedFuture(new AshlarException(error, "planted"))
+                  : network
+                      .send(to, message, payload, timeout)
+                      .whenComplete((reply, _) ->
+                          receivedBytes.addAndGet(
+                              reply == null ? 0 : reply.payload().readableBytes()));
+            };
     List<ChunkServer> hosts = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
-      hosts.add(f.start(f.config("host-" + i, 1), store -> store, counting));
+      hosts.add(f.start(f.config("host-" + i, 1), i == 0 ? ownStore : store -> store, counting));
     }
     return hosts;
   }
