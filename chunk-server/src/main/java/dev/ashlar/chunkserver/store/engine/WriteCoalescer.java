@@ -24,7 +24,7 @@ final class WriteCoalescer implements AutoCloseable {
   static final int MAX_BYTES = 48 << 20;
 
   /** Bounds the bytes of all disks together, because the process's direct memory is limited. */
-  private static final Semaphore PROCESS_BYTES =
+  static final Semaphore PROCESS_BYTES =
       new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / 5, 0, 1 << 30));
 
   /** A writer counts as the only one after so many consecutive pieces. */

@@ -104,4 +104,24 @@ class WriteCoalescerTest {
       script.rest();
     }
   }
+
+  @Test
+  void otherDisksOfTheProcessShareTheLimit() throws IOException {
+    int taken = WriteCoalescer.PROCESS_BYTES.drainPermits() - 2 * MIB;
+    WriteCoalescer.PROCESS_BYTES.release(2 * MIB);
+    try {
+      long before = script.store().state().space.allocated();
+      for (int chunk = 1; chunk <= 6; chunk++) {
+        write(chunk, 0, MIB);
+      }
+      long logged = script.store().state().space.allocated() - before;
+      assertEquals(4, Math.round(logged / (double) MIB));
+      for (int chunk = 1; chunk <= 6; chunk++) {
+        assertEquals(1, seal(chunk, MIB));
+      }
+      assertEquals(2 * MIB, WriteCoalescer.PROCESS_BYTES.availablePermits());
+    } finally {
+      WriteCoalescer.PROCESS_BYTES.release(taken);
+    }
+  }
 }
