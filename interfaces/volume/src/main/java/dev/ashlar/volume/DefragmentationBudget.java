@@ -46,10 +46,10 @@ final class DefragmentationBudget {
     inUse = false;
   }
 
-  /** Charges the time since the start of some work. */
-  synchronized void charge(long startNs) {
+  /** Charges the time since the start of some work, so many times. */
+  synchronized void charge(long startNs, int weight) {
     resumeNs =
         (resumeNs - startNs > 0 ? resumeNs : startNs)
-            + TIME_DIVISOR * (clockNs.getAsLong() - startNs);
+            + (clockNs.getAsLong() - startNs) * TIME_DIVISOR * weight;
   }
 }

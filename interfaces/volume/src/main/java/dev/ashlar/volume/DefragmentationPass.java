@@ -1,14 +1,18 @@
 package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.WriteTuning;
 import dev.ashlar.volume.engine.Volume;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.function.LongSupplier;
 
 /**
- * Decides when to search the map of one volume for fragments, and keeps the place. For one thread.
+ * One volume's defragmentation: decides when a pass is due, and keeps its place. A pass rewrites
+ * the fragmented ranges in order. Then it cleans until the log has no more garbage than before, or
+ * the next snapshot would keep the old copies. For one thread.
  */
 final class DefragmentationPass {
   /** A volume must have been idle for this long. */
@@ -20,81 +24,139 @@ final class DefragmentationPass {
   /** It is also due after this time, because snapshots may have gone or space may be free. */
   private static final long INTERVAL_NS = Duration.ofDays(1).toNanos();
 
-  private static final long STRIDE_BYTES = 1L << 30;
-  private static final Duration MAX_SEARCH = Duration.ofSeconds(1);
+  /** A pass cleans at most so many times the bytes that it has rewritten. */
+  private static final int MAX_CLEANING_FACTOR = 8;
 
-  private final World world;
+  /** A volume that is never idle rests this many times as long. */
+  private static final int BUSY_WEIGHT = 4;
+
+  /** So many failures end a pass. A lost chunk of the log may have blocks of every range. */
+  private static final int MAX_FAILURES = 3;
+
+  private static final long STRIDE_BYTES = 1L << 30;
+  private static final long MAX_SEARCH_NS = 1_000_000_000;
+
+  private final LongSupplier clockNs;
   private final DefragmentationBudget budget;
   private boolean running;
   private long offset;
   private long startNs;
   private long startLogBytes;
+  private int failures;
+  private long idleNs;
+  private int weight = 1;
 
-  DefragmentationPass(Catalog catalog) {
-    world = catalog.world;
-    budget = catalog.defragmentation;
-    startNs = world.nanoTime() - INTERVAL_NS;
+  /** The garbage before the first rewrite, and the cleaning that the rewrites allow, in bytes. */
+  private long startGarbage;
+
+  private long cleaningCredit;
+
+  DefragmentationPass(LongSupplier clockNs, DefragmentationBudget budget) {
+    this.clockNs = clockNs;
+    this.budget = budget;
+    idleNs = clockNs.getAsLong();
+    startNs = idleNs - INTERVAL_NS;
   }
 
   boolean isRunning() {
     return running;
   }
 
+  /** Whether it may work now. It works under load only if the volume was not idle for a day. */
+  boolean mayWork(boolean idle) {
+    idleNs = idle ? clockNs.getAsLong() : idleNs;
+    weight = idle ? 1 : BUSY_WEIGHT;
+    return idle || clockNs.getAsLong() - idleNs >= INTERVAL_NS;
+  }
+
   void startIfDue(long logBytes, long volumeBytes) {
     if (!running
-        && (world.nanoTime() - startNs >= INTERVAL_NS
+        && WriteTuning.DEFRAGMENTATION.isOn()
+        && (clockNs.getAsLong() - startNs >= INTERVAL_NS
             || logBytes - startLogBytes > volumeBytes / GROWTH_DIVISOR)) {
       running = true;
       offset = 0;
-      startNs = world.nanoTime();
+      failures = 0;
+      cleaningCredit = 0;
+      startNs = clockNs.getAsLong();
       startLogBytes = logBytes;
     }
   }
 
-  /** Advances for a moment if the budget allows, and returns whether it has reached a fragment. */
+  /** Advances for a moment if the budget allows, and returns whether it has found work. */
   boolean search(Volume volume, long sharedLogBytes) throws AshlarException {
     if (!running || !budget.isAvailable()) {
       return false;
     }
-    long beganNs = world.nanoTime();
-    Deadline deadline = new Deadline(world, MAX_SEARCH);
-    do {
+    long beganNs = clockNs.getAsLong();
+    long garbage = volume.cleanableBytes(sharedLogBytes);
+    startGarbage = cleaningCredit == 0 ? garbage : startGarbage;
+    while (offset < volume.size() && clockNs.getAsLong() - beganNs < MAX_SEARCH_NS) {
       long from = offset;
       long to = from + STRIDE_BYTES;
       offset = to; // a failure skips the range
-      running = to < volume.size();
       offset = volume.nextFragmented(from, to, sharedLogBytes);
       if (offset < to) {
-        running = true;
         return true; // the rewrite must not have to wait
       }
-    } while (running && !deadline.expired());
-    budget.charge(beganNs);
-    return false;
+    }
+    boolean cleans = offset >= volume.size() && cleaningCredit > 0 && garbage > startGarbage;
+    running = cleans || offset < volume.size();
+    if (!cleans) {
+      budget.charge(beganNs, weight);
+    }
+    return cleans;
   }
 
-  /** Rewrites one buffer of fragments, if the budget allows. */
-  void rewrite(Volume volume) throws AshlarException {
+  /**
+   * Rewrites one buffer of fragments or cleans one segment, if the budget allows.
+   *
+   * @param proceed is asked between the steps
+   */
+  void work(Volume volume, Calls.Call<Boolean, AshlarException> proceed) throws AshlarException {
     ByteBuffer buffer = budget.tryAcquire();
     if (buffer == null) {
       return;
     }
-    long beganNs = world.nanoTime();
+    long beganNs = clockNs.getAsLong();
     try {
-      long from = offset;
-      offset += 1 << 20; // an unreadable unit must not stop the pass
-      offset = volume.defragment(from, from + STRIDE_BYTES, buffer);
+      if (offset < volume.size()) {
+        rewrite(volume, buffer, proceed);
+      } else {
+        cleaningCredit -= volume.cleanOneSegment();
+        while (volume.isCopying() && proceed.run()) {
+          var _ = volume.clean(true);
+        }
+      }
       volume.flush();
+    } catch (AshlarException e) {
+      running = e.code() == ErrorCode.LEASE_LOST || ++failures < MAX_FAILURES;
+      throw e;
     } finally {
-      budget.charge(beganNs);
+      budget.charge(beganNs, weight);
       budget.release();
     }
+  }
+
+  private void rewrite(
+      Volume volume, ByteBuffer buffer, Calls.Call<Boolean, AshlarException> proceed)
+      throws AshlarException {
+    long from = offset;
+    try {
+      offset = volume.defragment(from, from + STRIDE_BYTES, buffer, proceed);
+    } catch (AshlarException e) {
+      offset += e.code() == ErrorCode.LEASE_LOST ? 0 : buffer.capacity() >> 20 << 20;
+      throw e;
+    }
+    long rewritten = Math.min(offset - from, buffer.capacity());
+    cleaningCredit += MAX_CLEANING_FACTOR * rewritten;
+    WriteTuning.DEFRAGMENTATION.count(rewritten);
   }
 
   /** Charges cleaning that began at this time, because a pass causes most of it. */
   void noteCleaned(long beganNs) {
     if (running) {
-      budget.charge(beganNs);
+      budget.charge(beganNs, 1);
     }
   }
 }

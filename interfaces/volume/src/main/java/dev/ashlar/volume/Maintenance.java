@@ -55,7 +55,7 @@ final class Maintenance {
       LeasedLog log,
       Volume volume,
       World.Signal batchFull) {
-    pass = new DefragmentationPass(catalog);
+    pass = new DefragmentationPass(catalog.world::nanoTime, catalog.defragmentation);
     this.catalog = catalog;
     this.name = name;
     this.policy = policy;
@@ -98,29 +98,45 @@ final class Maintenance {
   }
 
   private boolean clean() throws AshlarException {
-    boolean idle = world.nanoTime() - lastWriteNs >= INTERVAL_NS;
-    if (world.nanoTime() - lastRefreshNs >= INTERVAL_NS) {
-      lastBusyNs = requests.sumThenReset() >= BUSY_REQUESTS ? world.nanoTime() : lastBusyNs;
-      refresh(refreshes++ % REFRESHES_PER_CONFIRMATION == 0);
-      if (idle) {
-        volume.releaseMemory();
-      }
-    }
+    refreshIfDue();
     long now = world.nanoTime();
-    boolean quiet = now - lastBusyNs >= DefragmentationPass.QUIET_NS;
-    if (volume.clean(idle)) {
-      if (quiet) {
+    if (volume.clean(hasNoWrites())) {
+      if (isQuiet()) {
         pass.noteCleaned(now);
       }
       return true;
     }
-    if (quiet) {
+    if (pass.mayWork(isQuiet())) {
       pass.startIfDue(log.size(), volume.size());
       if (pass.search(volume, sharedLogBytes)) {
-        pass.rewrite(volume);
+        pass.work(volume, this::mayGoOn);
       }
     }
     return false;
+  }
+
+  /** Keeps up with resizes, snapshots and clients during the seconds that a rewrite takes. */
+  private boolean mayGoOn() throws AshlarException {
+    refreshIfDue();
+    return !cleaner.isStopped() && pass.mayWork(isQuiet());
+  }
+
+  private boolean hasNoWrites() {
+    return world.nanoTime() - lastWriteNs >= INTERVAL_NS;
+  }
+
+  private boolean isQuiet() {
+    return world.nanoTime() - lastBusyNs >= DefragmentationPass.QUIET_NS;
+  }
+
+  private void refreshIfDue() throws AshlarException {
+    if (world.nanoTime() - lastRefreshNs >= INTERVAL_NS) {
+      lastBusyNs = requests.sumThenReset() >= BUSY_REQUESTS ? world.nanoTime() : lastBusyNs;
+      refresh(refreshes++ % REFRESHES_PER_CONFIRMATION == 0);
+      if (hasNoWrites()) {
+        volume.releaseMemory();
+      }
+    }
   }
 
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */

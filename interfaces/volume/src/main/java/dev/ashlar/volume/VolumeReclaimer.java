@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.volume.engine.FreeSpace;
@@ -93,7 +94,10 @@ public final class VolumeReclaimer {
     return failures;
   }
 
-  /** Works for a few seconds at most, and returns how long to pause before the next round. */
+  /**
+   * Works for a few seconds, or for one rewrite of fragments, and returns how long to pause before
+   * the next round.
+   */
   public Duration round() throws AshlarException {
     census.update();
     var inodes = census.entries().stream().map(e -> e.file.inode()).collect(Collectors.toSet());
@@ -124,7 +128,9 @@ public final class VolumeReclaimer {
   /** Returns whether there is more to do soon. */
   private boolean visit(VolumeCensus.Entry entry) {
     long inode = entry.file.inode();
-    DefragmentationPass pass = passes.computeIfAbsent(inode, _ -> new DefragmentationPass(catalog));
+    DefragmentationPass pass =
+        passes.computeIfAbsent(
+            inode, _ -> new DefragmentationPass(world::nanoTime, catalog.defragmentation));
     if (world.nanoTime() - entry.unleasedNs >= DefragmentationPass.QUIET_NS) {
       pass.startIfDue(entry.file.size(), entry.sizeBytes);
     }
@@ -149,10 +155,10 @@ public final class VolumeReclaimer {
       long beganNs = world.nanoTime();
       switch (findWork(entry, config, space, unused, pass)) {
         case CLEAN -> {
-          slice(entry, config, space, unused, this::clean);
+          slice(entry, config, space, unused, (volume, _) -> clean(volume));
           pass.noteCleaned(beganNs);
         }
-        case DEFRAGMENT -> slice(entry, config, space, unused, pass::rewrite);
+        case DEFRAGMENT -> slice(entry, config, space, unused, pass::work);
         case NONE -> {
           if (unused || pass.isRunning()) {
             clean.put(inode, inputs);
@@ -183,7 +189,7 @@ public final class VolumeReclaimer {
   }
 
   private interface Step {
-    void run(Volume volume) throws AshlarException;
+    void run(Volume volume, Calls.Call<Boolean, AshlarException> proceed) throws AshlarException;
   }
 
   private Work findWork(
@@ -237,18 +243,28 @@ public final class VolumeReclaimer {
         volume.markDetached();
       }
       volume.setFreeSpace(space);
-      SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(entry.name, false);
-      if (!shared.equals(entry.shared)) {
-        entry.shared = shared;
-        throw new AshlarException(ErrorCode.LEASE_LOST, "Its snapshots or clones have changed");
-      }
-      shared.applyTo(volume);
-      step.run(volume);
+      requireUndisturbed(entry, log);
+      entry.shared.applyTo(volume);
+      step.run(
+          volume,
+          () -> {
+            requireUndisturbed(entry, log);
+            return true;
+          });
       volume.checkpoint();
       log.endChunk();
       if (log.size() == before) {
         throw new AshlarException(ErrorCode.DATA_LOST, "Its garbage is in unreadable segments");
       }
+    }
+  }
+
+  private void requireUndisturbed(VolumeCensus.Entry entry, LeasedLog log) throws AshlarException {
+    log.checkLease();
+    SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(entry.name, false);
+    if (!shared.equals(entry.shared)) {
+      entry.shared = shared;
+      throw new AshlarException(ErrorCode.LEASE_LOST, "Its snapshots or clones have changed");
     }
   }
 }

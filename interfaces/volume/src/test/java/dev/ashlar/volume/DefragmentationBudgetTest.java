@@ -20,7 +20,7 @@ class DefragmentationBudgetTest {
         assertNull(budget.tryAcquire(), "a second volume must wait");
         long startNs = now.getAndAdd(random.nextInt(1, 200));
         worked += now.get() - startNs;
-        budget.charge(startNs);
+        budget.charge(startNs, 1);
         budget.release();
       }
     }

@@ -22,7 +22,9 @@ public enum WriteTuning {
   /** An idle hard disk fills its next segment files with zeros, for the same reason. */
   SPARE_FILES,
   /** A hard disk sorts the pieces of concurrent writers into long runs. */
-  COALESCING;
+  COALESCING,
+  /** An idle volume rewrites the ranges that random writes have scattered. */
+  DEFRAGMENTATION;
 
   /** The environment variable that lists those which are off. */
   public static final String VARIABLE = "ASHLAR_TUNING_OFF";

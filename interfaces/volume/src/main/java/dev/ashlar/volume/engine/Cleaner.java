@@ -108,6 +108,19 @@ final class Cleaner {
     }
   }
 
+  /** Starts to copy the emptiest segment, unless a copy is under way. */
+  void startEmptiest() throws AshlarException {
+    stepLock.lock();
+    try {
+      long victim = policy().victim();
+      if (copy == null && victim >= 0) {
+        startVictim(victim);
+      }
+    } finally {
+      stepLock.unlock();
+    }
+  }
+
   /** Whether cleaning, or the deletions that it has caused, will soon free over two segments. */
   boolean expectsSpace() throws AshlarException {
     return policy().expectsSpace();
@@ -131,7 +144,6 @@ final class Cleaner {
       startVictim(policy.victim());
       return true;
     }
-
     return false;
   }
 

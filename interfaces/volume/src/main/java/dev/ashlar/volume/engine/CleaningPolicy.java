@@ -87,6 +87,10 @@ final class CleaningPolicy {
     return Math.clamp(usage.garbage() - target(), 0, usage.cleanable());
   }
 
+  long cleanable() {
+    return usage.victim() < 0 ? 0 : usage.cleanable();
+  }
+
   boolean shouldCheckpoint(boolean idle) {
     long allowed = Math.max(target() / 4, target() - usage.garbage());
     long batched = Math.min(allowed, (long) SEGMENTS_PER_CHECKPOINT * segmentFill);

@@ -3,6 +3,7 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.engine.VolumeReader.Fragment;
 import dev.ashlar.volume.log.LogWriter;
 import dev.ashlar.volume.map.Extent;
@@ -10,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.LongSupplier;
 
 /**
  * Finds the aligned MiBs whose blocks are scattered over the log, and rewrites them to its end in
@@ -18,7 +20,7 @@ import java.util.List;
  * @param sharedEnd blocks in the segments before this position stay, because copies would take
  *     space
  */
-record Defragmenter(VolumeState state, long sharedEnd) {
+record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
   private static final int UNIT_BLOCKS = (1 << 20) / BLOCK_BYTES;
 
   /** A unit is fragmented from this many jumps in the log; one overwritten block causes two. */
@@ -49,12 +51,16 @@ record Defragmenter(VolumeState state, long sharedEnd) {
     List<Piece> pieces = new ArrayList<>();
     for (long block = unit; block < unit + UNIT_BLOCKS; ) {
       Extent extent = state.lookup(block, unit + UNIT_BLOCKS - block);
-      if (extent.isMapped() && state.segments.segmentOf(extent.position()) >= sharedEnd) {
+      if (extent.isMapped() && !isShared(extent.position())) {
         pieces.add(new Piece(block, extent.position(), extent.count()));
       }
       block += extent.count();
     }
     return pieces;
+  }
+
+  private boolean isShared(long position) {
+    return state.segments.segmentOf(position) < sharedEnd.getAsLong();
   }
 
   private static int jumps(List<Piece> pieces) {
@@ -70,9 +76,16 @@ record Defragmenter(VolumeState state, long sharedEnd) {
    * Rewrites as many units of a range as fit into the buffer, except for blocks that change
    * meanwhile. It reads them in the order of the log, which is one sweep over the disks.
    *
+   * @param proceed is asked after each few reads; false abandons all of them
    * @return the block at which to go on
    */
-  long rewrite(long from, long to, ByteBuffer buffer, LogWriter writer) throws AshlarException {
+  long rewrite(
+      long from,
+      long to,
+      ByteBuffer buffer,
+      LogWriter writer,
+      Calls.Call<Boolean, AshlarException> proceed)
+      throws AshlarException {
     List<Fragment> fragments = new ArrayList<>();
     long next = find(from, to);
     for (int used = 0;
@@ -90,7 +103,11 @@ record Defragmenter(VolumeState state, long sharedEnd) {
     for (int i = 0; i < sweep.size(); i += FRAGMENTS_PER_READ) {
       new VolumeReader(state)
           .fetchAll(sweep.subList(i, Math.min(sweep.size(), i + FRAGMENTS_PER_READ)));
+      if (!proceed.run()) {
+        return from;
+      }
     }
+    fragments.removeIf(part -> isShared(part.logOffset() / BLOCK_BYTES)); // by a new snapshot
     for (Fragment part : fragments) {
       writer.makeRoom();
       var _ =

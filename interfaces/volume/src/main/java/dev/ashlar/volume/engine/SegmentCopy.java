@@ -61,7 +61,6 @@ final class SegmentCopy {
   /** Runs one step, and returns the net number of log blocks that it makes reclaimable. */
   long step() throws AshlarException {
     try {
-
       for (int i = 0; i < FOOTERS_PER_STEP && unscannedEnd > segment; i++) {
         batches.addFirst(Footer.read(footerSource, unscannedEnd - 1));
         unscannedEnd = batches.getFirst().start();

@@ -441,26 +441,48 @@ public final class Volume implements BlockDevice {
         state.locked(() -> new CleaningPolicy(state, false, 0, Set.of())).hasAmpleSpace();
     return ample
         ? BLOCK_BYTES
-            * new Defragmenter(state, sharedLogBytes / BLOCK_BYTES)
+            * new Defragmenter(state, () -> sharedLogBytes / BLOCK_BYTES)
                 .find(from / BLOCK_BYTES, to / BLOCK_BYTES)
         : to;
   }
 
   /**
    * Rewrites as many fragmented MiBs of such a range as fit into the buffer, and returns the offset
-   * at which to go on. For the thread that calls {@link #clean}.
+   * at which to go on. A full cluster skips the range. For the thread that calls {@link #clean}.
+   *
+   * @param proceed is asked after each few reads; false abandons all of them
    */
-  public long defragment(long from, long to, ByteBuffer buffer) throws AshlarException {
+  public long defragment(
+      long from, long to, ByteBuffer buffer, Calls.Call<Boolean, AshlarException> proceed)
+      throws AshlarException {
     WritePath path = writable();
+    return path.writer.checkFull()
+        ? to
+        : BLOCK_BYTES
+            * new Defragmenter(state, path.cleaner::sharedEnd)
+                .rewrite(from / BLOCK_BYTES, to / BLOCK_BYTES, buffer, path.writer, proceed);
+  }
+
+  /** The bytes that cleaning could free at any cost. Also works on a read-only volume. */
+  public long cleanableBytes(long sharedLogBytes) throws AshlarException {
     return BLOCK_BYTES
-        * new Defragmenter(state, path.cleaner.sharedEnd())
-            .rewrite(from / BLOCK_BYTES, to / BLOCK_BYTES, buffer, path.writer);
+        * state.locked(() ->
+            new CleaningPolicy(state, false, sharedLogBytes / BLOCK_BYTES, Set.of()).cleanable());
+  }
+
+  /**
+   * Makes {@link #clean} copy the emptiest segment, however little garbage the log has. Returns the
+   * size of a segment in bytes.
+   */
+  public long cleanOneSegment() throws AshlarException {
+    writable().cleaner.startEmptiest();
+    return (long) state.segments.segmentBlocks() * BLOCK_BYTES;
   }
 
   /**
    * Returns false.
    *
-   * @deprecated use {@link #defragment(long, long, ByteBuffer)}
+   * @deprecated use {@link #defragment(long, long, ByteBuffer, Calls.Call)}
    */
   @Deprecated
   @SuppressWarnings("InlineMeSuggester")

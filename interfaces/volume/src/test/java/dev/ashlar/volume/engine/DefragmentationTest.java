@@ -89,7 +89,7 @@ final class DefragmentationTest {
     for (long at = volume.nextFragmented(0, SIZE, sharedBytes);
         at < SIZE;
         at = volume.nextFragmented(at, SIZE, sharedBytes)) {
-      at = volume.defragment(at, SIZE, ByteBuffer.allocate(bufferBytes));
+      at = volume.defragment(at, SIZE, ByteBuffer.allocate(bufferBytes), () -> true);
       volume.flush();
       check(Volume.openReadOnly(log.committed(), config), 0, SIZE, SIZE);
     }
@@ -169,6 +169,33 @@ final class DefragmentationTest {
   }
 
   @Test
+  void aSnapshotDuringTheReadsKeepsItsBlocks() throws AshlarException {
+    fragment(0, SIZE, 20);
+    long before = log.blocksWritten;
+    var _ =
+        volume.defragment(
+            0,
+            SIZE,
+            ByteBuffer.allocate(MIB),
+            () -> {
+              volume.setSharedLogBytes(log.size());
+              return true;
+            });
+    volume.flush();
+    assertEquals(before, log.blocksWritten);
+  }
+
+  @Test
+  void anAbandonedRewriteStopsReadingAndKeepsItsPlace() throws AshlarException {
+    fragment(0, SIZE, 50);
+    AtomicInteger operations = new AtomicInteger();
+    log.hook = _ -> operations.incrementAndGet();
+    assertEquals(0, volume.defragment(0, SIZE, ByteBuffer.allocate(SIZE), () -> false));
+    volume.flush();
+    assertTrue(operations.get() < 100, operations + " operations");
+  }
+
+  @Test
   void dataSharedWithTheOriginIsNotMoved() throws AshlarException {
     fragment(0, SIZE, 20);
     volume.setClonedLogBytes(log.size());
@@ -195,7 +222,9 @@ final class DefragmentationTest {
           };
       for (boolean more = true; more; ) {
         try {
-          more = volume.clean(true) || volume.defragment(0, SIZE, ByteBuffer.allocate(MIB)) < SIZE;
+          more =
+              volume.clean(true)
+                  || volume.defragment(0, SIZE, ByteBuffer.allocate(MIB), () -> true) < SIZE;
           volume.flush();
         } catch (AshlarException e) {
           assertEquals(ErrorCode.UNAVAILABLE, e.code());

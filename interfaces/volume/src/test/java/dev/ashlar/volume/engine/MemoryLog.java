@@ -30,7 +30,7 @@ public final class MemoryLog implements LogFile {
   /** Positions that can no longer be read. */
   RangeSet lost = new RangeSet();
 
-  long reserveBlocks = RESERVE_BLOCKS;
+  public long reserveBlocks = RESERVE_BLOCKS;
   long blocksWritten;
 
   /** The size of the pieces that {@link #alignedLength} reports, or 0 for no limit. */
