@@ -143,7 +143,7 @@ final class DefragmentationPass {
       throws AshlarException {
     long from = offset;
     try {
-      offset = volume.defragment(from, from + STRIDE_BYTES, buffer, proceed);
+      offset = volume.defragment(from, from + STRIDE_BYTES, startLogBytes, buffer, proceed);
     } catch (AshlarException e) {
       offset += e.code() == ErrorCode.LEASE_LOST ? 0 : buffer.capacity() >> 20 << 20;
       throw e;

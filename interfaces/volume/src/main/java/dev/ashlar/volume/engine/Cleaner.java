@@ -5,6 +5,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.log.LogWriter;
+import java.nio.ByteBuffer;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -159,7 +160,8 @@ final class Cleaner {
     if (state.source.size() < end * BLOCK_BYTES) {
       writer.flush();
     }
-    copy = end > victim ? new SegmentCopy(state, writer, victim, end) : null;
+    copy =
+        end > victim ? new SegmentCopy(state, writer, victim, end, ByteBuffer.allocate(0)) : null;
   }
 
   private void advance(SegmentCopy current) throws AshlarException {

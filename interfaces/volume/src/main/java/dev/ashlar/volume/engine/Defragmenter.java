@@ -6,12 +6,17 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.engine.VolumeReader.Fragment;
 import dev.ashlar.volume.log.LogWriter;
+import dev.ashlar.volume.log.SegmentTable;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * Finds the aligned MiBs whose blocks are scattered over the log, and rewrites them to its end in
@@ -28,6 +33,12 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
 
   /** About one request for each disk. Concurrent requests would make it seek between them. */
   private static final int FRAGMENTS_PER_READ = 96;
+
+  /** A segment is sorted if its pieces of one buffer go backwards this many times. */
+  private static final int MIN_DESCENTS = 4;
+
+  /** That pays only if the segment also has this many times as much for other buffers. */
+  private static final int MIN_OTHER_FACTOR = 3;
 
   private record Piece(long block, long position, int count) {}
 
@@ -76,12 +87,18 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
    * Rewrites as many units of a range as fit into the buffer, except for blocks that change
    * meanwhile. It reads them in the order of the log, which is one sweep over the disks.
    *
+   * <p>If the same segment would be swept for many buffers, this call only sorts it by address, as
+   * the first phase of a merge sort does. Each buffer then finds its part of that segment in one
+   * run.
+   *
+   * @param sortedFrom the position in the log from which nothing is sorted
    * @param proceed is asked after each few reads; false abandons all of them
    * @return the block at which to go on
    */
   long rewrite(
       long from,
       long to,
+      long sortedFrom,
       ByteBuffer buffer,
       LogWriter writer,
       Calls.Call<Boolean, AshlarException> proceed)
@@ -97,6 +114,17 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
             new Fragment(piece.block * BLOCK_BYTES, piece.position * BLOCK_BYTES, target));
         used += target.capacity();
       }
+    }
+    long unsorted = state.locked(() -> unsortedSegment(fragments, sortedFrom));
+    if (unsorted >= 0) {
+      long end =
+          state.locked(() ->
+              state.segments.hasLiveBlocks(unsorted) ? state.segments.end(unsorted) : unsorted);
+      SegmentCopy copy = new SegmentCopy(state, writer, unsorted, end, buffer);
+      while (!copy.isDone() && proceed.run() && !isShared(unsorted)) {
+        var _ = copy.step();
+      }
+      return from;
     }
     List<Fragment> sweep =
         fragments.stream().sorted(Comparator.comparingLong(Fragment::logOffset)).toList();
@@ -118,5 +146,31 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
                   part.target().clear()));
     }
     return next;
+  }
+
+  /** The first segment that is worth sorting, or -1. The fragments are in address order. */
+  private long unsortedSegment(List<Fragment> fragments, long sortedFrom) {
+    SegmentTable segments = state.segments;
+    Map<Long, List<Fragment>> bySegment =
+        fragments.stream()
+            .collect(
+                Collectors.groupingBy(
+                    part -> segments.segmentOf(part.logOffset() / BLOCK_BYTES),
+                    TreeMap::new,
+                    Collectors.toList()));
+    for (Map.Entry<Long, List<Fragment>> segment : bySegment.entrySet()) {
+      List<Fragment> parts = segment.getValue();
+      long descents =
+          IntStream.range(1, parts.size())
+              .filter(i -> parts.get(i).logOffset() < parts.get(i - 1).logOffset())
+              .count();
+      long blocks = parts.stream().mapToLong(part -> part.target().capacity() / BLOCK_BYTES).sum();
+      if (segment.getKey() < segments.segmentOf(sortedFrom)
+          && descents >= MIN_DESCENTS
+          && segments.liveBlocks(segment.getKey()) >= (1 + MIN_OTHER_FACTOR) * blocks) {
+        return segment.getKey();
+      }
+    }
+    return -1;
   }
 }

@@ -36,13 +36,18 @@ final class SegmentCopy {
   /** The batches before this position have not been found yet. */
   private long unscannedEnd;
 
-  private ByteBuffer window = ByteBuffer.allocate(0);
+  private ByteBuffer window;
 
   /** An entry and the position of its payload. */
   private record Located(LogEntry entry, long position, boolean besidePages) {}
 
-  /** The segment must be durable up to {@code end}. */
-  SegmentCopy(VolumeState state, LogWriter writer, long segment, long end) {
+  /**
+   * The segment must be durable up to {@code end}.
+   *
+   * @param window a buffer for larger windows than usual, or an empty one
+   */
+  SegmentCopy(VolumeState state, LogWriter writer, long segment, long end, ByteBuffer window) {
+    this.window = window;
     this.state = state;
     this.writer = writer;
     this.segment = segment;
@@ -82,11 +87,11 @@ final class SegmentCopy {
 
   private long copyWindow() throws AshlarException {
     long start = batches.getFirst().start();
+    long usualBytes = Math.min(MAX_WINDOW_BYTES, state.config.bufferBytes() / 4);
     long limit =
         start
             + Math.max(
-                LogTail.MAX_BATCH_BLOCKS,
-                Math.min(MAX_WINDOW_BYTES, state.config.bufferBytes() / 4) / BLOCK_BYTES);
+                LogTail.MAX_BATCH_BLOCKS, Math.max(usualBytes, window.capacity()) / BLOCK_BYTES);
     List<Footer> taken = batches.stream().takeWhile(footer -> footer.position() <= limit).toList();
     if (taken.isEmpty()) {
       throw Blocks.corrupt("footer", batches.getFirst().position());

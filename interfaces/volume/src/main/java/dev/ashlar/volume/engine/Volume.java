@@ -450,17 +450,29 @@ public final class Volume implements BlockDevice {
    * Rewrites as many fragmented MiBs of such a range as fit into the buffer, and returns the offset
    * at which to go on. A full cluster skips the range. For the thread that calls {@link #clean}.
    *
+   * @param startLogBytes the durable length of the log before the first of these calls. A call may
+   *     only sort a segment of that part, and return {@code from}
    * @param proceed is asked after each few reads; false abandons all of them
    */
   public long defragment(
-      long from, long to, ByteBuffer buffer, Calls.Call<Boolean, AshlarException> proceed)
+      long from,
+      long to,
+      long startLogBytes,
+      ByteBuffer buffer,
+      Calls.Call<Boolean, AshlarException> proceed)
       throws AshlarException {
     WritePath path = writable();
     return path.writer.checkFull()
         ? to
         : BLOCK_BYTES
             * new Defragmenter(state, path.cleaner::sharedEnd)
-                .rewrite(from / BLOCK_BYTES, to / BLOCK_BYTES, buffer, path.writer, proceed);
+                .rewrite(
+                    from / BLOCK_BYTES,
+                    to / BLOCK_BYTES,
+                    startLogBytes / BLOCK_BYTES,
+                    buffer,
+                    path.writer,
+                    proceed);
   }
 
   /** The bytes that cleaning could free at any cost. Also works on a read-only volume. */
@@ -482,7 +494,7 @@ public final class Volume implements BlockDevice {
   /**
    * Returns false.
    *
-   * @deprecated use {@link #defragment(long, long, ByteBuffer, Calls.Call)}
+   * @deprecated use {@link #defragment(long, long, long, ByteBuffer, Calls.Call)}
    */
   @Deprecated
   @SuppressWarnings("InlineMeSuggester")

@@ -78,8 +78,12 @@ public final class SegmentTable {
   }
 
   public boolean hasLiveBlocks(long position) {
+    return liveBlocks(position) > 0;
+  }
+
+  public int liveBlocks(long position) {
     int index = indexOf(position);
-    return index >= 0 && live[index] > 0;
+    return index < 0 ? 0 : live[index];
   }
 
   /** The position after the last written block of a segment. */

@@ -33,6 +33,7 @@ final class DefragmentationTest {
   private final MemoryLog log = new MemoryLog();
   private Volume volume;
   private long sharedBytes;
+  private long startLogBytes;
   private int bufferBytes = MIB;
 
   @BeforeEach
@@ -89,7 +90,7 @@ final class DefragmentationTest {
     for (long at = volume.nextFragmented(0, SIZE, sharedBytes);
         at < SIZE;
         at = volume.nextFragmented(at, SIZE, sharedBytes)) {
-      at = volume.defragment(at, SIZE, ByteBuffer.allocate(bufferBytes), () -> true);
+      at = volume.defragment(at, SIZE, startLogBytes, ByteBuffer.allocate(bufferBytes), () -> true);
       volume.flush();
       check(Volume.openReadOnly(log.committed(), config), 0, SIZE, SIZE);
     }
@@ -169,6 +170,19 @@ final class DefragmentationTest {
   }
 
   @Test
+  void sortingTheSegmentsFirstSavesMostSeeks() throws AshlarException {
+    fragment(0, SIZE, 100);
+    volume.skipLogTo(log.size());
+    write(0, BLOCK_BYTES);
+    volume.flush();
+    startLogBytes = log.size();
+    log.seeks = 0;
+    assertTrue(defragment() < 2.2 * SIZE);
+    assertTrue(log.seeks < SIZE / BLOCK_BYTES / 10, log.seeks + " seeks");
+    assertEquals(0, defragment());
+  }
+
+  @Test
   void aSnapshotDuringTheReadsKeepsItsBlocks() throws AshlarException {
     fragment(0, SIZE, 20);
     long before = log.blocksWritten;
@@ -176,6 +190,7 @@ final class DefragmentationTest {
         volume.defragment(
             0,
             SIZE,
+            0,
             ByteBuffer.allocate(MIB),
             () -> {
               volume.setSharedLogBytes(log.size());
@@ -190,7 +205,7 @@ final class DefragmentationTest {
     fragment(0, SIZE, 50);
     AtomicInteger operations = new AtomicInteger();
     log.hook = _ -> operations.incrementAndGet();
-    assertEquals(0, volume.defragment(0, SIZE, ByteBuffer.allocate(SIZE), () -> false));
+    assertEquals(0, volume.defragment(0, SIZE, 0, ByteBuffer.allocate(SIZE), () -> false));
     volume.flush();
     assertTrue(operations.get() < 100, operations + " operations");
   }
@@ -224,7 +239,7 @@ final class DefragmentationTest {
         try {
           more =
               volume.clean(true)
-                  || volume.defragment(0, SIZE, ByteBuffer.allocate(MIB), () -> true) < SIZE;
+                  || volume.defragment(0, SIZE, 0, ByteBuffer.allocate(MIB), () -> true) < SIZE;
           volume.flush();
         } catch (AshlarException e) {
           assertEquals(ErrorCode.UNAVAILABLE, e.code());

@@ -44,6 +44,11 @@ public final class MemoryLog implements LogFile {
 
   int syncs;
 
+  /** The reads that did not continue the previous one, or skip just a footer. */
+  int seeks;
+
+  private long head;
+
   private final TreeMap<Long, byte[]> blocks = new TreeMap<>();
   private final List<Runnable> pending = new ArrayList<>();
   private int pendingBlocks;
@@ -104,6 +109,8 @@ public final class MemoryLog implements LogFile {
   public void read(long offset, ByteBuffer target) throws AshlarException {
     hook.run("read");
     synchronized (this) {
+      seeks += offset < head || offset > head + BLOCK_BYTES ? 1 : 0;
+      head = offset + target.remaining();
       straddlingReads += pieceLength(offset, target.remaining()) < target.remaining() ? 1 : 0;
       assertTrue(offset + target.remaining() <= size(), "read of uncommitted bytes");
       if (lost.overlaps(
