@@ -136,6 +136,8 @@ final class CephPeer extends Peer {
     await("ceph osd stat | grep ' 6 up' && ! ceph pg stat | grep -E 'peering|activating'");
     dropCaches();
     shell("ceph osd unset norecover; ceph osd unset nobackfill");
+    // As for Ashlar, the time starts with the first report of progress.
+    await("ceph pg stat | grep -E 'recovering|backfilling' || " + CLEAN);
     long startNs = System.nanoTime();
     await(CLEAN);
     return storedBytes / 4.0 * 1e3 / (System.nanoTime() - startNs);

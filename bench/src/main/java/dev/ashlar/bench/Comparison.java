@@ -14,6 +14,9 @@ import org.apache.commons.cli.ParseException;
 record Comparison(Settings settings) {
   static final String NAME = "compare";
 
+  /** The title of jobs that only give the JIT compiler time, as months of service would. */
+  private static final String WARM_UP = "Warm-up";
+
   /** The tables, with the programs that their peers need. */
   enum Part {
     VOLUMES("ceph-mon", "ceph-mgr", "ceph-osd", "rbd"),
@@ -153,7 +156,11 @@ record Comparison(Settings settings) {
     String counted = "--io_size=" + 4L * settings.scatteredWrites() + "k";
     for (Row row :
         List.of(
-            new Row("First fill with 1 MiB at depth 8, MB/s", VolumeJob.WRITE, whole),
+            new Row("First fill by new processes, 1 MiB at depth 8, MB/s", VolumeJob.WRITE, whole),
+            new Row(WARM_UP, VolumeJob.FLUSHED_LARGE_WRITE, bounded),
+            new Row(WARM_UP, VolumeJob.WRITE, bounded + " --time_based"),
+            new Row(WARM_UP, VolumeJob.READ, bounded),
+            new Row(WARM_UP, VolumeJob.RANDOM_READ, bounded),
             new Row("Overwrite with 1 MiB at depth 8, MB/s", VolumeJob.WRITE, whole),
             new Row("Cold read of 1 MiB at depth 8, MB/s", VolumeJob.READ, bounded),
             new Row("Cold random 4 KiB reads/s at depth 16", VolumeJob.RANDOM_READ, bounded),
@@ -167,7 +174,9 @@ record Comparison(Settings settings) {
                 VolumeJob.MIX, timed))) {
       Result result = volume.run(row.title, row.job, row.limit);
       System.err.println((ofPeer ? "Ceph: " : "Ashlar: ") + result.text());
-      table.add(row.title, ofPeer, result.figure(row.title.endsWith("MB/s") ? "MB/s" : "IOPS"));
+      if (!row.title.equals(WARM_UP)) {
+        table.add(row.title, ofPeer, result.figure(row.title.endsWith("MB/s") ? "MB/s" : "IOPS"));
+      }
     }
   }
 
@@ -219,7 +228,8 @@ record Comparison(Settings settings) {
             "mount 16 KiB files, write", "New 16 KiB files/s, 8 threads",
             "mount 4 KiB write+fsync, depth 1", "Flushed 4 KiB writes/s",
             "mount 4 KiB randwrite, depth 1", "Random 4 KiB writes/s at depth 1, then an fsync",
-            "mount 4 KiB randread, depth 1", "Random 4 KiB reads/s at depth 1");
+            "mount 4 KiB randread, depth 1",
+                "Cold random 4 KiB reads/s at depth 1, after those writes");
     Consumer<Result> out =
         result -> {
           System.err.println((ofPeer ? "GlusterFS: " : "Ashlar: ") + result.text());

@@ -28,7 +28,7 @@ final class HardDiskCase implements AutoCloseable {
   private static final Duration MAX_IDLE = Duration.ofMinutes(10);
 
   /** Longer than the pauses of the defragmenter. */
-  private static final Duration QUIET = Duration.ofSeconds(40);
+  private static final Duration QUIET = Duration.ofMinutes(2);
 
   private static final String VOLUME = "bench";
   static final long DISK_BYTES = 16L << 30;
@@ -129,8 +129,10 @@ final class HardDiskCase implements AutoCloseable {
         counters().readBytes() - read >= IDLE_BYTES && idle.compareTo(MAX_IDLE) < 0;
         idle = idle.plus(QUIET)) {
       read = counters().readBytes();
-      evict(); // as if the volume were far larger than the memory
-      Thread.sleep(QUIET);
+      for (int i = 0; i < 4; i++) {
+        evict(); // as if the volume were far larger than the memory
+        Thread.sleep(QUIET.dividedBy(4));
+      }
     }
     double busy = (counters().busyNs() - start.busyNs()) * 100.0 / idle.toNanos() / disks.size();
     out.accept(Result.of("idle").with("s", (double) idle.toSeconds()).with("busy-%", busy));

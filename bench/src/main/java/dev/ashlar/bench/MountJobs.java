@@ -72,9 +72,9 @@ record MountJobs(Settings settings, Testbed system, Path root, Consumer<Result> 
   void random(Path file) throws IOException, InterruptedException {
     syncedWrites(file);
     for (int depth : new int[] {1, 16}) {
-      for (String pattern : List.of("randwrite", "randread")) {
-        fio(pattern + ", depth " + depth, file, "--rw=" + pattern, "--iodepth=" + depth);
-      }
+      fio("randwrite, depth " + depth, file, "--rw=randwrite", "--iodepth=" + depth);
+      system.dropCaches();
+      fio("randread, depth " + depth, file, "--rw=randread", "--iodepth=" + depth);
     }
   }
 
