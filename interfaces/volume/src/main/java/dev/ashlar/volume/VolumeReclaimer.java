@@ -150,8 +150,10 @@ public final class VolumeReclaimer {
       VolumeConfig config =
           VolumeConfig.standard(
               world, catalog.gauge.reserveBytes(policy), () -> MEMORY_BYTES, () -> {});
-      // While clients read it, a volume may keep as much garbage as an attached one.
-      boolean unused = new ClientRegistry(catalog).writableClient(inode).isEmpty();
+      // While clients read it, a volume may keep as much garbage as an attached one. So it may
+      // during a pass, which would rewrite most of the cleaner's copies.
+      boolean unused =
+          !pass.isRunning() && new ClientRegistry(catalog).writableClient(inode).isEmpty();
       long beganNs = world.nanoTime();
       switch (findWork(entry, config, space, unused, pass)) {
         case CLEAN -> {
