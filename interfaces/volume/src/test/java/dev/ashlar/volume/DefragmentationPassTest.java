@@ -39,7 +39,7 @@ class DefragmentationPassTest {
     Arrays.fill(bytes, (byte) 1);
     for (int at = 0; at < MIB; at += 16 * BLOCK) {
       for (int block = 15; block >= 0; block--) {
-        volume.write(scattered + at + block * BLOCK, ByteBuffer.wrap(bytes, 0, BLOCK));
+        volume.write(scattered + at + (long) block * BLOCK, ByteBuffer.wrap(bytes, 0, BLOCK));
       }
       for (int piece = 0; piece < 16; piece++) {
         volume.write(stream + 3L * (at + piece * BLOCK), ByteBuffer.wrap(bytes));
@@ -78,7 +78,7 @@ class DefragmentationPassTest {
     assertEquals(0, run());
 
     assertEquals(volume.size(), volume.nextFragmented(0, volume.size(), 0));
-    assertEquals(before, storedBytes(), MIB / 4.0);
+    assertTrue(storedBytes() - before < MIB / 4, storedBytes() - before + " bytes more");
   }
 
   private long storedBytes() {

@@ -120,7 +120,7 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
       long end =
           state.locked(() ->
               state.segments.hasLiveBlocks(unsorted) ? state.segments.end(unsorted) : unsorted);
-      SegmentCopy copy = new SegmentCopy(state, writer, unsorted, end, buffer);
+      SegmentCopy copy = new SegmentCopy(state, writer, unsorted, end, buffer.duplicate());
       while (!copy.isDone() && proceed.run() && !isShared(unsorted)) {
         var _ = copy.step();
       }

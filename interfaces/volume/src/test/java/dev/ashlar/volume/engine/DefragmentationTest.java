@@ -87,10 +87,11 @@ final class DefragmentationTest {
   /** Returns the bytes that defragmentation has appended. */
   private long defragment() throws AshlarException {
     long before = log.blocksWritten;
+    ByteBuffer buffer = ByteBuffer.allocate(bufferBytes);
     for (long at = volume.nextFragmented(0, SIZE, sharedBytes);
         at < SIZE;
         at = volume.nextFragmented(at, SIZE, sharedBytes)) {
-      at = volume.defragment(at, SIZE, startLogBytes, ByteBuffer.allocate(bufferBytes), () -> true);
+      at = volume.defragment(at, SIZE, startLogBytes, buffer, () -> true);
       volume.flush();
       check(Volume.openReadOnly(log.committed(), config), 0, SIZE, SIZE);
     }
