@@ -126,7 +126,7 @@ class RebuildTrafficTest {
                     BlockStore.class.getClassLoader(),
                     new Class<?>[] {BlockStore.class},
                     (_, method, arguments) -> {
-                      if (method.getName().equals("readUncached")) {
+                      if (List.of("locate", "readUncached").contains(method.getName())) {
                         ended.await();
                       }
                       try {
