@@ -867,17 +867,35 @@ final class HealingPlannerTest {
   void chunksThatOnlyABackupPinsAreNoLostData() {
     StateFixture w = cluster("mirror-1", 2);
     w.file(ROOT, "f", 2, w.group(new long[] {100}));
+    unlinkWhilePinned(w, 2);
+    for (Health health : List.of(Health.DOWN, Health.LOST)) {
+      view.set(health, 100);
+      assertEquals(List.of(), problems(w));
+    }
+  }
+
+  @Test
+  void partlyDamagedChunksThatOnlyABackupPinsAreRebuilt() {
+    StateFixture w = cluster("mirror-2", 2);
+    long chunk = w.chunk(w.file(ROOT, "f", 1, w.group(100, 101)), 0).chunk();
+    unlinkWhilePinned(w, 1);
+    for (int i = 0; i < 2; i++) {
+      BlockKey bad = new BlockKey(chunk, 1, i);
+      w.apply(new LogCommand.BlocksMissing(List.of(new DiskBlock(1, bad, 100 + i))));
+    }
+    Plan p = plan(w, 10);
+    assertEquals(2, p.totals().unusedBlocks());
+    assertEquals(2, p.tasks().size());
+  }
+
+  private static void unlinkWhilePinned(StateFixture w, int chunks) {
     w.apply(new BackupLogCommand.BeginPin(1, Long.MAX_VALUE));
     w.ask(new Command.Unlink(ROOT, "f"));
     ReclaimPlanner reclaim = new ReclaimPlanner(new ReadPins(0, () -> w.nowNs));
     for (var due = w.tables(reclaim::plan); !due.isEmpty(); due = w.tables(reclaim::plan)) {
       due.forEach(w::apply);
     }
-    assertEquals(2, w.rows(Table.PINNED_CHUNKS.key()));
-    for (Health health : List.of(Health.DOWN, Health.LOST)) {
-      view.set(health, 100);
-      assertEquals(List.of(), problems(w));
-    }
+    assertEquals(chunks, w.rows(Table.PINNED_CHUNKS.key()));
   }
 
   @Test
