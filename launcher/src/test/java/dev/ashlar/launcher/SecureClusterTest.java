@@ -19,6 +19,7 @@ import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.Readiness;
 import dev.ashlar.pki.CertificateAuthority;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -276,6 +277,13 @@ final class SecureClusterTest {
     issue("reader", "--role client --read-only");
     issue("user", "--role client --uid 5 --gid 5");
     issue("tree", "--role client --path /home");
+    try (AshlarFileSystem limited =
+        AshlarFileSystem.connect(
+            ClientConfig.of(settings.address()), Credentials.load(directory.credentials("vm")))) {
+      ClusterStatus status = limited.admin().status(); // tells its gateway whether to defragment
+      assertEquals(status.leader(), status.answeredBy());
+      assertFalse(status.servers().isEmpty());
+    }
     ca.issue(
         PeerIdentity.of("old", IdentityRole.CLIENT),
         List.of(),

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class VolumeCleanerTest {
   private volatile long skippedNs;
+  private final AtomicLong cleanerClockReads = new AtomicLong();
   private final World world =
       (World)
           Proxy.newProxyInstance(
@@ -33,8 +35,15 @@ class VolumeCleanerTest {
               new Class<?>[] {World.class},
               (_, method, arguments) ->
                   method.getName().equals("nanoTime")
-                      ? System.nanoTime() + skippedNs
+                      ? nanoTime()
                       : method.invoke(RealWorld.INSTANCE, arguments));
+
+  private long nanoTime() {
+    if (Thread.currentThread().getName().startsWith("volume-cleaner-")) {
+      cleanerClockReads.incrementAndGet();
+    }
+    return System.nanoTime() + skippedNs;
+  }
 
   @Test
   void nothingMovesWhileAServerIsAway(@TempDir Path dir) throws Exception {
@@ -66,6 +75,12 @@ class VolumeCleanerTest {
           skippedNs = Duration.ofSeconds(30L * i).toNanos();
         }
         assertEquals(before, fs.getattr(inode).size());
+        Volumes gateway = new Volumes(fs, world, "gateway", Duration.ofMinutes(1));
+        try (AttachedVolume _ = gateway.attach(name, () -> 32 << 20)) {
+          skippedNs += Duration.ofSeconds(15).toNanos(); // makes the volume idle
+          InProcessCluster.await("many rounds of its cleaner", () -> cleanerClockReads.get() > 200);
+        }
+        assertEquals(before, fs.getattr(inode).size(), 1 << 20);
 
         cluster.startServer(2);
         InProcessCluster.await(
