@@ -131,7 +131,8 @@ class ManyWatchersTest {
   private int countUntilShared(ChangeWatcher watcher) throws IOException {
     for (int count = 0; ; ) {
       for (FileChange change : watcher.poll(Duration.ofSeconds(10))) {
-        count++;
+        // The busy cluster attaches its volume again if a stall has cost it the lease.
+        count += change.path().startsWith("/.volumes/") ? 0 : 1;
         if (change.inode() == shared) {
           return count;
         }
