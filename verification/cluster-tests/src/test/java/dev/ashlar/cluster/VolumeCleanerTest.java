@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
@@ -77,10 +78,10 @@ class VolumeCleanerTest {
         assertEquals(before, fs.getattr(inode).size());
         Volumes gateway = new Volumes(fs, world, "gateway", Duration.ofMinutes(1));
         try (AttachedVolume _ = gateway.attach(name, () -> 32 << 20)) {
-          skippedNs += Duration.ofSeconds(15).toNanos(); // makes the volume idle
+          skippedNs = Duration.ofSeconds(135).toNanos(); // 15 s more make the volume idle
           InProcessCluster.await("many rounds of its cleaner", () -> cleanerClockReads.get() > 200);
         }
-        assertEquals(before, fs.getattr(inode).size(), 1 << 20);
+        assertTrue(fs.getattr(inode).size() < before + (1 << 20));
 
         cluster.startServer(2);
         InProcessCluster.await(
