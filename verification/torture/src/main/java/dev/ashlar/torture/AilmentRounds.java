@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import java.util.stream.IntStream;
 
 /**
  * Gives the disks of one server one ailment at a time, in a cluster that is otherwise healthy. No
@@ -22,6 +23,7 @@ import java.util.Random;
 final class AilmentRounds {
   private static final Duration MAX_WAIT = Duration.ofSeconds(15);
   private static final Duration NAMED_WITHIN = Duration.ofMinutes(1);
+  private static final Duration CHECKPOINT_WITHIN = Duration.ofSeconds(90);
   private static final Duration RECOVERY = Duration.ofMinutes(5);
 
   /** Long enough for an operation that began with the fault to exceed {@link #MAX_WAIT}. */
@@ -64,11 +66,10 @@ final class AilmentRounds {
     round = ailment.label() + " on " + disks.stream().map(Disk::name).toList();
 
     var _ = workload.takeLongestWait();
+    List<Long> before = disks.stream().map(disk -> layer(disk).activity().faults()).toList();
     disks.forEach(disk -> layer(disk).inject(ailment.fault));
-    if (ailment == DiskAilment.UNREADABLE_INDEX) {
-      disks.forEach(disk -> layer(disk).dropCaches()); // a cached index meets no error
-    }
-    observe(ailment, server, names);
+    boolean strikes = ailment != DiskAilment.UNREADABLE_INDEX || awaitFailedReads(disks, before);
+    observe(ailment, server, strikes ? names : List.of());
     if (server.master && admin.status().leader().equals(server.name())) {
       finding("it still leads");
     }
@@ -99,6 +100,25 @@ final class AilmentRounds {
         .map(known -> DiskName.id(known.id()))
         .findFirst()
         .orElseThrow();
+  }
+
+  /**
+   * Returns whether a read has failed on each disk. A small index fits into the server's own cache,
+   * so that only the pages of a later checkpoint are read, and the kernel has cached those.
+   */
+  private boolean awaitFailedReads(List<Disk> disks, List<Long> faultsBefore)
+      throws InterruptedException {
+    long startNs = System.nanoTime();
+    while (IntStream.range(0, disks.size())
+        .anyMatch(i -> layer(disks.get(i)).activity().faults() == faultsBefore.get(i))) {
+      if (System.nanoTime() - startNs > CHECKPOINT_WITHIN.toNanos()) {
+        log("an index was never read from its disk, so health need not name it");
+        return false;
+      }
+      disks.forEach(disk -> layer(disk).dropCaches());
+      Thread.sleep(POLL_INTERVAL);
+    }
+    return true;
   }
 
   /** Keeps the fault until health has named the disks. */
