@@ -10,11 +10,13 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /**
  * Runs {@code bin/ashlar torture}: a real cluster under real faults. Without the privileges for
  * failing disks or network namespaces, it reports that and skips those faults.
  */
+@Isolated // the load of another cluster would break the limit of 15 s for an operation
 @Tag("slow")
 class TortureTest {
   private static final int SEEDS = 1 << 30;
