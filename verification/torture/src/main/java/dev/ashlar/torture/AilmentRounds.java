@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
-import java.util.stream.IntStream;
 
 /**
  * Gives the disks of one server one ailment at a time, in a cluster that is otherwise healthy. No
@@ -68,8 +67,11 @@ final class AilmentRounds {
     var _ = workload.takeLongestWait();
     List<Long> before = disks.stream().map(disk -> layer(disk).activity().faults()).toList();
     disks.forEach(disk -> layer(disk).inject(ailment.fault));
-    boolean strikes = ailment != DiskAilment.UNREADABLE_INDEX || awaitFailedReads(disks, before);
-    observe(ailment, server, strikes ? names : List.of());
+    List<String> affected =
+        ailment == DiskAilment.UNREADABLE_INDEX
+            ? awaitFailedReads(disks, before).stream().map(d -> id(status, d)).toList()
+            : names;
+    observe(ailment, server, affected);
     if (server.master && admin.status().leader().equals(server.name())) {
       finding("it still leads");
     }
@@ -103,22 +105,24 @@ final class AilmentRounds {
   }
 
   /**
-   * Returns whether a read has failed on each disk. A small index fits into the server's own cache,
+   * Returns the disks on which a read has failed. A small index fits into the server's own cache,
    * so that only the pages of a later checkpoint are read, and the kernel has cached those.
    */
-  private boolean awaitFailedReads(List<Disk> disks, List<Long> faultsBefore)
+  private List<Disk> awaitFailedReads(List<Disk> disks, List<Long> faultsBefore)
       throws InterruptedException {
     long startNs = System.nanoTime();
-    while (IntStream.range(0, disks.size())
-        .anyMatch(i -> layer(disks.get(i)).activity().faults() == faultsBefore.get(i))) {
-      if (System.nanoTime() - startNs > CHECKPOINT_WITHIN.toNanos()) {
-        log("an index was never read from its disk, so health need not name it");
-        return false;
+    while (true) {
+      List<Disk> failed =
+          disks.stream()
+              .filter(d -> layer(d).activity().faults() > faultsBefore.get(disks.indexOf(d)))
+              .toList();
+      if (failed.equals(disks) || System.nanoTime() - startNs > CHECKPOINT_WITHIN.toNanos()) {
+        log("a read has failed on " + failed.stream().map(Disk::name).toList());
+        return failed;
       }
       disks.forEach(disk -> layer(disk).dropCaches());
       Thread.sleep(POLL_INTERVAL);
     }
-    return true;
   }
 
   /** Keeps the fault until health has named the disks. */
