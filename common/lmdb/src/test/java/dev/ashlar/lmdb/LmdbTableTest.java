@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.testing.Seed;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,6 +35,9 @@ class LmdbTableTest {
   private final Random random = Seed.random();
   private NavigableMap<byte[], byte[]> model = new TreeMap<>(Arrays::compareUnsigned);
 
+  /** The sum of {@link #spareListPages} at each opening. Those pages stay unused. */
+  private long lostPages;
+
   private interface Changes {
     void put(byte[] key, byte[] valueOrNull) throws IOException;
   }
@@ -43,7 +47,26 @@ class LmdbTableTest {
   }
 
   private LmdbTable open() throws IOException {
-    return LmdbTable.open(file(), "table", true);
+    LmdbTable table = LmdbTable.open(file(), "table", true);
+    lostPages += spareListPages();
+    return table;
+  }
+
+  /** A free list shrinks as it takes its own pages, and may then leave the last of them empty. */
+  private long spareListPages() throws IOException {
+    try (LmdbFile stored = new LmdbFile(file());
+        InputStream in = Files.newInputStream(file())) {
+      LmdbTable.Version v = stored.version("table");
+      in.skipNBytes(v.transaction() % 2 * PAGE);
+      ByteBuffer meta = LmdbFile.littleEndian(in.readNBytes(PAGE));
+      return pages(LmdbFile.Tree.at("free pages", meta, LmdbFile.FREE_TREE, -1))
+          + pages(LmdbFile.Tree.at("tables", meta, LmdbFile.MAIN_TREE, 0))
+          - v.lists().cardinality();
+    }
+  }
+
+  private static long pages(LmdbFile.Tree tree) {
+    return tree.branches() + tree.leaves() + tree.overflows();
   }
 
   /** Long keys of many lengths make a deep tree, whose branches change their size. */
@@ -97,8 +120,8 @@ class LmdbTableTest {
     LmdbFile.check(file(), (_, _, _) -> {});
     try (LmdbFile stored = new LmdbFile(file())) {
       LmdbTable.Version v = stored.version("table");
-      long used = v.tree().branches() + v.tree().leaves() + v.tree().overflows();
-      assertEquals(v.pages(), 2 + used + v.free().cardinality() + v.lists().cardinality());
+      long lists = v.lists().cardinality() + spareListPages();
+      assertEquals(v.pages(), 2 + pages(v.tree()) + v.free().cardinality() + lists + lostPages);
     }
   }
 
