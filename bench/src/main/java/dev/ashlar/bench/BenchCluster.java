@@ -16,6 +16,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import java.util.stream.Stream;
 
 /** A local multi-process cluster for benchmarks, controlled through {@code bin/ashlar}. */
@@ -24,6 +26,13 @@ sealed class BenchCluster extends Testbed permits HostCluster {
 
   /** The maximum number of ports that a cluster uses. */
   private static final int PORTS = 60;
+
+  /** Credentials poll their directory until they are collected, and would warn of its removal. */
+  private static final Logger CREDENTIALS_LOG = Logger.getLogger(Credentials.class.getName());
+
+  static {
+    CREDENTIALS_LOG.setLevel(Level.SEVERE);
+  }
 
   private final String program;
   private final List<String> settings;
