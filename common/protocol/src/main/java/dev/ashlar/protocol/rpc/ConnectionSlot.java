@@ -17,6 +17,7 @@ import io.netty.util.concurrent.ScheduledFuture;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
+import java.net.NoRouteToHostException;
 import java.net.UnknownHostException;
 import java.util.ArrayDeque;
 import java.util.Iterator;
@@ -239,8 +240,11 @@ final class ConnectionSlot implements EventLoopQueue.Receiver<PendingRequest> {
         });
   }
 
-  /** Shortens the most common error, whose system message repeats the call and the address. */
-  private static String describeFailure(Throwable cause) {
+  /** Rewords the common errors, whose messages repeat the address or give no reason. */
+  static String describeFailure(Throwable cause) {
+    if (cause instanceof NoRouteToHostException) {
+      return "no route to host";
+    }
     String text = String.valueOf(cause.getMessage());
     return cause instanceof ConnectException && text.contains("Connection refused")
         ? "connection refused"

@@ -16,6 +16,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.NoRouteToHostException;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -61,6 +62,12 @@ class RpcClientFaultTest {
 
   private static ServerSocket listen() throws IOException {
     return new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+  }
+
+  @Test
+  void unreachableHostIsDescribedInWords() {
+    var fromNetty = new NoRouteToHostException("null: /192.0.2.1:7420");
+    assertEquals("no route to host", ConnectionSlot.describeFailure(fromNetty));
   }
 
   @Test
