@@ -18,7 +18,6 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.notify.RunningNotifier;
 import dev.ashlar.linux.Encryption;
 import dev.ashlar.monitor.HttpSettings;
-import dev.ashlar.monitor.Monitor;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
@@ -30,7 +29,6 @@ import java.util.List;
 import java.util.Set;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /** {@code ashlar chunk-server}: runs one chunk server in the foreground. */
@@ -129,7 +127,10 @@ public final class ChunkServerCommand extends DescribedCommand {
         http,
         credentials,
         monitor -> {
-          ChunkServer server = start(config, credentials, encrypted, description, monitor);
+          ChunkServer server = ChunkServer.start(config, credentials, encrypted);
+          if (monitor != null) {
+            monitor.addChunkServer(config.name(), server);
+          }
           if (mastersFile != null) {
             MastersFile.keep(mastersFile, server::masters);
           }
@@ -170,25 +171,6 @@ public final class ChunkServerCommand extends DescribedCommand {
     } catch (UsageException | IOException e) {
       LoggerFactory.getLogger(ChunkServerCommand.class)
           .error("Keeping the present disks: {}", Program.explain(e));
-    }
-  }
-
-  private static ChunkServer start(
-      ChunkServerConfig config,
-      @Nullable Credentials credentials,
-      boolean encrypted,
-      String description,
-      @Nullable Monitor monitor)
-      throws IOException {
-    try {
-      ChunkServer server = ChunkServer.start(config, credentials, encrypted);
-      if (monitor != null) {
-        monitor.addChunkServer(config.name(), server);
-      }
-      return server;
-    } catch (IOException e) {
-      throw ServerRunner.explainBindFailure(
-          description, config.bind().getHostString() + ":" + config.bind().getPort(), e);
     }
   }
 

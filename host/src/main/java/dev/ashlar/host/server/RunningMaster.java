@@ -35,14 +35,8 @@ public record RunningMaster(MasterConfig config, MasterServer server, Runnable s
       throws IOException {
     CompletableFuture<Void> stopped = new CompletableFuture<>();
     boolean sharesProcess = jobs == Jobs.THIS_PROCESS && config.peers().size() > 1;
-    MasterServer server;
-    try {
-      server =
-          MasterServer.start(config, sharesProcess ? sparingOthers(stopped) : FatalHandler.halt());
-    } catch (IOException e) {
-      throw ServerRunner.explainBindFailure(
-          "Master " + config.name(), config.clientAddress() + " and " + config.raftAddress(), e);
-    }
+    MasterServer server =
+        MasterServer.start(config, sharesProcess ? sparingOthers(stopped) : FatalHandler.halt());
     Worker.Settings settings =
         new Worker.Settings(
             config.name(), config.clientAddress(), config.credentials(), repackEvery, backupEvery);

@@ -10,7 +10,6 @@ import dev.ashlar.cli.internal.process.ShutdownHook;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
-import java.net.BindException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -85,20 +84,5 @@ public final class ServerRunner {
       System.err.flush();
       Runtime.getRuntime().halt(ExitCode.FAILED);
     }
-  }
-
-  /** Replaces a bind failure with a message that names the address. */
-  static IOException explainBindFailure(String description, String address, IOException e) {
-    for (Throwable t = e; t != null; t = t.getCause()) {
-      if (t instanceof BindException) {
-        return new FailedException(
-            description
-                + " cannot listen on "
-                + address
-                + ": the port is in use or the address does not belong to this machine",
-            e);
-      }
-    }
-    return e;
   }
 }

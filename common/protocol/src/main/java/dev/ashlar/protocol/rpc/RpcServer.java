@@ -3,6 +3,7 @@ package dev.ashlar.protocol.rpc;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
+import dev.ashlar.protocol.internal.BindFailure;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.Exposure;
 import dev.ashlar.protocol.security.HandshakeLimit;
@@ -188,12 +189,7 @@ public final class RpcServer implements AutoCloseable {
     if (!bound.isSuccess()) {
       throw new AshlarException(
           ErrorCode.UNAVAILABLE,
-          name
-              + " cannot listen on "
-              + address
-              + ": "
-              + bound.cause().getMessage()
-              + ". Choose another address or stop the process that uses it",
+          name + " cannot listen on " + BindFailure.describe(address, bound.cause()),
           bound.cause());
     }
     channels.add(bound.channel());

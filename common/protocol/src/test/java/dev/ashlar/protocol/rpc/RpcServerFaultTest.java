@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.testing.Seed;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,6 +32,24 @@ class RpcServerFaultTest {
   @AfterEach
   void stop() {
     client.close();
+  }
+
+  @Test
+  void portInUseAndMissingAddressHaveDifferentRemedies() throws Exception {
+    try (EchoServer server = EchoServer.start()) {
+      String inUse = bindFailure("127.0.0.1", server.port());
+      assertTrue(inUse.endsWith("Stop the process that uses the port, or choose another"), inUse);
+    }
+    String missing = bindFailure("192.0.2.1", 7430); // reserved for documentation
+    assertTrue(missing.startsWith("s1 cannot listen on 192.0.2.1:7430: this host has no"), missing);
+    assertTrue(missing.contains("'ashlar readdress'"), missing);
+  }
+
+  private static String bindFailure(String host, int port) {
+    var address = new InetSocketAddress(host, port);
+    return assertThrows(
+            AshlarException.class, () -> RpcServer.start(address, "s1", Role.MASTER, _ -> {}))
+        .getMessage();
   }
 
   @Test

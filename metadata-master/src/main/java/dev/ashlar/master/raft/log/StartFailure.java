@@ -6,6 +6,7 @@ import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.BindFailure;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -154,12 +155,7 @@ public final class StartFailure {
           "Master "
               + name
               + " cannot listen for other masters on "
-              + address.getHostString()
-              + ":"
-              + address.getPort()
-              + " ("
-              + e.getMessage()
-              + "): choose another Raft address or stop the process that uses it",
+              + BindFailure.describe(address, e),
           e);
     }
   }

@@ -305,6 +305,14 @@ final class RatisReplicatorTest {
   }
 
   @Test
+  void missingAddressNamesReaddress() {
+    var address = new InetSocketAddress("192.0.2.1", 7421); // reserved for documentation
+    AshlarException e =
+        assertThrows(AshlarException.class, () -> StartFailure.checkPort("m1", address));
+    assertTrue(e.getMessage().contains("'ashlar readdress'"), e.getMessage());
+  }
+
+  @Test
   void threeMastersAgreeAfterLosingTheirLeader() throws Exception {
     try (TestGroup g = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
       for (int i = 0; i < 30; i++) {
