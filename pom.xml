@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.ashlar</groupId>
   <artifactId>ashlar-parent</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <packaging>pom</packaging>
   <name>Ashlar</name>
   <description>A distributed store for files and block volumes, erasure coded and self-healing</description>
@@ -226,7 +226,7 @@
     <build><plugins><plugin>
       <groupId>com.github.siom79.japicmp</groupId><artifactId>japicmp-maven-plugin</artifactId>
       <executions><execution><phase>verify</phase><goals><goal>cmp</goal></goals><configuration>
-        <oldVersion><file><path>${env.ASHLAR_RELEASES}/0.5.0/${project.artifactId}-0.5.0.jar</path></file></oldVersion>
+        <oldVersion><file><path>${env.ASHLAR_RELEASES}/0.6.0/${project.artifactId}-0.6.0.jar</path></file></oldVersion>
         <parameter><includeModules><includeModule>client|erasure|protocol|volume</includeModule></includeModules></parameter>
       </configuration></execution></executions>
     </plugin></plugins></build>

@@ -156,8 +156,11 @@ public final class FeatureLevel {
   /** Chunk servers send partial sums for rebuilds. */
   public static final int PARTIAL_SUMS = 6;
 
+  /** The masters keep a history of space, traffic and repairs. */
+  public static final int CLUSTER_HISTORY = 7;
+
   /** The highest level that this program supports. New clusters start here. */
-  public static final int LATEST = 6;
+  public static final int LATEST = 7;
 
   private FeatureLevel() {}
 

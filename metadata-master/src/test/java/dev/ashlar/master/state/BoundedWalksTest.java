@@ -119,7 +119,17 @@ final class BoundedWalksTest {
 
   /** Masters of two versions must count the same reads, or they stop at different items. */
   @ParameterizedTest
-  @ValueSource(strings = {"4-pack", "4-sweep", "5-pack", "5-sweep", "5-permission"})
+  @ValueSource(
+      strings = {
+        "4-pack",
+        "4-sweep",
+        "5-pack",
+        "5-sweep",
+        "5-permission",
+        "6-pack",
+        "6-sweep",
+        "6-permission"
+      })
   void recordedEntriesGiveTheirRecordedResults(String name) throws Exception {
     try (MemoryStore store = new MemoryStore();
         WriteTxn txn = store.write()) {

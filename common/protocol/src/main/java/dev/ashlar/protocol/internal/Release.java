@@ -2,7 +2,7 @@ package dev.ashlar.protocol.internal;
 
 /** The release of this program, and of its peers. */
 public final class Release {
-  public static final String VERSION = "0.6.0";
+  public static final String VERSION = "0.7.0";
 
   private Release() {}
 
