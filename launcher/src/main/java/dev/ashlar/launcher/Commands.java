@@ -34,6 +34,7 @@ import dev.ashlar.volume.cli.VolumeLossLocator;
 import dev.ashlar.volume.internal.command.NbdCommand;
 import dev.ashlar.volume.internal.mapping.MapAction;
 import dev.ashlar.volume.internal.mapping.MappedDevices;
+import dev.ashlar.volume.internal.used.FillCommand;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -52,6 +53,7 @@ final class Commands {
             new DemoCommand(),
             new UpCommand(),
             new DownCommand(),
+            new FillCommand(),
             new ReplicateCommand(HttpOption.INSTANCE),
             new ReplicationCommand(Host.LOCAL, new ReplicateCommand(HttpOption.INSTANCE)),
             new PromoteCommand(),
@@ -98,7 +100,7 @@ final class Commands {
                 "health status acknowledge events notify jobs df console risk fsck scrub journal wait-healthy"),
             all.take("Change a cluster", "cluster server disk masters security upgrade"),
             all.take("Run the servers", "master chunk-server prepare"),
-            all.take("Test Ashlar itself", "simulate torture bench"));
+            all.take("Test Ashlar itself", "fill simulate torture bench"));
     if (!all.byName.isEmpty()) {
       throw new IllegalStateException("These commands have no section: " + all.byName.keySet());
     }

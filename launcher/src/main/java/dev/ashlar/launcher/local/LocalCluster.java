@@ -11,6 +11,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.WorkerThread;
+import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -178,6 +179,19 @@ public final class LocalCluster {
           .println(
               "The cluster is busy: / has a watcher, a quota and the snapshot 'busy', the volume 'busy' is attached, and a backup is pinned.");
     }
+  }
+
+  /** Creates the content and the history of {@code --used}, after the first start. */
+  void makeUsed() throws IOException, InterruptedException {
+    try (AshlarFileSystem fs = credentials().connect()) {
+      UsedHardware.prepare(fs, directory, settings);
+    }
+    terminal
+        .out()
+        .println(
+            "The cluster is used: it is "
+                + UsedData.PERCENT
+                + "% full, and a disk has been replaced. 'ashlar fill --verify' checks its data.");
   }
 
   /** Starts the S3 gateway if it is wanted now or was before, and the cluster is ready. */

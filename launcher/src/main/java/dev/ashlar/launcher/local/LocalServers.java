@@ -79,12 +79,15 @@ public record LocalServers(ClusterDirectory directory, ClusterSettings settings)
     List<String> a = new ArrayList<>(List.of("chunk-server", "--name", name));
     Collections.addAll(a, "--listen", address(settings.serverPort(i)));
     Collections.addAll(a, "--masters", settings.address());
-    List<Path> disks =
-        IntStream.rangeClosed(1, settings.disks())
-            .mapToObj(disk -> directory.disk(name, disk))
-            .toList();
+    List<Path> disks = new ArrayList<>();
+    for (int disk = 1; disk <= settings.disks(); disk++) {
+      disks.add(directory.disk(name, disk));
+    }
+    if (settings.each().used() && !settings.formed() && name.equals(UsedHardware.SERVER)) {
+      disks.add(UsedHardware.oldDisk(directory));
+    }
     a.add(new LocalCredentials(directory, settings).flag(name));
-    a.addAll(settings.each().arguments(name, disks));
+    a.addAll(settings.each().arguments(name, i, disks));
     return new Member(name, false, List.of(settings.serverPort(i)), a);
   }
 

@@ -11,6 +11,7 @@ import dev.ashlar.cli.internal.config.Setting;
 import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.server.BusyWorkload;
 import dev.ashlar.host.server.MasterCommand;
+import dev.ashlar.volume.internal.used.UsedData;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -58,6 +59,8 @@ public record ServerSettings(SortedMap<String, String> values) {
           MasterCommand.BACKUP_EVERY,
           Kind.INTERVAL,
           BusyWorkload.NAME,
+          Kind.SWITCH,
+          UsedData.NAME,
           Kind.SWITCH);
 
   public ServerSettings {
@@ -100,7 +103,10 @@ public record ServerSettings(SortedMap<String, String> values) {
         MasterCommand.backupOption(),
         CommandOptions.flag(
             BusyWorkload.NAME,
-            "add a watcher, an attached volume, a snapshot, a quota and a backup pin; stays on for later starts"));
+            "add a watcher, an attached volume, a snapshot, a quota and a backup pin; stays on for later starts"),
+        CommandOptions.flag(
+            UsedData.NAME,
+            "create a busy cluster with unequal disks that is 75 % full and has had a disk replaced"));
   }
 
   static ServerSettings of(Invocation in) throws UsageException {
@@ -163,19 +169,25 @@ public record ServerSettings(SortedMap<String, String> values) {
     return values.getOrDefault(SSD, "").replaceFirst("=[^=]*$", "");
   }
 
-  /** Returns the arguments for a chunk server with these disks. */
-  List<String> arguments(String server, List<Path> disks) {
+  /**
+   * Returns the arguments for a chunk server with these disks.
+   *
+   * @param number of the server, from 1
+   */
+  List<String> arguments(String server, int number, List<Path> disks) {
     List<String> arguments = new ArrayList<>();
     String ssd = values.get(SSD);
     if (ssd != null) {
       arguments.add("--ssd=" + Path.of(ssdRoot(), server) + ssd.substring(ssdRoot().length()));
     }
     String capacity = values.get(CAPACITY);
-    for (Path disk : disks) {
-      arguments.addAll(List.of("--disk", disk + (capacity == null ? "" : "=" + capacity)));
+    for (int i = 0; i < disks.size(); i++) {
+      String size = used() ? UsedHardware.capacity(capacity, number, i) : capacity;
+      arguments.addAll(List.of("--disk", disks.get(i) + (size == null ? "" : "=" + size)));
     }
     values.forEach((flag, value) -> {
-      if (!List.of(CAPACITY, SSD, MasterCommand.BACKUP_EVERY, BusyWorkload.NAME).contains(flag)) {
+      if (FLAGS.get(flag) != Kind.SWITCH
+          && !List.of(CAPACITY, SSD, MasterCommand.BACKUP_EVERY).contains(flag)) {
         arguments.addAll(List.of("--" + flag, value));
       }
     });
@@ -195,6 +207,14 @@ public record ServerSettings(SortedMap<String, String> values) {
   }
 
   boolean busy() {
-    return Boolean.parseBoolean(values.get(BusyWorkload.NAME));
+    return used() || Boolean.parseBoolean(values.get(BusyWorkload.NAME));
+  }
+
+  boolean hasSsds() {
+    return values.containsKey(SSD);
+  }
+
+  boolean used() {
+    return Boolean.parseBoolean(values.get(UsedData.NAME));
   }
 }

@@ -25,7 +25,7 @@ public final class UpCommand extends DescribedCommand {
 
   public UpCommand() {
     super(
-        "up [--dir D] [--masters N] [--servers 10] [--disks 1] [--policy rs-6-3] [--port P] [--capacity SIZE] [--processes] [--secure] [--s3] [--busy] [--detach]",
+        "up [--dir D] [--masters N] [--servers 10] [--disks 1] [--policy rs-6-3] [--port P] [--capacity SIZE] [--processes] [--secure] [--s3] [--busy] [--used] [--detach]",
         "start a local cluster, or restart its stopped servers",
         """
         By default one master and all chunk servers run in a single process. With --processes, each server
@@ -38,6 +38,8 @@ public final class UpCommand extends DescribedCommand {
             Each 'up' renews the certificates that expire within 90 days.
         --busy is for trials on a cluster that is in use. Its quota on / makes 'mount --writeback' synchronous
         until 'ashlar quota rm /'.
+        --used also writes the data of 'ashlar fill' to a new cluster. Its disks have 75, 100 or 125 % of
+        --capacity, which then defaults to 64m.
         """,
         "ashlar up --detach",
         "ashlar up --dir /tmp/try --processes --servers 12 --policy rs-8-2 --port 9000 --detach");
@@ -108,13 +110,17 @@ public final class UpCommand extends DescribedCommand {
       ClusterSettings settings =
           known ? merged(ClusterSettings.load(directory.settings()), requested, in) : requested;
       settings.check();
+      boolean becomesUsed = settings.each().used() && !settings.formed();
       if (!settings.secure() && !in.text(CredentialsOption.NAME, "").isEmpty()) {
         throw new UsageException("A local cluster creates its own credentials: use --secure");
       }
       cluster = new LocalCluster(directory, settings, in.terminal());
       started = cluster.start(in.has("detach"));
-      if (in.has(BusyWorkload.NAME)) {
+      if (becomesUsed || in.has(BusyWorkload.NAME)) {
         cluster.makeBusy();
+      }
+      if (becomesUsed) {
+        cluster.makeUsed();
       }
       cluster.startS3(in.has("s3"));
     }
@@ -150,6 +156,9 @@ public final class UpCommand extends DescribedCommand {
     requireUnchanged(in, "masters", kept.masters(), requested.masters());
     requireUnchanged(in, "policy", kept.policy(), requested.policy());
     requireUnchanged(in, "port", kept.port(), requested.port());
+    if (requested.each().used() && !kept.each().used()) {
+      throw new FailedException("--used creates a new cluster: give it another --dir");
+    }
     return new ClusterSettings(
         kept.masterNames(),
         requireNotSmaller(in, "servers", kept.servers(), requested.servers()),

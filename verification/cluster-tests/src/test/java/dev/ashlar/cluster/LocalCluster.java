@@ -80,6 +80,12 @@ final class LocalCluster implements AutoCloseable {
     return start(List.of("--busy"), 1, servers, policy, more);
   }
 
+  /** Starts a used cluster with one master, and a process for each server. */
+  static LocalCluster startUsed(int servers, int disks, String policy, String... more)
+      throws IOException {
+    return start(List.of("--used", "--processes", "--disks", "" + disks), 1, servers, policy, more);
+  }
+
   /** Starts a cluster without the busy workload, for tests that need it empty. */
   static LocalCluster startEmpty(int masters, int servers, String policy, String... more)
       throws IOException {

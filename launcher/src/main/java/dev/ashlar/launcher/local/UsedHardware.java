@@ -1,0 +1,64 @@
+package dev.ashlar.launcher.local;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.volume.internal.used.UsedData;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The disks of {@code up --used}. They are unequal, and at its first start one server has an extra
+ * disk. That old disk stands in for the server's first disk until the cluster is half filled.
+ */
+final class UsedHardware {
+  static final String SERVER = "server-1";
+
+  private static final String DEFAULT_CAPACITY = "64m";
+  private static final List<Integer> PERCENTS = List.of(100, 75, 125);
+  private static final long SEED = 1;
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  private UsedHardware() {}
+
+  /** Returns the capacity of a server's disk in bytes, given the value of --capacity. */
+  static String capacity(@Nullable String average, int server, int disk) {
+    long bytes = Sizes.parse(Objects.requireNonNullElse(average, DEFAULT_CAPACITY));
+    return String.valueOf(bytes / 100 * PERCENTS.get((server + disk) % PERCENTS.size()));
+  }
+
+  static Path oldDisk(ClusterDirectory directory) {
+    return directory.disk(SERVER, 0);
+  }
+
+  static void prepare(AshlarFileSystem fs, ClusterDirectory directory, ClusterSettings settings)
+      throws IOException, InterruptedException {
+    int disks = settings.servers() * (settings.disks() + (settings.each().hasSsds() ? 1 : 0)) + 1;
+    if (!Deadline.await(
+        TIMEOUT,
+        () ->
+            fs.admin().status().disks().stream().filter(d -> d.state().equals("up")).count()
+                == disks)) {
+      throw new FailedException("Not all disks are in service: see 'ashlar disk list'");
+    }
+    String oldDisk = SERVER + ":" + oldDisk(directory);
+    String newDisk = SERVER + ":" + directory.disk(SERVER, 1);
+    var _ = fs.admin().administer("disk-drain", List.of(newDisk));
+    var _ =
+        UsedData.prepare(
+            fs,
+            RealWorld.INSTANCE,
+            SEED,
+            () -> {
+              var _ = fs.admin().administer("disk-resume", List.of(newDisk));
+              var _ = fs.admin().administer("disk-fail", List.of(oldDisk));
+            });
+    var _ = fs.admin().administer("disk-remove", List.of(oldDisk));
+  }
+}
