@@ -1,67 +1,125 @@
 package dev.ashlar.master.query;
 
+import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Rows.EntryRow;
+import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.QuotaUse;
 import dev.ashlar.master.state.tree.Upload;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ByteSize;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.Stream;
 
-/** Explains, for the error of a full cluster, what uses the space and how to free it. */
-public final class SpaceHolders {
+/**
+ * The stored bytes by their holders, before encoding. They add up to the size of all chunks.
+ *
+ * <p>The usage counters count a clone in full. The excess over the stored bytes is therefore taken
+ * from the holders in the order in which they tend to share data: volumes, whose snapshots are
+ * clones, then directory snapshots, then files.
+ *
+ * @param files named files, volumes and the snapshots of volumes
+ * @param unnamed open files without a name
+ * @param uploads unfinished S3 uploads
+ * @param snapshots directory snapshots without a lock
+ * @param pinned deleted data that metadata backups refer to
+ * @param garbage overwritten or deleted data that has not been reclaimed yet
+ */
+public record SpaceHolders(
+    long files,
+    long oldVersions,
+    long unnamed,
+    long uploads,
+    long snapshots,
+    long lockedSnapshots,
+    long pinned,
+    long garbage) {
   /** The number of entries of a directory that are searched for S3 uploads and buckets. */
   private static final int EXAMINED_ENTRIES = 256;
 
   private static final int EXAMINED_BUCKETS = 4_096;
   private static final int EXAMINED_LOCKS = 16_384;
 
-  private final List<String> holders = new ArrayList<>();
+  /** Hands out the stored bytes to one holder after the other. */
+  private static final class Remainder {
+    private long bytes;
 
-  private SpaceHolders() {}
+    Remainder(long bytes) {
+      this.bytes = Math.max(0, bytes);
+    }
 
-  /** A sentence to append to an error; empty until the masters have counted the files. */
-  public static String describe(Tables t) {
+    long take(long wanted) {
+      long taken = Math.clamp(wanted, 0, bytes);
+      bytes -= taken;
+      return taken;
+    }
+  }
+
+  /** Until the masters have counted the files after an upgrade, all data counts as files. */
+  public static SpaceHolders of(Tables t, Topology topology) {
+    Remainder stored =
+        new Remainder(topology.counts().values().stream().mapToLong(GroupCounts::bytes).sum());
+    long pinned = stored.take(BackupPins.all(t).stream().mapToLong(BackupPins.Pin::bytes).sum());
     if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
-      return "";
+      return new SpaceHolders(stored.bytes, 0, 0, 0, 0, 0, pinned, 0);
     }
     long named = allocated(t, Attr.ROOT);
     List<EntryRow> top = entries(t, Attr.ROOT);
-    long uploads =
+    long inUploads =
         Stream.concat(Stream.of(Attr.ROOT), top.stream().map(EntryRow::inode))
             .mapToLong(root -> allocated(t, Upload.area(t, root)))
             .sum();
-
-    long versions =
+    long inVersions =
         Stream.concat(top.stream(), top.stream().flatMap(root -> entries(t, root.inode()).stream()))
             .limit(EXAMINED_BUCKETS)
             .mapToLong(bucket -> QuotaUse.oldVersionBytes(t, bucket.inode()))
             .sum();
-    SpaceHolders all = new SpaceHolders();
-    all.add(named - uploads - versions, "files, volumes and volume snapshots (delete some)");
-    all.add(versions, "old S3 versions (delete some by their ids, or with a lifecycle rule)");
-    all.add(
-        t.cluster().dataBytes() - named,
+    EntryRow volumes = t.entry(Attr.ROOT, VolumeFiles.DIRECTORY.substring(1));
+    long inVolumes = volumes == null ? 0 : allocated(t, volumes.inode());
+    long inLocked = lockedBytes(t);
+
+    long uploads = stored.take(inUploads);
+    long unnamed = stored.take(t.cluster().dataBytes() - named);
+    long versions = stored.take(inVersions);
+    long files = stored.take(named - inUploads - inVersions - inVolumes);
+    long locked = stored.take(inLocked);
+    long snapshots = stored.take(SnapshotRow.head(t).heldBytes() - inLocked);
+    files += stored.take(inVolumes);
+    return new SpaceHolders(
+        files, versions, unnamed, uploads, snapshots, locked, pinned, stored.bytes);
+  }
+
+  /** A sentence to append to an error; empty until the masters have counted the files. */
+  public static String describe(Tables t) {
+    return UsageLedger.cursor(t) == UsageLedger.COUNTED ? of(t, Topology.load(t)).sentence() : "";
+  }
+
+  private String sentence() {
+    List<String> all = new ArrayList<>();
+    add(all, files, "files, volumes and volume snapshots (delete some)");
+    add(all, oldVersions, "old S3 versions (delete some by their ids, or with a lifecycle rule)");
+    add(
+        all,
+        unnamed,
         "open files without a name (unfinished uploads, or deleted files that programs still have open)");
-    all.add(uploads, "unfinished S3 uploads (abort them)");
-    long locked = lockedBytes(t);
-    all.add(
-        SnapshotRow.head(t).heldBytes() - locked,
-        "snapshots (see 'ashlar snapshot list', and remove some)");
-    all.add(locked, "locked snapshots (wait until their locks end)");
-    all.add(
-        BackupPins.all(t).stream().mapToLong(BackupPins.Pin::bytes).sum(),
-        "deleted data that metadata backups pin (a full cluster frees it by itself)");
-    return all.holders.isEmpty()
+    add(all, uploads, "unfinished S3 uploads (abort them)");
+    add(all, snapshots, "snapshots (see 'ashlar snapshot list', and remove some)");
+    add(all, lockedSnapshots, "locked snapshots (wait until their locks end)");
+    add(all, pinned, "deleted data that metadata backups pin (a full cluster frees it by itself)");
+    add(
+        all,
+        garbage,
+        "overwritten or deleted data (compaction frees it once half a chunk is dead)");
+    return all.isEmpty()
         ? ". Writes in progress hold the space, until they end"
-        : ". Besides writes in progress, and before encoding, " + String.join("; ", all.holders);
+        : ". Besides writes in progress, and before encoding, " + String.join("; ", all);
   }
 
   private static List<EntryRow> entries(Tables t, long directory) {
@@ -83,16 +141,9 @@ public final class SpaceHolders {
     return UsageLedger.of(t, directory).totals().allocatedBytes();
   }
 
-  private void add(long bytes, String holder) {
+  private static void add(List<String> holders, long bytes, String holder) {
     if (bytes >= 1 << 20) {
-      boolean large = bytes >= 1 << 30;
-      holders.add(
-          String.format(
-              Locale.ROOT,
-              "%.1f %s are in %s",
-              bytes / (double) (1 << (large ? 30 : 20)),
-              large ? "GiB" : "MiB",
-              holder));
+      holders.add(ByteSize.of(bytes) + " are in " + holder);
     }
   }
 }

@@ -352,6 +352,20 @@ class PendingUsageTest {
   }
 
   @Test
+  void spaceHoldersCountSharedDataOnce() {
+    q = limited("roomy", 1_000);
+    long upload = upload("1");
+    accepted(put(upload, "p1", 128));
+    Opened clone = stage(q);
+    accepted(
+        w.ask(
+            new ExtentCommand.CloneRange(
+                clone.attr().inode(), clone.epoch(), 0, inode(upload, "p1"), ExtentCommand.LATEST, 0, 128 * CHUNK, false)));
+    SpaceHolders holders = w.tables(t -> SpaceHolders.of(t, w.topology()));
+    assertEquals(new SpaceHolders(0, 0, 0, 128 * CHUNK, 0, 0, 0, 0), holders);
+  }
+
+  @Test
   void storedRowsKeepTheirFormat() {
     Opened file = stage(q);
     accepted(allocate(file, 1, new Reservation(3, 1)));
