@@ -1,5 +1,6 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobRunner;
@@ -7,6 +8,7 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -168,17 +170,32 @@ public final class JobBoard {
   }
 
   public List<Problem> reasons() {
-    Stream<Problem> failing =
-        reports()
-            .flatMap(job -> job.failures().stream())
-            .distinct()
-            .map(message ->
-                Problem.warn(
-                        "JOB_FAILING",
-                        message,
-                        "Remove the cause, or the item. The job retries it, and serves the others meanwhile")
-                    .about(item(message)));
-    return Stream.concat(absence().stream(), failing).toList();
+    Map<String, ErrorCode> failures = new LinkedHashMap<>();
+    for (ReportJob job : reports().toList()) {
+      for (int i = 0; i < job.failures().size(); i++) {
+        failures.putIfAbsent(
+            job.failures().get(i),
+            i < job.codes().size() ? job.codes().get(i) : ErrorCode.INTERNAL);
+      }
+    }
+    List<Problem> problems = new ArrayList<>(absence());
+    failures.forEach((message, code) ->
+        problems.add(Problem.warn("JOB_FAILING", message, remedy(code)).about(item(message))));
+    return problems;
+  }
+
+  /** The item is usually live data, so no remedy suggests removing it. */
+  private static String remedy(ErrorCode code) {
+    String step =
+        switch (code) {
+          case UNAVAILABLE, DATA_AWAY, TIMEOUT ->
+              "Bring back or replace the hosts and disks that health reports as absent or slow";
+          case NO_SPACE -> "Add a disk, or raise the quota if the message names one";
+          case DATA_LOST ->
+              "Bring back any disk that has left the cluster, then run 'ashlar fsck' to see what is damaged";
+          default -> "Correct the cause that the message names";
+        };
+    return step + ". The job retries by itself, and serves its other items meanwhile";
   }
 
   /** Jobs report a failure as one text, in which the job and its item precede the error. */
@@ -250,7 +267,8 @@ public final class JobBoard {
             s.lastSuccessMs(),
             s.lastErrorMs(),
             message(s.lastError())),
-        job.failures().stream().limit(ReportJob.MAX_FAILURES).map(JobBoard::message).toList());
+        job.failures().stream().limit(ReportJob.MAX_FAILURES).map(JobBoard::message).toList(),
+        job.codes().stream().limit(ReportJob.MAX_FAILURES).toList());
   }
 
   private static String name(String text) {

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
@@ -19,6 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** How the leader assigns maintenance jobs to workers, and tracks their failures. */
 class JobBoardTest {
@@ -53,6 +56,28 @@ class JobBoardTest {
   void failuresAreToldApartByTheirItem() {
     checkIn("m2", new ReportJob(failing("job").status(), List.of("/a: error 1", "/b: error 2")));
     assertEquals(List.of("/a", "/b"), board.reasons().stream().map(Problem::subject).toList());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "UNAVAILABLE, Bring back or replace the hosts",
+    "DATA_AWAY, Bring back or replace the hosts",
+    "NO_SPACE, Add a disk",
+    "DATA_LOST, Bring back any disk",
+    "INVALID, Correct the cause"
+  })
+  void remedyFollowsTheCauseAndSparesTheData(ErrorCode code, String step) {
+    JobRunner runner = new JobRunner("volume-cleaning", "m2", world);
+    for (int round = 0; round < 2; round++, seconds += 180) {
+      var _ =
+          runner.run(() -> {
+            throw new AshlarException(code, "cause");
+          });
+    }
+    checkIn("m2", runner.report());
+    String remedy = board.reasons().getFirst().remedy();
+    assertTrue(remedy.startsWith(step), remedy);
+    assertFalse(remedy.matches("(?i).*(remove|delete).*"), remedy);
   }
 
   @Test

@@ -50,7 +50,9 @@ public final class JobRunner {
   private long lastSuccessMs;
   private long lastErrorMs;
   private String lastError = "";
-  private List<String> lastingFailures = List.of();
+  private List<Failure> lastingFailures = List.of();
+
+  private record Failure(String message, ErrorCode code) {}
 
   /**
    * @param runner names the process for users
@@ -119,7 +121,8 @@ public final class JobRunner {
               lastSuccessMs,
               lastErrorMs,
               lastError),
-          lastingFailures);
+          lastingFailures.stream().map(Failure::message).toList(),
+          lastingFailures.stream().map(Failure::code).toList());
     }
   }
 
@@ -138,7 +141,7 @@ public final class JobRunner {
     }
     lastErrorMs = world.wallMs();
     long nowNs = world.nanoTime();
-    List<String> lasting = new ArrayList<>();
+    List<Failure> lasting = new ArrayList<>();
     new TreeMap<String, Throwable>(failures)
         .forEach((item, e) -> {
           boolean expected = e instanceof IOException;
@@ -160,7 +163,10 @@ public final class JobRunner {
                 .log(lastError);
           }
           if (!temporary || (sinceNs != null && nowNs - sinceNs > TEMPORARY_LIMIT.toNanos())) {
-            lasting.add(lastError);
+            lasting.add(
+                new Failure(
+                    lastError,
+                    e instanceof AshlarException known ? known.code() : ErrorCode.INTERNAL));
           }
         });
     lastingFailures = lasting.stream().limit(ReportJob.MAX_FAILURES).toList();

@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.ClientProcess;
 import java.time.Duration;
 import java.util.List;
@@ -32,10 +33,17 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
    * by {@link MasterReply.Done}.
    *
    * @param failures the messages for health
+   * @param codes the error code of each failure; empty before 0.7.0
    */
   @Tag(4190)
-  record ReportJob(JobStatus status, List<String> failures) implements MonitorRequest {
+  record ReportJob(JobStatus status, List<String> failures, List<ErrorCode> codes)
+      implements MonitorRequest {
     public static final int MAX_FAILURES = 100;
+
+    /** A report whose failures have no known codes. */
+    public ReportJob(JobStatus status, List<String> failures) {
+      this(status, failures, List.of());
+    }
   }
 
   /**
