@@ -117,7 +117,14 @@ final class AilmentRounds {
               .filter(d -> layer(d).activity().faults() > faultsBefore.get(disks.indexOf(d)))
               .toList();
       if (failed.equals(disks) || System.nanoTime() - startNs > CHECKPOINT_WITHIN.toNanos()) {
-        log("a read has failed on " + failed.stream().map(Disk::name).toList());
+        if (failed.isEmpty()) {
+          finding(
+              "no read has failed in "
+                  + CHECKPOINT_WITHIN.toSeconds()
+                  + " s, so the round tests nothing");
+        } else {
+          log("a read has failed on " + failed.stream().map(Disk::name).toList());
+        }
         return failed;
       }
       disks.forEach(disk -> layer(disk).dropCaches());
