@@ -106,9 +106,11 @@ subtest 'snapshots form a tree, and a disk changes its owner' => sub {
     for my $name (qw(first second)) {
         store activate($disk), $name;
         plugin->volume_snapshot(@reversed, $disk, $name);
+        is $PVE::Tools::CALLS[-1]{timeout}, undef, 'a snapshot has no time limit';
     }
     for my $name (qw(first second)) {
         plugin->volume_snapshot_rollback(@reversed, $disk, $name);
+        is $PVE::Tools::CALLS[-1]{timeout}, undef, 'a rollback has no time limit';
         is content(activate($disk)), $name, "the rollback to the $name";
     }
     is plugin->clone_image(@reversed, $disk, 401, 'first'), 'vm-401-disk-0', 'a clone of a snapshot has no template';
@@ -172,6 +174,7 @@ subtest 'a disk is exported and imported' => sub {
 subtest 'every call fails during an outage, and none reports success or an empty storage' => sub {
     on 'a';
     local $PVE::Storage::Custom::Ashlar::Command::DEFAULT_SECONDS = 3;
+    local @PVE::Tools::IMPATIENCE = ('--timeout=2s');
     my ($away, $disk) = (silent_cluster, 'vm-700-disk-0');
     my %calls = (
         activate_volume => ['away', $away, $disk],

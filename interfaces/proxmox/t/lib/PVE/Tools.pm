@@ -11,6 +11,9 @@ use POSIX ();
 # The options of each call.
 our @CALLS;
 
+# Added to the commands that have no time limit, to shorten their wait for an absent cluster.
+our @IMPATIENCE;
+
 sub file_get_contents ($path) {
     open my $file, '<', $path;
     my $content = do { local $/ = undef; <$file> };
@@ -28,6 +31,7 @@ sub file_set_contents ($path, $content) {
 # Returns the exit code. The lines that it passes on are tainted.
 sub run_command ($command, %options) {
     push @CALLS, \%options;
+    $command = [@$command, @IMPATIENCE] if !$options{timeout};
     my %files = map { $_ => File::Temp->new } qw(outfunc errfunc);
     my $pid = fork;
     if (!$pid) {

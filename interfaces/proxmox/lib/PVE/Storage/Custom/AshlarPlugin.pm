@@ -156,7 +156,7 @@ sub status ($class, $storeid, $scfg, @) {
 # The disks whose names begin with $start. An unreadable volume hides no other.
 my sub disks ($scfg, $start) {
     my $prefix = prefix($scfg);
-    my $result = attempt($scfg, ['volume', 'list', "--prefix=$prefix$start"]);
+    my $result = attempt($scfg, ['volume', 'list', "--prefix=$prefix$start"], unlimited => 1);
     my $volumes = decode($result->{output}) // die "$result->{message}\n";
     warn "$result->{message}\n" if $result->{code};
     my @disks;
@@ -225,11 +225,11 @@ sub map_volume ($class, $storeid, $scfg, $volname, $snapshot = undef, @) {
     make_path(directory($storeid));
     symlink 'not-mapped', $link or $!{EEXIST} or die "Cannot create $link: $!\n";
 
-    my $result = attempt($scfg, \@map, patient => 1);
+    my $result = attempt($scfg, \@map, unlimited => 1);
     if ($result->{code} && $result->{reason} eq 'in-use' && $read_only) {
         # Another node has replaced the template since this one mapped it.
         run($scfg, ['volume', 'unmap', $map[2]], tolerate => 'missing');
-        $result = attempt($scfg, \@map, patient => 1);
+        $result = attempt($scfg, \@map, unlimited => 1);
     }
     die "$result->{message}\n" if $result->{code};
     return $link;
@@ -288,7 +288,7 @@ sub free_image ($class, $storeid, $scfg, $volname, @) {
 
 sub volume_resize ($class, $scfg, $storeid, $volname, $bytes, $running = 0, $snapshot = undef, @) {
     die "A snapshot or a template cannot be resized; resize a clone\n" if $snapshot || is_template($volname);
-    run($scfg, ['volume', 'resize', volume($scfg, $volname), number($bytes)]);
+    run($scfg, ['volume', 'resize', volume($scfg, $volname), number($bytes)], unlimited => 1);
     # This waits until the device has grown, which qemu and resize2fs need next.
     $class->map_volume($storeid, $scfg, $volname) if -b device_link($storeid, $volname);
     return;
@@ -336,19 +336,20 @@ sub volume_snapshot_needs_fsfreeze (@) { return 1 }
 sub volume_rollback_is_possible (@) { return 1 }
 
 sub volume_snapshot ($class, $scfg, $storeid, $volname, $snapshot, @) {
-    run($scfg, ['volume', 'snapshot', 'create', volume($scfg, $volname, $snapshot)]);
+    run($scfg, ['volume', 'snapshot', 'create', volume($scfg, $volname, $snapshot)], unlimited => 1);
     return;
 }
 
 sub volume_snapshot_rollback ($class, $scfg, $storeid, $volname, $snapshot, @) {
     $class->unmap_volume($storeid, $scfg, $volname);
-    run($scfg, ['volume', 'rollback', volume($scfg, $volname, $snapshot)]);
+    run($scfg, ['volume', 'rollback', volume($scfg, $volname, $snapshot)], unlimited => 1);
     return;
 }
 
 sub volume_snapshot_delete ($class, $scfg, $storeid, $volname, $snapshot, @) {
     $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
-    run($scfg, ['volume', 'snapshot', 'rm', volume($scfg, $volname, $snapshot)], tolerate => 'missing');
+    my $name = volume($scfg, $volname, $snapshot);
+    run($scfg, ['volume', 'snapshot', 'rm', $name], tolerate => 'missing', unlimited => 1);
     return;
 }
 
@@ -369,9 +370,9 @@ my sub require_plain_stream ($format, $since, $all) {
 sub volume_export ($class, $scfg, $storeid, $stream, $volname, $format, $snapshot, $since, $all, @) {
     require_plain_stream($format, $since, $all);
     my $volume = volume($scfg, $volname, $snapshot);
-    my $header = pack 'Q<', number(run($scfg, ['volume', 'info', $volume])->{sizeBytes});
+    my $header = pack 'Q<', number(run($scfg, ['volume', 'info', $volume], unlimited => 1)->{sizeBytes});
     syswrite $stream, $header or die "Cannot export '$volname': $!\n";
-    run($scfg, ['volume', 'export', $volume, q{-}], seconds => 0, output => $stream);
+    run($scfg, ['volume', 'export', $volume, q{-}], unlimited => 1, output => $stream);
     return;
 }
 
@@ -387,7 +388,7 @@ sub volume_import ($class, $scfg, $storeid, $stream, $volname, $format, $snapsho
         sysread $stream, $header, 8 - length $header, length $header or die "The stream of '$volname' has no size\n";
     }
     my $volume = volume($scfg, $name);
-    run($scfg, ['volume', 'import', '--format=raw', policy($scfg), q{-}, $volume], seconds => 0, input => $stream);
+    run($scfg, ['volume', 'import', '--format=raw', policy($scfg), q{-}, $volume], unlimited => 1, input => $stream);
 
     my ($expected, $received) = (unpack('Q<', $header), scalar $class->volume_size_info($scfg, $storeid, $name));
     if ($received < $expected) {

@@ -10,16 +10,16 @@ use PVE::Tools ();
 
 our @EXPORT_OK = qw(attempt decode run);
 
-# Proxmox aborts whatever holds the lock of a storage for 60 s.
+# The limit of calls that must end soon, because Proxmox aborts whatever holds the lock of a storage for 60 s.
 our $DEFAULT_SECONDS = 50;
 
 # Returns the exit code, the output and, after a failure, its `reason` and `message`.
 #
-#   seconds        the time limit, after which it kills the process and dies; 0 for none
-#   patient        four times the default limit, for a call that Proxmox makes without that lock
+#   seconds        the time limit, after which it kills the process and dies
+#   unlimited      no time limit, for work that grows with the data; the program fails by itself if it stalls
 #   input, output  file handles that replace the standard streams
 sub attempt ($scfg, $arguments, %options) {
-    my $seconds = $options{seconds} // $DEFAULT_SECONDS * ($options{patient} ? 4 : 1);
+    my $seconds = $options{unlimited} ? 0 : $options{seconds} // $DEFAULT_SECONDS;
     my @command = ('ashlar', @$arguments, '--json');
     for my $setting (qw(cluster credentials)) {
         my $value = $scfg->{"ashlar-$setting"};
