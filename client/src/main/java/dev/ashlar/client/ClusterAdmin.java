@@ -184,9 +184,16 @@ public final class ClusterAdmin {
    * message.
    */
   public String administer(String action, List<String> arguments) throws AshlarException {
-    return masters
-        .query(new MasterRequest.Administer(action, arguments), MasterReply.Text.class)
-        .text();
+    return administer(action, arguments, _ -> {});
+  }
+
+  /**
+   * Like {@link #administer(String, List)}. While the action copies a master's store, {@code
+   * progress} receives a line for the operator every few seconds.
+   */
+  public String administer(String action, List<String> arguments, Consumer<String> progress)
+      throws AshlarException {
+    return masters.administer(new MasterRequest.Administer(action, arguments), progress);
   }
 
   /** The cluster's feature level and the progress of its migration. */

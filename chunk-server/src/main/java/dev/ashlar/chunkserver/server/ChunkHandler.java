@@ -147,7 +147,9 @@ final class ChunkHandler implements RpcHandler {
           runner.run(
               request,
               PerDiskExecutor.NO_DISK,
-              () -> request.reply(new ChunkReply.ServerState(server, disks.allReports())));
+              () ->
+                  request.reply(
+                      new ChunkReply.ServerState(server, disks.allReports(), disks.progress())));
       default ->
           request.fail(
               ErrorCode.INVALID,

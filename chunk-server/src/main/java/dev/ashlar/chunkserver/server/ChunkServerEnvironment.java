@@ -14,7 +14,6 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,15 +49,11 @@ public interface ChunkServerEnvironment {
   /** The same for requests to other chunk servers. */
   RpcSender servers(String name);
 
-  /**
-   * Opens a disk, formatting or recovering it as needed. Blocks, possibly for hours.
-   *
-   * @param known receives the disk's id as soon as it is read, before the slow recovery
-   */
-  BlockStore open(DiskDir dir, LongConsumer known) throws IOException;
+  /** Opens a disk, formatting or recovering it as needed. Blocks, possibly for hours. */
+  BlockStore open(DiskDir dir, OpeningListener listener) throws IOException;
 
   /** As {@link #open}, but it writes nothing, and the store refuses all changes. */
-  default BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+  default BlockStore openReadOnly(DiskDir dir, OpeningListener listener) throws IOException {
     throw new IOException(dir.path() + " cannot be opened for reading only");
   }
 

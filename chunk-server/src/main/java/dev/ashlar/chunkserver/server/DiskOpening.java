@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.BlankDisk;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
@@ -31,7 +32,7 @@ import org.slf4j.LoggerFactory;
  *   <li>A read-only disk that fails counts as failed, and waits for a pause.
  * </ul>
  */
-final class DiskOpening {
+final class DiskOpening implements OpeningListener {
   private static final Logger LOG = LoggerFactory.getLogger(DiskOpening.class);
 
   private static final long FIRST_PAUSE_NS = Duration.ofSeconds(5).toNanos();
@@ -58,6 +59,7 @@ final class DiskOpening {
   final CompletableFuture<Boolean> finished = new CompletableFuture<>();
 
   private final Context context;
+  private final ProgressMeter progress;
 
   /** The disk as it was last served from this path, if it was. */
   private final @Nullable ServedDisk previous;
@@ -76,6 +78,7 @@ final class DiskOpening {
     this.context = context;
     this.dir = dir;
     this.previous = previous;
+    progress = new ProgressMeter(dir.path().toString(), context.world::nanoTime);
     disk = previous == null ? 0 : previous.id();
     gate = new FormatGate(dir, context.inspector, context.world);
     worker = new WorkerThread(context.world, context.server + "-open-" + dir.path().getFileName());
@@ -181,16 +184,16 @@ final class DiskOpening {
   private BlockStore open() throws IOException {
     if (readOnly) {
       LOG.warn("The disk in {} has failed again, so it serves only reads for a while", dir.path());
-      return context.opener.openReadOnly(dir, id -> disk = id);
+      return context.opener.openReadOnly(dir, this);
     }
     try {
-      return context.opener.open(dir, id -> disk = id);
+      return context.opener.open(dir, this);
     } catch (IOException e) {
       if (isEnvironmental(e) || worker.isStopped()) {
         throw e;
       }
       try {
-        BlockStore opened = context.opener.openReadOnly(dir, id -> disk = id);
+        BlockStore opened = context.opener.openReadOnly(dir, this);
         LOG.warn(
             "The disk in {} serves only reads until it can be written: {}",
             dir.path(),
@@ -222,6 +225,16 @@ final class DiskOpening {
     stop();
   }
 
+  @Override
+  public void identified(long id) {
+    disk = id;
+  }
+
+  @Override
+  public ProgressMeter progress() {
+    return progress;
+  }
+
   /** 0 while unknown. */
   long disk() {
     return disk;
@@ -247,7 +260,9 @@ final class DiskOpening {
 
   private String opening() {
     String cause = previous == null ? "" : previous.store().report().error();
-    return cause.isEmpty() ? "is being opened" : cause + "; it is being opened again";
+    String work = progress.describe();
+    return (cause.isEmpty() ? "is being opened" : cause + "; it is being opened again")
+        + (work.isEmpty() ? "" : " (" + work + ")");
   }
 
   DiskReport report() {

@@ -29,7 +29,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -95,13 +95,10 @@ final class DiskSet implements AutoCloseable {
 
   /** Opens one directory, formatting or recovering it as needed. */
   interface Opener {
-    /**
-     * @param known receives the disk's id as soon as it is read, before the slow recovery
-     */
-    BlockStore open(DiskDir dir, LongConsumer known) throws IOException;
+    BlockStore open(DiskDir dir, OpeningListener listener) throws IOException;
 
     /** See {@link ChunkServerEnvironment#openReadOnly}. */
-    default BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+    default BlockStore openReadOnly(DiskDir dir, OpeningListener listener) throws IOException {
       throw new IOException(dir.path() + " cannot be opened for reading only");
     }
 
@@ -109,15 +106,15 @@ final class DiskSet implements AutoCloseable {
     static Opener of(ChunkServerEnvironment environment, Consumer<Path> before) {
       return new Opener() {
         @Override
-        public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
+        public BlockStore open(DiskDir dir, OpeningListener listener) throws IOException {
           before.accept(dir.path());
-          return environment.open(dir, known);
+          return environment.open(dir, listener);
         }
 
         @Override
-        public BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+        public BlockStore openReadOnly(DiskDir dir, OpeningListener listener) throws IOException {
           before.accept(dir.path());
-          return environment.openReadOnly(dir, known);
+          return environment.openReadOnly(dir, listener);
         }
       };
     }
@@ -494,6 +491,14 @@ final class DiskSet implements AutoCloseable {
       }
     }
     return reports;
+  }
+
+  /** Describes the recoveries that are under way; empty if there is none. */
+  String progress() {
+    return openings.stream()
+        .map(opening -> opening.progress().describe())
+        .filter(work -> !work.isEmpty())
+        .collect(Collectors.joining("; "));
   }
 
   /** The disk reports for operators, including disks out of service and the reason. */

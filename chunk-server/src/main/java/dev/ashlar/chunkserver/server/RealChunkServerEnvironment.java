@@ -22,7 +22,6 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The production environment: real sockets, file systems and clocks. */
@@ -56,25 +55,26 @@ record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean req
   }
 
   @Override
-  public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
-    return open(dir, known, false);
+  public BlockStore open(DiskDir dir, OpeningListener listener) throws IOException {
+    return open(dir, listener, false);
   }
 
   @Override
-  public BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
-    return open(dir, known, true);
+  public BlockStore openReadOnly(DiskDir dir, OpeningListener listener) throws IOException {
+    return open(dir, listener, true);
   }
 
-  private BlockStore open(DiskDir dir, LongConsumer known, boolean readOnly) throws IOException {
+  private BlockStore open(DiskDir dir, OpeningListener listener, boolean readOnly)
+      throws IOException {
     if (requiresEncryption) {
       Encryption.require(dir.path());
     }
     DiskHome home =
         readOnly ? DiskHome.readOnly(dir.path(), dir.ssd()) : DiskHome.of(dir.path(), dir.ssd());
-    known.accept(home.disk());
+    listener.identified(home.disk());
     long total = dir.path().toFile().getTotalSpace(); // cannot fail with the home locked
     DiskOptions options = DiskOptions.of(total).withCapacity(dir.capacityBytes());
-    return DiskStore.open(home, options, world());
+    return DiskStore.open(home, options, world(), listener.progress());
   }
 
   @Override

@@ -33,7 +33,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.LongConsumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -63,9 +62,9 @@ class DiskOpeningTest {
   private final DiskSet.Opener opener =
       new DiskSet.Opener() {
         @Override
-        public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
+        public BlockStore open(DiskDir dir, OpeningListener listener) throws IOException {
           require(dir, writable);
-          BlockStore store = real.open(dir, known);
+          BlockStore store = real.open(dir, listener);
           return proxy(
               BlockStore.class,
               (_, method, arguments) ->
@@ -75,9 +74,9 @@ class DiskOpeningTest {
         }
 
         @Override
-        public BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
+        public BlockStore openReadOnly(DiskDir dir, OpeningListener listener) throws IOException {
           require(dir, true);
-          BlockStore store = real.openReadOnly(dir, known);
+          BlockStore store = real.openReadOnly(dir, listener);
           return proxy(
               BlockStore.class,
               (_, method, arguments) ->

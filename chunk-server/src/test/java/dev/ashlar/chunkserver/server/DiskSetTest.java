@@ -105,9 +105,9 @@ class DiskSetTest {
     CountDownLatch hung = new CountDownLatch(1);
     CountDownLatch closed = new CountDownLatch(1);
     DiskSet.Opener opener =
-        (d, known) -> {
+        (d, listener) -> {
           if (d.equals(hangs)) {
-            known.accept(7);
+            listener.identified(7);
             await(hung);
             return signalingClose(store(d), closed);
           }

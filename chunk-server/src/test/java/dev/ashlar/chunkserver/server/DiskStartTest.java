@@ -7,19 +7,28 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.store.DiskOptions;
+import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.chunkserver.store.engine.Bytes;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
+import dev.ashlar.chunkserver.store.io.DiskIo;
+import dev.ashlar.chunkserver.store.io.SegmentFile;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.EnvironmentException;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.MasterRequest.DiskHistory;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -86,9 +95,9 @@ class DiskStartTest {
   void diskBlockedByTheEnvironmentIsAwayAndNotLost() throws Exception {
     DiskDir blocked = new DiskDir(dir.resolve("a"), 0);
     DiskSet.Opener opener =
-        (d, known) -> {
+        (d, listener) -> {
           if (d.equals(blocked)) {
-            known.accept(7);
+            listener.identified(7);
             throw new EnvironmentException("No address space", "raise the limit", null);
           }
           return DiskStore.open(d.path(), DiskOptions.DEFAULTS);
@@ -103,6 +112,46 @@ class DiskStartTest {
       assertEquals(DiskState.OPENING, disks.reports().getFirst().state());
       assertTrue(disks.reports().getFirst().error().endsWith("raise the limit"));
     }
+  }
+
+  @Test
+  void indexRebuildShowsItsProgress() throws Exception {
+    Path path = dir.resolve("a");
+    DiskOptions options = DiskOptions.DEFAULTS.withSegment(2 << 20);
+    try (DiskStore store = DiskStore.open(path, options)) {
+      for (int chunk = 1; chunk <= 4; chunk++) {
+        Bytes.put(store, new BlockKey(chunk, 1, 0), new byte[1 << 20]);
+      }
+    }
+    DiskHome home = DiskHome.of(path, false);
+    home.resetIndex();
+    Set<String> shown = Collections.synchronizedSet(new LinkedHashSet<>());
+    ProgressMeter meter = new ProgressMeter("a", () -> 0);
+    DiskStore.open(
+            observed(DiskHome.class, home, () -> shown.add(meter.describe())),
+            options,
+            RealWorld.INSTANCE,
+            meter)
+        .close();
+    shown.remove("");
+    assertEquals("a is indexing its log: 0 of 4 MiB", shown.iterator().next());
+    assertTrue(shown.size() > 1, shown::toString);
+  }
+
+  /** Runs {@code observer} before each call of the target, and of the log files that it opens. */
+  private static <T> T observed(Class<T> type, Object target, Runnable observer) {
+    return type.cast(
+        Proxy.newProxyInstance(
+            type.getClassLoader(),
+            new Class<?>[] {type},
+            (_, method, arguments) -> {
+              observer.run();
+              Object result = method.invoke(target, arguments);
+              Class<?> returned = method.getReturnType();
+              return returned == DiskIo.class || returned == SegmentFile.class
+                  ? observed(returned, result, observer)
+                  : result;
+            }));
   }
 
   private static long format(Path path) throws IOException {

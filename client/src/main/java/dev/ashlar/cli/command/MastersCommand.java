@@ -3,6 +3,7 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
+import dev.ashlar.cli.internal.ProgressNotice;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;
@@ -11,7 +12,7 @@ import java.util.List;
 
 /** {@code ashlar masters}: changes Raft membership, transfers leadership, or takes a snapshot. */
 public final class MastersCommand extends ActionCommand {
-  /** Longer than the two minutes that a master gives itself for a snapshot. */
+  /** Progress renews it. A master gives up on its own stalled snapshot earlier, with a cause. */
   private static final Duration MASTER_DEADLINE = Duration.ofMinutes(3);
 
   public MastersCommand() {
@@ -69,7 +70,12 @@ public final class MastersCommand extends ActionCommand {
   private static Action.Task request(String name) {
     return in -> {
       try (Connection connection = Connection.open(in, MASTER_DEADLINE)) {
-        in.terminal().out().println(connection.fs().admin().administer(name, in.operands()));
+        String outcome =
+            connection
+                .fs()
+                .admin()
+                .administer(name, in.operands(), new ProgressNotice(in.terminal()));
+        in.terminal().out().println(outcome);
       }
     };
   }

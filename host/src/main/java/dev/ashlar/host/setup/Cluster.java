@@ -10,12 +10,15 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.ClientCommands;
+import dev.ashlar.cli.internal.ProgressNotice;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.Retry;
@@ -36,13 +39,16 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /** An administrator's connection to the cluster of this host, whatever the environment names. */
 final class Cluster implements AutoCloseable {
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(30);
-  private static final Duration START_TIMEOUT = Duration.ofMinutes(3);
+  private static final Duration START_STALL = Duration.ofMinutes(3);
+  private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(5);
   private static final Duration SETTLE_TIMEOUT = Duration.ofSeconds(20);
 
   private final Host host;
@@ -190,18 +196,45 @@ final class Cluster implements AutoCloseable {
   /** Returns false after the timeout. The condition may fail while the cluster is unavailable. */
   static boolean await(Duration timeout, Calls.Call<Boolean, IOException> condition)
       throws IOException, InterruptedException {
-    return Deadline.await(
-        timeout,
-        () -> {
-          try {
-            return condition.run();
-          } catch (AshlarException e) {
-            if (!Retry.isTemporary(e)) {
-              throw e;
-            }
-            return false;
-          }
-        });
+    return Deadline.await(timeout, () -> holds(condition));
+  }
+
+  private static boolean holds(Calls.Call<Boolean, IOException> condition) throws IOException {
+    try {
+      return condition.run();
+    } catch (AshlarException e) {
+      if (!Retry.isTemporary(e)) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /** Like {@link #await}, for as long as the masters verify or restore their stores. */
+  static boolean awaitStart(
+      World world,
+      Calls.Call<Boolean, IOException> condition,
+      Supplier<String> mastersWork,
+      Consumer<String> progress)
+      throws IOException, InterruptedException {
+    Deadline deadline = new Deadline(world, START_STALL);
+    Deadline nextQuestion = new Deadline(world, PROGRESS_INTERVAL);
+    while (!holds(condition)) {
+      if (nextQuestion.expired()) {
+        nextQuestion.renew();
+        String work = mastersWork.get();
+        if (deadline.renewIfAdvanced(work)) {
+          progress.accept(work);
+        }
+      }
+      if (!deadline.pause()) {
+        if (Thread.interrupted()) {
+          throw new InterruptedException();
+        }
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Gives up early if the service keeps failing. */
@@ -209,8 +242,11 @@ final class Cluster implements AutoCloseable {
       throws IOException, InterruptedException {
     Unit unit = new Unit(host, name);
     long tolerated = unit.restarts() + 1;
-    if (!await(
-        START_TIMEOUT, () -> condition.run() || unit.restarts() > tolerated || unit.hasFailed())) {
+    if (!awaitStart(
+        RealWorld.INSTANCE,
+        () -> condition.run() || unit.restarts() > tolerated || unit.hasFailed(),
+        masters::progress,
+        new ProgressNotice(terminal))) {
       throw new FailedException(failure + " see 'journalctl -u " + name + "' and 'ashlar doctor'");
     }
     if (unit.restarts() > tolerated || unit.hasFailed()) {

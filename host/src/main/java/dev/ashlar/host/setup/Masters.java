@@ -30,6 +30,9 @@ interface Masters extends AutoCloseable {
 
   MasterReply.Space space() throws IOException;
 
+  /** Describes the long tasks of the masters, even while they start; empty if there is none. */
+  String progress();
+
   void administer(String action, List<String> arguments) throws IOException;
 
   void backUp(Consumer<String> warnings) throws IOException;

@@ -10,6 +10,8 @@ import dev.ashlar.client.DiskBackups;
 import dev.ashlar.maintenance.BackgroundBackup;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
@@ -32,7 +34,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /** The masters of a real cluster, reached through the client. */
-record RemoteMasters(AshlarFileSystem fs) implements Masters {
+record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Masters {
   static Masters connect(HostDefaults settings, Duration deadline) throws IOException {
     // The client tries the neighboring ports of a single address, unless it is listed twice.
     List<String> masters =
@@ -40,7 +42,8 @@ record RemoteMasters(AshlarFileSystem fs) implements Masters {
     return new RemoteMasters(
         AshlarFileSystem.connect(
             ClientConfig.of(masters).withMasterDeadline(deadline),
-            settings.credentials() == null ? null : Credentials.load(settings.credentials())));
+            settings.credentials() == null ? null : Credentials.load(settings.credentials())),
+        settings.masters());
   }
 
   @Override
@@ -76,6 +79,13 @@ record RemoteMasters(AshlarFileSystem fs) implements Masters {
   @Override
   public MasterReply.Space space() throws IOException {
     return fs.statfs();
+  }
+
+  @Override
+  public String progress() {
+    try (RpcClient rpc = new RpcClient("progress", Role.MASTER, fs.credentials())) {
+      return ProgressMeter.ask(RealWorld.INSTANCE, rpc, addresses);
+    }
   }
 
   @Override

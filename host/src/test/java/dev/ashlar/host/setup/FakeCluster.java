@@ -197,6 +197,11 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   @Override
+  public String progress() {
+    return "";
+  }
+
+  @Override
   public void administer(String action, List<String> arguments) throws AshlarException {
     switch (action) {
       case "server-maintenance" -> change("maintenance " + arguments.getFirst(), "");

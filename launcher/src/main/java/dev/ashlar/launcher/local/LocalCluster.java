@@ -3,6 +3,7 @@ package dev.ashlar.launcher.local;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.internal.ProgressNotice;
 import dev.ashlar.cli.internal.process.JavaCommand;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.internal.process.ProgramInfo;
@@ -266,7 +267,11 @@ public final class LocalCluster {
   private void awaitReady(Map<String, Process> processes) throws IOException, InterruptedException {
     try {
       defaultPolicy =
-          Readiness.await(settings, credentials().admin(), () -> describeExited(processes));
+          Readiness.await(
+              settings,
+              credentials().admin(),
+              () -> describeExited(processes),
+              new ProgressNotice(terminal));
     } catch (FailedException e) {
       boolean gone =
           !processes.isEmpty() && processes.values().stream().noneMatch(Process::isAlive);

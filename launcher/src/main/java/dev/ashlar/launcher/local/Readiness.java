@@ -8,70 +8,112 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
+import dev.ashlar.protocol.rpc.Role;
+import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Waits until a local cluster has a leader, all its servers, and a writable placement group. */
 public final class Readiness {
-  static final Duration TIMEOUT = Duration.ofSeconds(90);
+  private static final Duration STALL_LIMIT = Duration.ofSeconds(90);
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(2);
-  private static final long POLL_MS = 150;
+  private static final Duration POLL = Duration.ofMillis(150);
 
   private static final String HELD = "Disks are held back: ";
 
   /** A disk hold that only waits for other servers ends within this many polls. */
   private static final int MAX_HELD_POLLS = 30;
 
+  private static final int MAX_STAGES = 100;
+
   private Readiness() {}
 
-  /**
-   * @param dead describes a process that has exited, which ends the wait, or returns ""
-   * @return the cluster's default policy
-   */
+  /** Waits without showing the masters' progress. */
   public static String await(
       ClusterSettings settings, @Nullable Credentials credentials, Supplier<String> dead)
       throws IOException, InterruptedException {
+    return await(settings, credentials, dead, _ -> {});
+  }
+
+  /**
+   * @param dead describes a process that has exited, which ends the wait, or returns ""
+   * @param progress receives the progress of masters that verify or restore their stores
+   * @return the cluster's default policy
+   */
+  public static String await(
+      ClusterSettings settings,
+      @Nullable Credentials credentials,
+      Supplier<String> dead,
+      Consumer<String> progress)
+      throws IOException, InterruptedException {
     long start = System.nanoTime();
-    long deadline = start + TIMEOUT.toNanos();
     try (AshlarFileSystem fs =
-        AshlarFileSystem.connect(
-            ClientConfig.of(settings.masterAddresses()).withMasterDeadline(MASTER_DEADLINE),
-            credentials)) {
-      int heldPolls = 0;
-      while (true) {
-        String missing = poll(fs, settings, (System.nanoTime() - start) / 1_000_000);
-        if (missing.isEmpty()) {
-          // A master that has just started can miss the short deadline of a single call.
-          return new Retry(RealWorld.INSTANCE, TIMEOUT).call(fs::statfs).policy();
-        }
-        heldPolls = missing.startsWith(HELD) ? heldPolls + 1 : 0;
-        if (heldPolls > MAX_HELD_POLLS) {
-          throw new FailedException(missing);
-        }
-        String ended = dead.get();
-        if (!ended.isEmpty()) {
-          throw new FailedException(ended);
-        }
-        if (deadline - System.nanoTime() < 0) {
-          throw new FailedException(
-              "The cluster is not ready after "
-                  + TIMEOUT.toSeconds()
-                  + " s: "
-                  + missing
-                  + ". The logs are in the cluster's directory");
-        }
-        TimeUnit.MILLISECONDS.sleep(POLL_MS);
+            AshlarFileSystem.connect(
+                ClientConfig.of(settings.masterAddresses()).withMasterDeadline(MASTER_DEADLINE),
+                credentials);
+        RpcClient masters = new RpcClient("readiness", Role.MASTER, credentials)) {
+      await(
+          RealWorld.INSTANCE,
+          () -> poll(fs, settings, (System.nanoTime() - start) / 1_000_000),
+          dead,
+          () -> ProgressMeter.ask(RealWorld.INSTANCE, masters, settings.masterAddresses()),
+          progress);
+      // A master that has just started can miss the short deadline of a single call.
+      return new Retry(RealWorld.INSTANCE, STALL_LIMIT).call(fs::statfs).policy();
+    }
+  }
+
+  /** A start progresses while a master's work advances, or the cluster reaches a new stage. */
+  static void await(
+      World world,
+      Calls.Call<String, FailedException> obstacle,
+      Supplier<String> dead,
+      Supplier<String> mastersWork,
+      Consumer<String> progress)
+      throws FailedException, InterruptedException {
+    Deadline deadline = new Deadline(world, STALL_LIMIT);
+    Set<String> stages = new HashSet<>();
+    int heldPolls = 0;
+    for (String missing = obstacle.run(); !missing.isEmpty(); missing = obstacle.run()) {
+      heldPolls = missing.startsWith(HELD) ? heldPolls + 1 : 0;
+      if (heldPolls > MAX_HELD_POLLS) {
+        throw new FailedException(missing);
       }
+      String ended = dead.get();
+      if (!ended.isEmpty()) {
+        throw new FailedException(ended);
+      }
+      if (stages.size() < MAX_STAGES && stages.add(missing)) {
+        deadline.renew();
+      }
+      String work = mastersWork.get();
+      if (deadline.renewIfAdvanced(work)) {
+        progress.accept(work);
+      }
+      if (deadline.expired()) {
+        throw new FailedException(
+            "The cluster is not ready, and has made no progress for "
+                + STALL_LIMIT.toSeconds()
+                + " s: "
+                + missing
+                + ". The logs are in the cluster's directory");
+      }
+      world.sleep(POLL.toNanos());
     }
   }
 

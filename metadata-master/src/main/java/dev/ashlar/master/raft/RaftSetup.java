@@ -3,6 +3,7 @@ package dev.ashlar.master.raft;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.security.Credentials;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  *     used only at the first start
  * @param addresses the current addresses of masters by name, which override those in the log. The
  *     map may change at any time
+ * @param progress shows the work that grows with the store
  */
 public record RaftSetup(
     String name,
@@ -31,7 +33,31 @@ public record RaftSetup(
     List<Member> members,
     Map<String, String> addresses,
     RaftSettings settings,
-    @Nullable Credentials credentials) {
+    @Nullable Credentials credentials,
+    ProgressMeter progress) {
+
+  /** For a master whose progress nobody observes. */
+  public RaftSetup(
+      String name,
+      UUID group,
+      Path dir,
+      String raftAddress,
+      List<Member> members,
+      Map<String, String> addresses,
+      RaftSettings settings,
+      @Nullable Credentials credentials) {
+    this(
+        name,
+        group,
+        dir,
+        raftAddress,
+        members,
+        addresses,
+        settings,
+        credentials,
+        ProgressMeter.unobserved());
+  }
+
   /** The present address of a master, for which the log may have an earlier one. */
   public String addressOf(String master, String logged) {
     return master.equals(name) ? raftAddress : addresses.getOrDefault(master, logged);

@@ -18,6 +18,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.nio.file.Files;
@@ -39,6 +40,7 @@ record MasterNode(
     LeadershipMonitor leadership,
     ClusterStatusBuilder status,
     MasterAdministration administration,
+    LongActions longActions,
     BackupSource backups)
     implements AutoCloseable {
   /**
@@ -50,6 +52,7 @@ record MasterNode(
       Map<String, String> raftAddresses,
       MasterClient others,
       RpcSender toServers,
+      ProgressMeter progress,
       FatalHandler fatal)
       throws AshlarException {
     requireLog(config, identity);
@@ -64,7 +67,8 @@ record MasterNode(
             members,
             raftAddresses,
             config.raft(),
-            config.credentials());
+            config.credentials(),
+            progress);
     RestoredDirectory.install(setup);
     MetadataState state = new MetadataState();
     RatisReplicator replicator =
@@ -119,6 +123,7 @@ record MasterNode(
         new LeadershipMonitor(config, identity, metadata, toMasters, toServers),
         new ClusterStatusBuilder(config, metadata),
         new MasterAdministration(config, metadata, others),
+        new LongActions(world, toMasters),
         new BackupSource(store));
   }
 

@@ -12,7 +12,9 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Command;
@@ -64,12 +66,15 @@ final class MasterRequestHandler implements RpcHandler {
 
   private static final int MAX_INLINE_LINKS = 32;
 
+  private static final String ADMIN_BUSY = "Another administrative action is in progress";
+
   private final MasterConfig config;
   private final RequestPools pools;
   private volatile ConsoleLinks console = (_, _) -> "";
   private final RequestAudit audit;
   private final IdentityService identities;
   volatile LongFunction<AlertReply.Told> told = _ -> AlertReply.Told.NOBODY;
+  private final ProgressMeter progress;
   private final QueryDispatcher queries;
   private final Supplier<@Nullable MasterNode> nodes;
 
@@ -87,6 +92,12 @@ final class MasterRequestHandler implements RpcHandler {
     queries = new QueryDispatcher(identities);
     this.nodes = nodes;
     audit = new RequestAudit(nodes);
+    progress = new ProgressMeter(config.name(), RealWorld.INSTANCE::nanoTime);
+  }
+
+  /** The meter that answers {@link MonitorRequest.GetProgress}. */
+  ProgressMeter progress() {
+    return progress;
   }
 
   @Override
@@ -115,6 +126,8 @@ final class MasterRequestHandler implements RpcHandler {
       pooled(r, () -> identities.answer(other));
     } else if (request instanceof AlertRequest.GetMasterTold m) {
       pooled(r, () -> told.apply(m.sinceMs()));
+    } else if (request instanceof MonitorRequest.GetProgress) {
+      pooled(r, () -> new MasterReply.Text(progress.describe()));
     } else if (node == null) {
       r.fail(
           ErrorCode.NOT_LEADER,
@@ -404,14 +417,46 @@ final class MasterRequestHandler implements RpcHandler {
   }
 
   private void administer(RpcRequest r, MasterRequest.Administer a, MasterNode node) {
-    onAdminThread(r, () -> new MasterReply.Text(node.administration().run(a)));
+    Work work = () -> new MasterReply.Text(node.administration().run(a));
+    if (LongActions.handles(a)) {
+      onSuccess(
+          r, node.longActions().follow(a, () -> startLongAction(r, work), progress), r::reply);
+    } else {
+      onAdminThread(r, work);
+    }
+  }
+
+  /** Audits the action once, although it outlasts its first request. */
+  private CompletableFuture<Message> startLongAction(RpcRequest r, Work work) {
+    CompletableFuture<Message> outcome = new CompletableFuture<>();
+    Runnable action =
+        () -> {
+          audit.logAction(r, "started");
+          try {
+            outcome.complete(work.run());
+          } catch (AshlarException | RuntimeException | VirtualMachineError | LinkageError e) {
+            AshlarException error =
+                e instanceof Refusal refusal ? refusal.exception() : Metadata.toClientError(e);
+            audit.logAction(r, "failed: " + error.code() + " " + error.getMessage());
+            outcome.completeExceptionally(error);
+          }
+        };
+    try {
+      pools.admin().execute(action);
+    } catch (RejectedExecutionException e) {
+      outcome.completeExceptionally(new AshlarException(ErrorCode.RETRY, ADMIN_BUSY, e));
+    }
+    return outcome.thenCompose(reply -> {
+      audit.logAction(r, "succeeded");
+      return audit.record(r).thenApply(_ -> reply);
+    });
   }
 
   private void onAdminThread(RpcRequest r, Work work) {
     try {
       pools.admin().execute(() -> finish(r, work));
     } catch (RejectedExecutionException e) {
-      r.fail(ErrorCode.RETRY, "Another administrative action is in progress");
+      r.fail(ErrorCode.RETRY, ADMIN_BUSY);
     }
   }
 

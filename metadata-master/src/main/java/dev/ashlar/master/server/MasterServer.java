@@ -10,6 +10,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.RevocationFeed;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -119,7 +120,14 @@ public final class MasterServer implements AutoCloseable {
           new PeerDiscovery(config, formed.group(), formed.incarnation(), others);
       identities.discoverWith(discovery);
       MasterNode n =
-          MasterNode.start(config, formed, discovery.raftAddresses(), others, toServers, fatal);
+          MasterNode.start(
+              config,
+              formed,
+              discovery.raftAddresses(),
+              others,
+              toServers,
+              requestHandler.progress(),
+              fatal);
       node = n;
       peerWatcher.repeat(PeerDiscovery.INTERVAL, new PeerWatch(config.name(), n, discovery)::round);
       if (closed) {
@@ -171,10 +179,17 @@ public final class MasterServer implements AutoCloseable {
     return started;
   }
 
-  /** Waits for {@link #started}. */
+  /** Waits for {@link #started}, until the start has made no progress for {@code timeout}. */
   public void awaitStarted(Duration timeout) throws AshlarException {
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, timeout);
     try {
-      started.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+      while (!started.isDone() && deadline.pause()) {
+        var _ = deadline.renewIfAdvanced(requestHandler.progress().describe());
+      }
+      if (Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+      started.get(0, TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
       throw Metadata.toClientError(e);
     } catch (TimeoutException e) {

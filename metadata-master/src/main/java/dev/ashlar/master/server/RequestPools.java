@@ -7,6 +7,7 @@ import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.MonitorRequest;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -46,6 +47,7 @@ record RequestPools(ExecutorService requests, ExecutorService scans, ExecutorSer
           ExtentRequest.ListFrozenNarrowChunks _,
           MasterRequest.ScanFiles _ ->
           scans;
+      case MonitorRequest.GetProgress _ -> scans; // other requests wait while the store is replaced
       case FeatureRequest.Upgrade _ -> admin; // never concurrent with a change of masters
       case JournalRequest.SalvageJournal _ -> admin;
       default -> requests;

@@ -4,6 +4,7 @@ import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.lmdb.LmdbFile;
 import dev.ashlar.lmdb.LmdbLibrary;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileStore;
@@ -151,27 +152,37 @@ public final class LmdbStore implements KeyValueStore {
    * @return the damage as a sentence fragment, or null if there is none
    */
   public static @Nullable String fault(Path dir) throws IOException {
-    return fault(dir, true);
+    return fault(dir, true, ProgressMeter.unobserved());
   }
 
   /**
    * Like {@link #fault}, but reads a large store in which no damage was seen only as far as opening
    * it needs. The rest is verified while it is open.
    */
-  public static @Nullable String faultAtStart(Path dir) throws IOException {
+  public static @Nullable String faultAtStart(Path dir, ProgressMeter progress) throws IOException {
     boolean suspect = StoreMarkers.suspect(dir);
-    String fault = fault(dir, suspect || dir.resolve(DATA_FILE).toFile().length() <= SMALL_BYTES);
+    String fault =
+        fault(dir, suspect || dir.resolve(DATA_FILE).toFile().length() <= SMALL_BYTES, progress);
     if (suspect && fault == null) {
       StoreMarkers.clearSuspect(dir);
     }
     return fault;
   }
 
-  private static @Nullable String fault(Path dir, boolean all) throws IOException {
+  private static @Nullable String fault(Path dir, boolean all, ProgressMeter progress)
+      throws IOException {
     Path file = dir.resolve(DATA_FILE);
     try {
       if (all) {
-        LmdbFile.check(file, LmdbTxn::check);
+        try (ProgressMeter.Task task =
+            progress.begin("verifying its store", file.toFile().length())) {
+          LmdbFile.check(
+              file,
+              (table, key, value) -> {
+                LmdbTxn.check(table, key, value);
+                task.advance(key.length + value.length);
+              });
+        }
       }
       StoreVerifier.openProbe(file).close();
       return null;
@@ -290,15 +301,18 @@ public final class LmdbStore implements KeyValueStore {
    *
    * @return the position inside the copy
    */
-  public Applied copyTo(Path file) {
+  public Applied copyTo(Path file, ProgressMeter progress) {
     Path work = file.resolveSibling(file.getFileName() + ".copying");
     envLock.readLock().lock();
     try {
       LocalFiles.delete(work);
       Files.createDirectories(work);
       checkpoint();
-      current().env.copy(work.toFile());
-      String fault = fault(work);
+      try (var _ =
+          progress.begin("copying its store", size(), work.resolve(DATA_FILE).toFile()::length)) {
+        current().env.copy(work.toFile());
+      }
+      String fault = fault(work, true, progress);
       if (fault != null) {
         StoreException e = new StoreException("The copy of " + dir + " is damaged: " + fault);
         damaged(e);
@@ -336,13 +350,16 @@ public final class LmdbStore implements KeyValueStore {
   /**
    * Replaces everything by a file that {@link #copyTo} made. Waits for open transactions to end.
    */
-  public void restore(Path file) {
+  public void restore(Path file, ProgressMeter progress) {
     exclusively(() -> {
       closeEnv();
       Path fresh = dir.resolveSibling(dir.getFileName() + ".restoring");
       LocalFiles.delete(fresh);
       Files.createDirectories(fresh);
-      Files.copy(file, fresh.resolve(DATA_FILE));
+      Path copy = fresh.resolve(DATA_FILE);
+      try (var _ = progress.begin("restoring its store", Files.size(file), copy.toFile()::length)) {
+        Files.copy(file, copy);
+      }
       LocalFiles.sync(fresh.resolve(DATA_FILE));
       LocalFiles.delete(dir);
       AtomicFile.install(fresh, dir);

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.internal.ProgressMeter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -56,7 +57,7 @@ final class LmdbStoreTest {
       put(store, "a", "1", 1);
       Path taken = Files.createDirectories(dir.resolve("copies").resolve("copy"));
       Files.createFile(taken.resolve("file"));
-      assertThrows(StoreException.class, () -> store.copyTo(taken));
+      assertThrows(StoreException.class, () -> store.copyTo(taken, ProgressMeter.unobserved()));
       try (Stream<Path> left = Files.list(dir.resolve("copies"))) {
         assertEquals(List.of(taken), left.toList());
       }
@@ -149,10 +150,10 @@ final class LmdbStoreTest {
     try (LmdbStore store = open()) {
       put(store, "large", "x".repeat(3 << 20), 0);
       put(store, "k", "old", 1);
-      assertEquals(new Applied(3, 1), store.copyTo(snapshot));
+      assertEquals(new Applied(3, 1), store.copyTo(snapshot, ProgressMeter.unobserved()));
       put(store, "k", "new", 2);
       put(store, "l", "new", 3);
-      store.restore(snapshot);
+      store.restore(snapshot, ProgressMeter.unobserved());
       assertEquals("old", get(store, "k"));
       assertNull(get(store, "l"));
       assertEquals(new Applied(3, 1), store.applied());

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -201,14 +202,18 @@ final class StoreVerifierTest {
       file.seek(file.length() / 2 / PAGE * PAGE + PAGE - 100);
       file.write(7);
     }
-    assertNull(LmdbStore.faultAtStart(live()), "a start must not read everything");
+    assertNull(
+        LmdbStore.faultAtStart(live(), ProgressMeter.unobserved()),
+        "a start must not read everything");
     try (LmdbStore store = new LmdbStore(live(), MAP)) {
       CompletableFuture<StoreException> damage = new CompletableFuture<>();
       store.onDamage(damage::complete);
       assertTrue(damage.get(30, TimeUnit.SECONDS).toString().contains("checksum"));
-      assertThrows(StoreException.class, () -> store.copyTo(dir.resolve("copy")));
+      assertThrows(
+          StoreException.class,
+          () -> store.copyTo(dir.resolve("copy"), ProgressMeter.unobserved()));
       assertFalse(Files.exists(dir.resolve("copy")));
     }
-    assertNotNull(LmdbStore.faultAtStart(live()));
+    assertNotNull(LmdbStore.faultAtStart(live(), ProgressMeter.unobserved()));
   }
 }

@@ -4,6 +4,7 @@ import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.chunkserver.server.ChunkServerEnvironment;
+import dev.ashlar.chunkserver.server.OpeningListener;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
@@ -16,7 +17,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.function.IntFunction;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** A machine that runs a chunk server with some disks. */
@@ -214,19 +214,20 @@ final class ServerMachine extends Machine {
     }
 
     @Override
-    public BlockStore open(DiskDir dir, LongConsumer known) throws IOException {
-      return open(dir, known, false);
+    public BlockStore open(DiskDir dir, OpeningListener listener) throws IOException {
+      return open(dir, listener, false);
     }
 
     @Override
-    public BlockStore openReadOnly(DiskDir dir, LongConsumer known) throws IOException {
-      return open(dir, known, true);
+    public BlockStore openReadOnly(DiskDir dir, OpeningListener listener) throws IOException {
+      return open(dir, listener, true);
     }
 
-    private BlockStore open(DiskDir dir, LongConsumer known, boolean readOnly) throws IOException {
+    private BlockStore open(DiskDir dir, OpeningListener listener, boolean readOnly)
+        throws IOException {
       DiskSlot slot = slots.get(config.disks().indexOf(dir));
       SimDisk disk = slot.disk;
-      known.accept(disk.disk());
+      listener.identified(disk.disk());
       SimIo io =
           new SimIo(disk, world, slot.ssd() ? 0 : options.segmentBytes(), ServerMachine.this::io);
       try {

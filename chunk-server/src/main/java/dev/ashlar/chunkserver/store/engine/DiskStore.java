@@ -25,6 +25,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
@@ -115,8 +116,15 @@ public final class DiskStore implements BlockStore {
   /** As {@link #open(Path, DiskOptions)}. Takes ownership of the directory, even on failure. */
   public static DiskStore open(DiskHome directory, DiskOptions options, World world)
       throws IOException {
+    return open(directory, options, world, ProgressMeter.unobserved());
+  }
+
+  /** Also shows how much of its log the recovery has read. */
+  public static DiskStore open(
+      DiskHome directory, DiskOptions options, World world, ProgressMeter progress)
+      throws IOException {
     try {
-      DiskStore store = recovered(directory, options, world);
+      DiskStore store = recovered(directory, options, world, progress);
       store.thread.start(store.loop::run);
       return store;
     } catch (IOException e) {
@@ -145,14 +153,15 @@ public final class DiskStore implements BlockStore {
             e);
   }
 
-  private static DiskStore recovered(DiskHome directory, DiskOptions options, World world)
+  private static DiskStore recovered(
+      DiskHome directory, DiskOptions options, World world, ProgressMeter progress)
       throws IOException {
     if (!directory.isReadOnly()) {
       directory.testWriting(); // a disk that cannot be written must not lose its index below
     }
     if (directory.prepareIndex()) {
       try {
-        return recover(directory, options, world, true);
+        return recover(directory, options, world, true, progress);
       } catch (IndexException e) {
         LOG.warn(
             "Disk {} at {}: rebuilding the index from the log: {}",
@@ -162,11 +171,12 @@ public final class DiskStore implements BlockStore {
         directory.resetIndex();
       }
     }
-    return recover(directory, options, world, false);
+    return recover(directory, options, world, false, progress);
   }
 
   private static DiskStore recover(
-      DiskHome directory, DiskOptions options, World world, boolean trusted) throws IOException {
+      DiskHome directory, DiskOptions options, World world, boolean trusted, ProgressMeter progress)
+      throws IOException {
     BlockIndex index = new BlockIndex(directory.openIndex());
     DiskIo io;
     try {
@@ -194,7 +204,7 @@ public final class DiskStore implements BlockStore {
       }
       StoreState state = new StoreState(log, index);
       return new DiskStore(
-          directory, io, state, StoreWriter.recover(state, io, options), options, world);
+          directory, io, state, StoreWriter.recover(state, io, options, progress), options, world);
     } catch (IOException | RuntimeException e) {
       index.close();
       log.close();

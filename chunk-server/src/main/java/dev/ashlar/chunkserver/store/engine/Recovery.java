@@ -20,10 +20,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableMap;
@@ -111,7 +113,7 @@ final class Recovery {
    * Leaves the log ready for appending, the index complete and committed, the tables in memory
    * loaded.
    */
-  void run(RecordAppender appender) throws IOException {
+  void run(RecordAppender appender, ProgressMeter progress) throws IOException {
     NavigableMap<Integer, Segment> files = files();
     long position = Math.max(0, index.position(index.committed()));
     state.damagedUpTo = index.damagedUpTo(index.committed());
@@ -123,9 +125,18 @@ final class Recovery {
     findSynced(files, position);
     requireUnbrokenTail(files, position);
     checkEnd(files);
-    for (Segment segment : files.tailMap(LogAddress.segment(position)).values()) {
-      long from = segment.id() == LogAddress.segment(position) ? LogAddress.position(position) : 0;
-      replay(segment, Math.max(from, BlockLog.FILE_HEADER), segment.id() == files.lastKey());
+    Collection<Segment> tail = files.tailMap(LogAddress.segment(position)).values();
+    long tailBytes = 0;
+    for (Segment segment : tail) {
+      tailBytes += segment.file().size();
+    }
+    try (ProgressMeter.Task task = progress.begin("indexing its log", tailBytes)) {
+      for (Segment segment : tail) {
+        long from =
+            segment.id() == LogAddress.segment(position) ? LogAddress.position(position) : 0;
+        replay(segment, Math.max(from, BlockLog.FILE_HEADER), segment.id() == files.lastKey());
+        task.advance(segment.file().size());
+      }
     }
     if (state.damagedUpTo > 0) {
       index.damagedUpTo(state.damagedUpTo); // the next replay starts after the damage

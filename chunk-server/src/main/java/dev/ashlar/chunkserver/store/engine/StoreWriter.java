@@ -12,6 +12,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.JournalFormat;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.message.ChunkReply.Sealed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -59,8 +60,13 @@ final class StoreWriter {
 
   /** Recovers a log and its index, which may be empty, and returns their writer. */
   static StoreWriter recover(StoreState state, DiskIo io, DiskOptions options) throws IOException {
+    return recover(state, io, options, ProgressMeter.unobserved());
+  }
+
+  static StoreWriter recover(
+      StoreState state, DiskIo io, DiskOptions options, ProgressMeter progress) throws IOException {
     RecordAppender appender = new RecordAppender(state.log, state.space);
-    new Recovery(state, io).run(appender);
+    new Recovery(state, io).run(appender, progress);
     return new StoreWriter(state, appender, io, options);
   }
 

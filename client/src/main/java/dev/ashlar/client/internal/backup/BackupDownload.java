@@ -10,6 +10,8 @@ import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.BackupManifest;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
@@ -39,7 +41,8 @@ import org.jspecify.annotations.Nullable;
 /** Reads the metadata backups of a cluster from its chunk servers alone. Not thread-safe. */
 public final class BackupDownload implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
-  private static final Duration OPENING_LIMIT = Duration.ofMinutes(10);
+  private static final Duration OPENING_STALL = Duration.ofMinutes(10);
+  private static final Duration NOTICE_INTERVAL = Duration.ofMinutes(1);
   private static final long POLL_MS = 200;
   private static final int READ_BYTES = 2 << 20;
 
@@ -110,18 +113,37 @@ public final class BackupDownload implements AutoCloseable {
   }
 
   private List<MasterRequest.DiskReport> awaitDisks(String address) throws AshlarException {
-    long startNs = world.nanoTime();
+    return awaitDisks(
+        world,
+        () -> {
+          try (RpcReply reply = servers.call(address, new ChunkRequest.GetServerState(), TIMEOUT)) {
+            return (ChunkReply.ServerState) reply.message();
+          }
+        },
+        warnings);
+  }
+
+  /** Returns the disks in service, once no other disk makes progress in opening. */
+  static List<MasterRequest.DiskReport> awaitDisks(
+      World world,
+      Calls.Call<ChunkReply.ServerState, AshlarException> server,
+      Consumer<String> notices)
+      throws AshlarException {
+    Deadline deadline = new Deadline(world, OPENING_STALL);
+    Deadline nextNotice = new Deadline(world, NOTICE_INTERVAL);
     while (true) {
-      try (RpcReply reply = servers.call(address, new ChunkRequest.GetServerState(), TIMEOUT)) {
-        List<MasterRequest.DiskReport> all = ((ChunkReply.ServerState) reply.message()).disks();
-        if (all.stream().noneMatch(disk -> disk.state() == MasterRequest.DiskState.OPENING)
-            || world.nanoTime() - startNs > OPENING_LIMIT.toNanos()) {
-          return all.stream()
-              .filter(disk ->
-                  disk.state() == MasterRequest.DiskState.UP
-                      || disk.state() == MasterRequest.DiskState.FULL)
-              .toList();
-        }
+      ChunkReply.ServerState state = server.run();
+      if (deadline.renewIfAdvanced(state.progress()) && nextNotice.expired()) {
+        nextNotice.renew();
+        notices.accept("Waiting for " + state.server() + ", where " + state.progress());
+      }
+      if (state.disks().stream().noneMatch(disk -> disk.state() == MasterRequest.DiskState.OPENING)
+          || deadline.expired()) {
+        return state.disks().stream()
+            .filter(disk ->
+                disk.state() == MasterRequest.DiskState.UP
+                    || disk.state() == MasterRequest.DiskState.FULL)
+            .toList();
       }
       Waits.sleep(world, POLL_MS);
     }

@@ -91,7 +91,7 @@ public final class WriteBack {
     this.holds = holds;
     this.files = files;
     this.enabled = enabled;
-    this.lock = new Mutex(world);
+    this.lock = new Mutex(world, services::writeProgress);
     this.pausedUntilNs = world.nanoTime();
     this.spaceCheckedNs = pausedUntilNs - SECOND_NS;
     lease.onLoss(

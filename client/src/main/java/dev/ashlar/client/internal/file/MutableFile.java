@@ -106,7 +106,7 @@ public final class MutableFile implements WritableFile {
     allocator.demand(this::uncommitted);
     this.reader = new OverlayReader(services, name, pending, publisher.committed());
     this.journal = new JournalWriter(services, lease);
-    this.commitLock = new Mutex(services.world());
+    this.commitLock = new Mutex(services.world(), services::writeProgress);
     this.writeLock = new Mutex(services.world());
     this.edits = new FileEdits(services, name, lease, pending, publisher, reader, unsynced);
     this.journalPolicy =
@@ -290,7 +290,7 @@ public final class MutableFile implements WritableFile {
     return fsync(Duration.ofNanos(Long.MAX_VALUE));
   }
 
-  /** Fails with TIMEOUT if earlier commits take longer than {@code maxQueueTime}. */
+  /** Fails with TIMEOUT if earlier commits make no progress for {@code maxQueueTime}. */
   public Attr fsync(Duration maxQueueTime) throws AshlarException {
     long sequence = pending.sequence();
     try (var _ = commitLock.lock(maxQueueTime)) {

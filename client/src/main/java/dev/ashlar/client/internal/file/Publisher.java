@@ -257,7 +257,11 @@ final class Publisher implements AutoCloseable {
     try {
       committed =
           Detached.await(
-              services.world(), outcome, services.config().masterDeadline(), "Writing " + name);
+              services.world(),
+              outcome,
+              services.config().masterDeadline(),
+              services::writeProgress,
+              "Writing " + name);
     } catch (AshlarException e) {
       if (outcome.isCompletedExceptionally()) {
         endShared();

@@ -341,6 +341,7 @@ public final class OpenFileTable {
             services.world(),
             CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new)),
             services.config().masterDeadline(),
+            services::writeProgress,
             "Writing the open files");
   }
 }

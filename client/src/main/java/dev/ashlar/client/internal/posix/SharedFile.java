@@ -88,7 +88,7 @@ public final class SharedFile {
     this.timer = timer;
     this.inode = inode;
     this.published = new PublishedView(services, inode);
-    this.gate = new Mutex(services.world());
+    this.gate = new Mutex(services.world(), services::writeProgress);
     this.hold = new FileHold(services, clientLease, holds, inode, this::recall);
   }
 

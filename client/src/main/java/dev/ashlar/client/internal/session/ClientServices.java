@@ -31,4 +31,13 @@ public record ClientServices(
     ServerHealth writeHealth,
     HedgeBudget hedges,
     KeepAlive keepAlive,
-    Counters stats) {}
+    Counters stats) {
+
+  /**
+   * Grows while the cluster accepts this client's writes. Operations that wait for other writes
+   * time out only if it stands still.
+   */
+  public long writeProgress() {
+    return stats.uploads.sum() + masters.commitSteps();
+  }
+}

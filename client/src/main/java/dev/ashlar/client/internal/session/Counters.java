@@ -10,4 +10,5 @@ public final class Counters {
   public final LongAdder corruptBlocks = new LongAdder();
   public final LongAdder givenUpBlocks = new LongAdder();
   public final LongAdder restartedChunks = new LongAdder();
+  public final LongAdder uploads = new LongAdder();
 }

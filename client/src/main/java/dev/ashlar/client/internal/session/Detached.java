@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.function.LongSupplier;
 
 /** Work that runs to its end on another thread, even if its caller is interrupted or times out. */
 public final class Detached {
@@ -35,8 +36,19 @@ public final class Detached {
   public static <T> T await(
       World world, CompletableFuture<T> result, Duration limit, String operation)
       throws AshlarException {
+    return await(world, result, limit, () -> 0, operation);
+  }
+
+  /** Waits for the result. The limit starts again whenever {@code progress} has changed. */
+  public static <T> T await(
+      World world,
+      CompletableFuture<T> result,
+      Duration limit,
+      LongSupplier progress,
+      String operation)
+      throws AshlarException {
     try {
-      return awaitInSteps(world, result, limit.toNanos());
+      return awaitInSteps(world, result, limit.toNanos(), progress);
     } catch (ExecutionException e) {
       AshlarException cause = Failures.asAshlar(e);
       throw new AshlarException(cause.code(), cause.getMessage(), e);
@@ -55,13 +67,18 @@ public final class Detached {
   }
 
   /** A pause of this process, however long, uses up only one step of the limit. */
-  private static <T> T awaitInSteps(World world, CompletableFuture<T> result, long limitNs)
+  private static <T> T awaitInSteps(
+      World world, CompletableFuture<T> result, long limitNs, LongSupplier progress)
       throws InterruptedException, ExecutionException, TimeoutException {
-    for (long leftNs = limitNs; ; leftNs -= STEP_NS) {
+    long seen = result.isDone() ? 0 : progress.getAsLong();
+    for (long leftNs = limitNs; ; ) {
       try {
         return world.await(result, Math.min(leftNs, STEP_NS));
       } catch (TimeoutException e) {
-        if (leftNs <= STEP_NS) {
+        long now = progress.getAsLong();
+        leftNs = now == seen ? leftNs - STEP_NS : limitNs;
+        seen = now;
+        if (leftNs <= 0) {
           throw e;
         }
       }

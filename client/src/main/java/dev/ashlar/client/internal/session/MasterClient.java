@@ -9,6 +9,8 @@ import dev.ashlar.protocol.internal.Backoff;
 import dev.ashlar.protocol.internal.Turns;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.MasterReply;
@@ -32,6 +34,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -59,6 +63,7 @@ public final class MasterClient implements AutoCloseable {
   private final Fallback fallback;
   private final AtomicReference<@Nullable CompletableFuture<Session>> opening =
       new AtomicReference<>();
+  private final LongAdder commitSteps = new LongAdder();
   private volatile @Nullable Session session;
   private volatile long clientId;
   private volatile boolean closed;
@@ -163,6 +168,19 @@ public final class MasterClient implements AutoCloseable {
     }
   }
 
+  /** Runs an administrative action. The masters' reports of its progress renew the deadline. */
+  public String administer(MasterRequest.Administer action, Consumer<String> progress)
+      throws AshlarException {
+    Attempts attempts = new Attempts(deadline);
+    attempts.progress = progress;
+    return expect(attempts.run(action), MasterReply.Text.class, action).text();
+  }
+
+  /** Counts the commands that have changed content, and the steps of large commands. */
+  long commitSteps() {
+    return commitSteps.sum();
+  }
+
   /**
    * Submits a command, which is applied once despite retries. {@code expected} is the type of the
    * reply.
@@ -258,7 +276,11 @@ public final class MasterClient implements AutoCloseable {
     try {
       MasterRequest.Submit request =
           new MasterRequest.Submit(s.client, seq, s.window.ackedBelow(), command, true);
-      return expect(attempts.run(envelope.apply(request)), expected, request);
+      T reply = expect(attempts.run(envelope.apply(request)), expected, request);
+      if (changesContent(command)) {
+        commitSteps.increment();
+      }
+      return reply;
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.SESSION_EXPIRED) {
         forget(s);
@@ -269,6 +291,13 @@ public final class MasterClient implements AutoCloseable {
     } finally {
       s.window.end(seq);
     }
+  }
+
+  /** Other commands, such as allocations, also succeed while every write fails. */
+  private static boolean changesContent(Command command) {
+    return command instanceof CommitFiles
+        || command instanceof ExtentCommand.StageEdits
+        || command instanceof ExtentCommand.CloneRange;
   }
 
   /** Returns the session. If there is none, one thread opens it and the others wait. */
@@ -434,6 +463,8 @@ public final class MasterClient implements AutoCloseable {
     /** Whether the request is a change that is not always safe to repeat. */
     private boolean isChange;
 
+    private Consumer<String> progress = _ -> {};
+
     Attempts(Duration limit) {
       this(limit, false);
     }
@@ -569,6 +600,8 @@ public final class MasterClient implements AutoCloseable {
             case RETRY -> {
               if (!closing && e.reason() == ErrorReason.IN_PROGRESS) {
                 startNs = world.nanoTime(); // the deadline is for masters that make no progress
+                commitSteps.increment();
+                progress.accept(e.getMessage());
               }
               sent++;
               yield true;

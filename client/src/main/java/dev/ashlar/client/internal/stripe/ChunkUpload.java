@@ -80,6 +80,7 @@ public final class ChunkUpload implements ChunkPlaces {
         writer.expect(length);
         source.writeTo(writer);
         writer.seal();
+        services.stats().uploads.increment();
         return upload.result(writer.takeSealed());
       } catch (AshlarException e) {
         upload.places.values().forEach(place -> allocator.discard(place.index()));

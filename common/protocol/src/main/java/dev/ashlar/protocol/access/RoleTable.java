@@ -234,6 +234,7 @@ public final class RoleTable {
         SecurityRequest.Revoke.class);
     require(
         Privilege.OBSERVE,
+        MonitorRequest.GetProgress.class,
         AlertRequest.ListEvents.class,
         RecoveryRequest.ReadBackup.class,
         RecoveryRequest.PinBackup.class,

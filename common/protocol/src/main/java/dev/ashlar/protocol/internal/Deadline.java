@@ -6,17 +6,41 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
-/** Paces the attempts of an operation that is repeated for a limited time. */
+/**
+ * Paces the attempts of an operation that is repeated for a limited time. Work that grows with the
+ * data renews the deadline as it progresses, so the timeout limits only a stall.
+ */
 public final class Deadline {
   public static final long MAX_PAUSE_MS = 250;
 
   private final World world;
-  private final long endNs;
+  private final long timeoutNs;
   private final Backoff backoff = new Backoff(5, MAX_PAUSE_MS);
+  private volatile long endNs;
+  private String lastProgress = "";
 
   public Deadline(World world, Duration timeout) {
     this.world = world;
-    endNs = world.nanoTime() + timeout.toNanos();
+    timeoutNs = timeout.toNanos();
+    renew();
+  }
+
+  /** Starts the timeout again. */
+  public void renew() {
+    endNs = world.nanoTime() + timeoutNs;
+  }
+
+  /**
+   * Renews the deadline if a {@link ProgressMeter} has advanced since the last call, and returns
+   * whether it has.
+   */
+  public boolean renewIfAdvanced(String progress) {
+    if (progress.isEmpty() || progress.equals(lastProgress)) {
+      return false;
+    }
+    lastProgress = progress;
+    renew();
+    return true;
   }
 
   /** Polls a condition in real time, and returns whether it came true before the timeout. */

@@ -54,8 +54,16 @@ public sealed interface ChunkReply extends Message {
   @Tag(604)
   record Blocks(List<MasterRequest.BlockEntry> blocks, boolean more) implements ChunkReply {}
 
+  /**
+   * @param progress describes the disks' recoveries, and changes only when one advances
+   */
   @Tag(605)
-  record ServerState(String server, List<MasterRequest.DiskReport> disks) implements ChunkReply {}
+  record ServerState(String server, List<MasterRequest.DiskReport> disks, String progress)
+      implements ChunkReply {
+    public ServerState(String server, List<MasterRequest.DiskReport> disks) {
+      this(server, disks, "");
+    }
+  }
 
   /**
    * The end of a fenced journal replica.

@@ -29,6 +29,13 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   record GetConsole(boolean login) implements MonitorRequest {}
 
   /**
+   * The progress of this master's long task, such as a copy of its store. Any master answers, even
+   * while it starts, with a {@link MasterReply.Text} that is empty if there is no such task.
+   */
+  @Tag(2490)
+  record GetProgress() implements MonitorRequest {}
+
+  /**
    * Replaces the state of a job that runs in a gateway. The leader keeps it for a minute. Answered
    * by {@link MasterReply.Done}.
    *

@@ -87,6 +87,7 @@ class RoleTableTest {
             + "CreateAccessKey CreateLimitedKey RemoveAccessKey ListAccessKeys ListKeyLimits "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " ListCredentials SetQuota SetReplicatedQuota ReadManifest ReadBackupBlock"
+            + " GetProgress"
             + " ListEvents AddTarget RemoveTarget ListTargets TestTarget Acknowledge"
             + BACKUP);
   }
@@ -101,7 +102,7 @@ class RoleTableTest {
             + OBJECTS
             + "Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
             + " FoldJournal ListEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
-            + " RejoinMaster"
+            + " RejoinMaster GetProgress"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),

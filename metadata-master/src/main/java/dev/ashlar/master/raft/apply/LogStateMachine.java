@@ -99,7 +99,7 @@ public final class LogStateMachine extends BaseStateMachine {
     Store store = store(dir.resolve("live"));
     List<Snapshot> snapshots = SnapshotFiles.unverified(snapshotDir());
     if (store.applied < SnapshotFiles.newest(snapshots)) {
-      snapshots = SnapshotFiles.verified(snapshotDir());
+      snapshots = SnapshotFiles.verified(snapshotDir(), setup.progress());
     }
     List<Snapshot> usable = SnapshotFiles.chain(snapshots);
     long intactIndex = SnapshotFiles.end(usable);
@@ -179,7 +179,7 @@ public final class LogStateMachine extends BaseStateMachine {
     }
     String fault =
         LmdbStore.trusted(live)
-            ? LmdbStore.faultAtStart(live)
+            ? LmdbStore.faultAtStart(live, setup.progress())
             : live + " is not known to be synced";
     if (fault == null) {
       try (LmdbStore store = openLive()) {
@@ -277,7 +277,7 @@ public final class LogStateMachine extends BaseStateMachine {
     long snapshot = SnapshotFiles.end(storage.chain());
     if (store.applied().index() < snapshot) {
       try {
-        SnapshotRestore.run(storage.chain(), store, applier);
+        SnapshotRestore.run(storage.chain(), store, applier, setup.progress());
       } catch (IOException | RuntimeException e) {
         store.close();
         throw e;
@@ -413,7 +413,7 @@ public final class LogStateMachine extends BaseStateMachine {
       throw new IOException("The snapshot that was just installed is missing");
     }
     if (p.store.applied().index() < snapshot.getIndex()) {
-      SnapshotRestore.run(storage.chain(), p.store, applier);
+      SnapshotRestore.run(storage.chain(), p.store, applier, setup.progress());
       LOG.info("{} replaced its store by a snapshot at index {}", name, snapshot.getIndex());
     }
     setLastAppliedTermIndex(TermIndex.valueOf(p.store.applied().term(), p.store.applied().index()));

@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
 public final class RatisAdmin {
   private static final Logger LOG = LoggerFactory.getLogger(RatisAdmin.class);
   private static final Duration OFFER_TIMEOUT = Duration.ofSeconds(2);
-  private static final Duration SNAPSHOT_TIMEOUT = Duration.ofMinutes(2);
+  private static final Duration SNAPSHOT_STALL = Duration.ofMinutes(2);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(5);
 
   /** Long enough for several heartbeats to each follower. */
@@ -91,15 +91,16 @@ public final class RatisAdmin {
       return "The log is empty: no snapshot is needed";
     }
     machine.snapshots().request(wanted);
-    Deadline deadline = new Deadline(RealWorld.INSTANCE, SNAPSHOT_TIMEOUT);
+    Deadline deadline = new Deadline(RealWorld.INSTANCE, SNAPSHOT_STALL);
     while (machine.snapshots().copied() < wanted) {
+      var _ = deadline.renewIfAdvanced(setup.progress().describe());
       if (!deadline.pause()) {
         throw new AshlarException(
             ErrorCode.TIMEOUT,
             "The snapshot of "
                 + division.getId()
-                + " is not finished after "
-                + SNAPSHOT_TIMEOUT.toSeconds()
+                + " has made no progress for "
+                + SNAPSHOT_STALL.toSeconds()
                 + " s; see its log");
       }
       String failure = machine.snapshots().failure();

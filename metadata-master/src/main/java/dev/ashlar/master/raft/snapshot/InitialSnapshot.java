@@ -7,6 +7,7 @@ import dev.ashlar.master.raft.log.StartCheck;
 import dev.ashlar.master.raft.log.Vote;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.LmdbStore;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,7 +25,7 @@ public final class InitialSnapshot {
     Path snapshots = Files.createDirectories(storage.resolve("sm"));
     Path snapshot =
         snapshots.resolve(SimpleStateMachineStorage.getSnapshotFileName(at.term(), at.index()));
-    store.copyTo(snapshot);
+    store.copyTo(snapshot, ProgressMeter.unobserved());
     MD5FileUtil.saveMD5File(snapshot.toFile(), MD5FileUtil.computeMd5ForFile(snapshot.toFile()));
     DirectorySync.sync(storage, snapshots);
     Path vote = Files.createDirectories(storage.resolve("current")).resolve(Vote.FILE);

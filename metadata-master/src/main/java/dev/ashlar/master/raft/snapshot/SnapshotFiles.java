@@ -3,12 +3,12 @@ package dev.ashlar.master.raft.snapshot;
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.master.store.EnvironmentFaults;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import java.io.IOException;
-import java.io.OutputStream;
+import java.io.InputStream;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.DigestInputStream;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
@@ -95,16 +95,17 @@ public final class SnapshotFiles {
   }
 
   /** Lists the snapshot files, newest first, and verifies the checksum of each. */
-  public static List<Snapshot> verified(Path dir) throws IOException {
-    return list(dir, true);
+  public static List<Snapshot> verified(Path dir, ProgressMeter progress) throws IOException {
+    return list(dir, true, progress);
   }
 
   /** Lists the snapshot files, newest first, reading only their names and checksum files. */
   public static List<Snapshot> unverified(Path dir) throws IOException {
-    return list(dir, false);
+    return list(dir, false, ProgressMeter.unobserved());
   }
 
-  private static List<Snapshot> list(Path dir, boolean verify) throws IOException {
+  private static List<Snapshot> list(Path dir, boolean verify, ProgressMeter progress)
+      throws IOException {
     List<Snapshot> found = new ArrayList<>();
     if (Files.isDirectory(dir)) {
       try (DirectoryStream<Path> files = Files.newDirectoryStream(dir)) {
@@ -118,7 +119,7 @@ public final class SnapshotFiles {
                     from,
                     Long.parseLong(m.group(2)),
                     Long.parseLong(m.group(3)),
-                    fault(path, verify)));
+                    fault(path, verify, progress)));
           }
         }
       }
@@ -158,11 +159,12 @@ public final class SnapshotFiles {
   }
 
   /** Describes the damage to a snapshot file, or returns null if it is intact. */
-  static @Nullable String fault(Path file) throws IOException {
-    return fault(file, true);
+  static @Nullable String fault(Path file, ProgressMeter progress) throws IOException {
+    return fault(file, true, progress);
   }
 
-  private static @Nullable String fault(Path file, boolean verify) throws IOException {
+  private static @Nullable String fault(Path file, boolean verify, ProgressMeter progress)
+      throws IOException {
     try {
       MD5Hash stored = MD5FileUtil.readStoredMd5ForFile(file.toFile());
       if (stored == null) {
@@ -174,7 +176,7 @@ public final class SnapshotFiles {
       if (!verify) {
         return null;
       }
-      return stored.equals(md5(file)) ? null : "does not match the checksum beside it";
+      return stored.equals(md5(file, progress)) ? null : "does not match the checksum beside it";
     } catch (IOException | RuntimeException e) {
       if (EnvironmentFaults.caused(e)) {
         throw e;
@@ -184,11 +186,17 @@ public final class SnapshotFiles {
   }
 
   /** Hashes with ordinary reads. Ratis maps the file, where a bad page causes no IOException. */
-  static MD5Hash md5(Path file) throws IOException {
-    try (DigestInputStream in =
-        new DigestInputStream(Files.newInputStream(file), MessageDigest.getInstance("MD5"))) {
-      in.transferTo(OutputStream.nullOutputStream());
-      return MD5Hash.newInstance(in.getMessageDigest().digest());
+  static MD5Hash md5(Path file, ProgressMeter progress) throws IOException {
+    try (InputStream in = Files.newInputStream(file);
+        ProgressMeter.Task task =
+            progress.begin("checksumming " + file.getFileName(), Files.size(file))) {
+      MessageDigest md5 = MessageDigest.getInstance("MD5");
+      byte[] buffer = new byte[64 << 10];
+      for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+        md5.update(buffer, 0, count);
+        task.advance(count);
+      }
+      return MD5Hash.newInstance(md5.digest());
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException(e); // every JDK has it
     }

@@ -10,6 +10,7 @@ import dev.ashlar.master.raft.snapshot.SnapshotFiles.Snapshot;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.master.store.ReadTxn;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.internal.WorkerThread;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -19,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.io.MD5Hash;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,6 +57,7 @@ public final class SnapshotManager implements AutoCloseable {
   private final LmdbStore store;
   private final LogApplier applier;
   private final FreeSpace freeSpace;
+  private final ProgressMeter progress;
   private final WorkerThread writer;
   private final WorkerThread verifier;
 
@@ -75,6 +78,9 @@ public final class SnapshotManager implements AutoCloseable {
 
   /** The highest snapshot index that was reported to Ratis. It must never decrease. */
   private volatile long reported = -1;
+
+  /** The transfer of the leader's snapshot to this master. */
+  private volatile ProgressMeter.@Nullable Task transfer;
 
   private record Failure(String reason, long atNs) {}
 
@@ -100,6 +106,7 @@ public final class SnapshotManager implements AutoCloseable {
     this.store = store;
     this.applier = applier;
     this.freeSpace = freeSpace;
+    progress = setup.progress();
   }
 
   /**
@@ -137,7 +144,8 @@ public final class SnapshotManager implements AutoCloseable {
     List<Snapshot> found = new ArrayList<>();
     try {
       for (Snapshot s : storage.chain()) {
-        String fault = verifier.isStopped() ? null : SnapshotFiles.fault(s.path());
+        String fault =
+            verifier.isStopped() ? null : SnapshotFiles.fault(s.path(), ProgressMeter.unobserved());
         if (fault != null && Files.exists(s.path())) {
           LOG.warn("{} is replacing a damaged snapshot: {} {}", name, s.path(), fault);
           found.add(s);
@@ -187,6 +195,20 @@ public final class SnapshotManager implements AutoCloseable {
     sentNs = System.nanoTime();
   }
 
+  /** Records that this follower has stored a chunk of the leader's snapshot. */
+  public void received(SnapshotChunkProto chunk) {
+    if (chunk.getRequestIndex() == 0) {
+      transfer = progress.begin("receiving a snapshot", chunk.getTotalSize());
+    }
+    ProgressMeter.Task task = transfer;
+    if (task != null) {
+      chunk.getFileChunksList().forEach(part -> task.advance(part.getData().size()));
+      if (chunk.getDone()) {
+        task.close();
+      }
+    }
+  }
+
   /** Whether to keep the log for a follower. Beyond the store's size, resending is cheaper. */
   private boolean followerNeeds(List<SnapshotPolicy.Closed> log) throws IOException {
     long bytes = log.stream().mapToLong(SnapshotPolicy.Closed::bytes).sum();
@@ -223,7 +245,7 @@ public final class SnapshotManager implements AutoCloseable {
           return false;
         }
         try {
-          MD5Hash md5 = SnapshotFiles.md5(s.path());
+          MD5Hash md5 = SnapshotFiles.md5(s.path(), progress);
           storage.addIncrement(s, LogVerifier.entries(s, _ -> {}), md5, work);
         } catch (IOException e) {
           LOG.warn("{} cannot add {} to its snapshot: {}", name, s.path(), e.toString());
@@ -290,8 +312,8 @@ public final class SnapshotManager implements AutoCloseable {
       Files.createDirectories(work);
       requireSpace();
       Path copy = work.resolve("copy.mdb");
-      Applied at = store.copyTo(copy);
-      Path file = storage.add(copy, SnapshotFiles.md5(copy), at.term(), at.index());
+      Applied at = store.copyTo(copy, progress);
+      Path file = storage.add(copy, SnapshotFiles.md5(copy, progress), at.term(), at.index());
       LOG.info("{} wrote a snapshot at index {}, {} KiB", name, at.index(), Files.size(file) >> 10);
       for (Snapshot s : replaced) {
         if (!s.path().equals(file)) {

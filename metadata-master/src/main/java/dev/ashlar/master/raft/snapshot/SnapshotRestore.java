@@ -8,6 +8,7 @@ import dev.ashlar.master.raft.snapshot.SnapshotFiles.Snapshot;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import java.io.IOException;
 import java.util.List;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -17,12 +18,13 @@ public final class SnapshotRestore {
   private SnapshotRestore() {}
 
   /** Skips files that the store already includes. The caller must be the store's only writer. */
-  public static void run(List<Snapshot> chain, LmdbStore store, LogApplier applier)
+  public static void run(
+      List<Snapshot> chain, LmdbStore store, LogApplier applier, ProgressMeter progress)
       throws IOException {
     List<Snapshot> needed =
         chain.stream().filter(s -> s.index() > store.applied().index()).toList();
     for (Snapshot s : needed) {
-      String fault = SnapshotFiles.fault(s.path());
+      String fault = SnapshotFiles.fault(s.path(), progress);
       if (fault != null) {
         throw new IOException("The snapshot " + s.path() + " " + fault + ", so it cannot be used");
       }
@@ -31,12 +33,19 @@ public final class SnapshotRestore {
       LocalFiles.sync(s.path());
     }
     LocalFiles.sync(chain.getFirst().path().resolveSibling("."));
-    for (Snapshot s : needed) {
-      if (s.full()) {
-        store.restore(s.path());
-      } else {
+    if (!needed.isEmpty() && needed.getFirst().full()) {
+      store.restore(needed.getFirst().path(), progress);
+    }
+    List<Snapshot> increments = needed.stream().filter(s -> !s.full()).toList();
+    long bytes = increments.stream().mapToLong(s -> s.path().toFile().length()).sum();
+    try (ProgressMeter.Task task = progress.begin("replaying its log", bytes)) {
+      for (Snapshot s : increments) {
         LogVerifier.entries(
-            new LogVerifier.Segment(s.path(), s.from(), s.index()), e -> replay(e, store, applier));
+            new LogVerifier.Segment(s.path(), s.from(), s.index()),
+            entry -> {
+              replay(entry, store, applier);
+              task.advance(entry.getSerializedSize());
+            });
       }
     }
     store.checkpoint();

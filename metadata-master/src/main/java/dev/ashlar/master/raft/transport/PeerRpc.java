@@ -237,6 +237,11 @@ public final class PeerRpc implements RaftServerRpc {
             division.getRaftStorage().getStorageDir().getTmpDir().toPath(),
             request.getSnapshotChunk().getRequestId());
       }
+      if (request.getSnapshotChunk().getFileChunksCount() > 0
+          && reply.getResult() == InstallSnapshotResult.SUCCESS
+          && division.getStateMachine() instanceof LogStateMachine machine) {
+        machine.snapshots().received(request.getSnapshotChunk());
+      }
       return reply;
     }
   }

@@ -14,6 +14,7 @@ import dev.ashlar.master.raft.snapshot.SnapshotFiles;
 import dev.ashlar.master.raft.snapshot.SnapshotFiles.Snapshot;
 import dev.ashlar.master.raft.snapshot.SnapshotManager;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -53,7 +54,8 @@ final class IncrementsTest {
   }
 
   private static List<Snapshot> chain(TestGroup g, String name) throws IOException {
-    return SnapshotFiles.chain(SnapshotFiles.verified(snapshots(g, name)));
+    return SnapshotFiles.chain(
+        SnapshotFiles.verified(snapshots(g, name), ProgressMeter.unobserved()));
   }
 
   /** Applies 120 commands, and waits until the leader's log starts well after its only copy. */

@@ -21,6 +21,7 @@ import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.testing.Seed;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -109,7 +110,9 @@ final class StartSweepTest {
         }
       }
       long copy =
-          SnapshotFiles.verified(StartCheck.current(g.setup("n1")).resolveSibling("sm"))
+          SnapshotFiles.verified(
+                  StartCheck.current(g.setup("n1")).resolveSibling("sm"),
+                  ProgressMeter.unobserved())
               .getLast()
               .index();
       TestGroup.await("increments", () -> g.leader().log().getStartIndex() > copy + 20);
@@ -286,7 +289,8 @@ final class StartSweepTest {
     long snapshot =
         SnapshotFiles.end(
             SnapshotFiles.chain(
-                SnapshotFiles.verified(StartCheck.current(at(dir)).resolveSibling("sm"))));
+                SnapshotFiles.verified(
+                    StartCheck.current(at(dir)).resolveSibling("sm"), ProgressMeter.unobserved())));
     assertTrue(snapshot >= first - 1, () -> what + ": the store cannot be made anew");
     repairs++;
   }

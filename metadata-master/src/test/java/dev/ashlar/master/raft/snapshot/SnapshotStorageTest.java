@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import dev.ashlar.master.raft.log.LogVerifier;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,13 +27,16 @@ final class SnapshotStorageTest {
 
   private void copy(SnapshotStorage storage, long index) throws IOException {
     Path copy = Files.writeString(dir.resolve("copy"), "copy " + index);
-    storage.add(copy, SnapshotFiles.md5(copy), 1, index);
+    storage.add(copy, SnapshotFiles.md5(copy, ProgressMeter.unobserved()), 1, index);
   }
 
   private void increment(SnapshotStorage storage, long from, long to) throws IOException {
     Path log = Files.writeString(dir.resolve("log_" + from), "entries " + from);
     storage.addIncrement(
-        new LogVerifier.Segment(log, from, to), 2, SnapshotFiles.md5(log), dir.resolve("work"));
+        new LogVerifier.Segment(log, from, to),
+        2,
+        SnapshotFiles.md5(log, ProgressMeter.unobserved()),
+        dir.resolve("work"));
   }
 
   private static List<String> names(SnapshotStorage storage) {
