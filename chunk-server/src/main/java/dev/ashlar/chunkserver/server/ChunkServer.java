@@ -320,8 +320,7 @@ public final class ChunkServer implements AutoCloseable {
       request.payload().release();
       request.fail(ErrorCode.RETRY, "Chunk server " + config.name() + " is starting or stopping");
     } else {
-      traffic.count(request.message(), request.payload().readableBytes());
-      h.handle(request);
+      h.handle(traffic.measure(request));
     }
   }
 

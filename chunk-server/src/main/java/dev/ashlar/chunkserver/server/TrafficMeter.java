@@ -5,12 +5,14 @@ import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest.ReportTraffic;
+import dev.ashlar.protocol.rpc.RpcRequest;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
-/** Measures the bytes that clients ask this server to read and write. */
+/** Measures the bytes that clients ask this server to read and write, and how long that takes. */
 final class TrafficMeter {
   /** The minimum interval between reports. Heartbeats are far more frequent during a rebuild. */
   private static final long MIN_INTERVAL_MS = 900;
@@ -19,6 +21,8 @@ final class TrafficMeter {
   private final LongSupplier clockNs;
   private final AtomicLong readBytes = new AtomicLong();
   private final AtomicLong writtenBytes = new AtomicLong();
+  private final Latency reads = new Latency();
+  private final Latency writes = new Latency();
   private long intervalStartNs;
   private boolean wasBusy;
 
@@ -28,20 +32,47 @@ final class TrafficMeter {
     intervalStartNs = clockNs.getAsLong();
   }
 
-  /**
-   * Counts client traffic; thread-safe. It skips rebuilds and scrubs, which use a token for all
-   * chunks, and journal folds, which request far more bytes than a record has.
-   */
-  void count(Message request, int payloadBytes) {
-    if (payloadBytes > 0) {
-      writtenBytes.addAndGet(payloadBytes);
-    } else if (request instanceof ChunkRequest.ReadBlock read
-        && read.token().chunk() != BlockToken.ANY_CHUNK
-        && read.token().group() != JournalFormat.GROUP) {
-      readBytes.addAndGet(Math.clamp(read.length(), 0, BlockReads.MAX_READ_BYTES));
-    } else if (request instanceof ChunkRequest.ReadBlocks batch) {
-      batch.reads().forEach(read -> count(read, 0));
+  /** The number and the total time of the answered requests of one kind. */
+  private final class Latency implements LongConsumer {
+    final AtomicLong requests = new AtomicLong();
+    final AtomicLong nanos = new AtomicLong();
+
+    @Override
+    public void accept(long startNs) {
+      nanos.addAndGet(clockNs.getAsLong() - startNs);
+      requests.incrementAndGet();
     }
+  }
+
+  /** Counts client traffic, and returns the request to answer in place of this one. Thread-safe. */
+  RpcRequest measure(RpcRequest request) {
+    int written = request.payload().readableBytes();
+    if (written > 0 || request.message() instanceof ChunkRequest.SealBlock) {
+      writtenBytes.addAndGet(written);
+      return new TimedRequest(request, clockNs.getAsLong(), writes);
+    }
+    long read = clientReadBytes(request.message());
+    if (read == 0) {
+      return request;
+    }
+    readBytes.addAndGet(read);
+    return new TimedRequest(request, clockNs.getAsLong(), reads);
+  }
+
+  /**
+   * Skips rebuilds and scrubs, which use a token for all chunks, and journal folds, which request
+   * far more bytes than a record has.
+   */
+  private static long clientReadBytes(Message request) {
+    return switch (request) {
+      case ChunkRequest.ReadBlock read
+          when read.token().chunk() != BlockToken.ANY_CHUNK
+              && read.token().group() != JournalFormat.GROUP ->
+          Math.clamp(read.length(), 0, BlockReads.MAX_READ_BYTES);
+      case ChunkRequest.ReadBlocks batch ->
+          batch.reads().stream().mapToLong(TrafficMeter::clientReadBytes).sum();
+      default -> 0;
+    };
   }
 
   /** Returns the next report, unless it is too early or the server remains idle. For one thread. */
@@ -54,11 +85,19 @@ final class TrafficMeter {
     intervalStartNs = now;
     long readRate = readBytes.getAndSet(0) * 1000 / intervalMs;
     long writeRate = writtenBytes.getAndSet(0) * 1000 / intervalMs;
-    boolean busy = readRate + writeRate > 0;
+    ReportTraffic report =
+        new ReportTraffic(
+            server,
+            readRate,
+            writeRate,
+            intervalMs,
+            reads.requests.getAndSet(0),
+            reads.nanos.getAndSet(0) / 1000,
+            writes.requests.getAndSet(0),
+            writes.nanos.getAndSet(0) / 1000);
+    boolean busy = readRate + writeRate + report.reads() + report.writes() > 0;
     boolean due = busy || wasBusy;
     wasBusy = busy;
-    return due
-        ? Optional.of(new ReportTraffic(server, readRate, writeRate, intervalMs))
-        : Optional.empty();
+    return due ? Optional.of(report) : Optional.empty();
   }
 }

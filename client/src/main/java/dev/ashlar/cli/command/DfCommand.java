@@ -7,7 +7,9 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.HistoryReport;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.protocol.internal.HistoryPeriod;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
@@ -19,27 +21,42 @@ import org.apache.commons.cli.Options;
 public final class DfCommand extends DescribedCommand {
   public DfCommand() {
     super(
-        "df [-h] [--json]",
-        "show raw and usable capacity",
+        "df [-h] [--history [--period PERIOD]] [--json]",
+        "show raw and usable capacity, its history and a forecast",
         """
         'raw' counts bytes on the disks, including redundancy. 'files' counts file data: its free space
         is the amount that fits under the cluster's policy with full redundancy and without giving
         up the tolerance of a host loss. 'used' is Ashlar's own data, and 'size' is used plus free.
         SSDs have two rows of their own, without the space that they keep for journals.
+
+        --history shows the space for files, its holders, the traffic at the chunk servers and the
+        rebuilds of the last day, month or year, and when the cluster will be 80% full.
         """,
-        "ashlar df -h");
+        "ashlar df -h",
+        "ashlar df -h --history --period year");
   }
 
   @Override
   public Options options() {
     return Connection.options()
         .addOption("h", "human", false, "print sizes such as 1.5 TiB")
+        .addOption(CommandOptions.flag("history", "show the history and the forecast"))
+        .addOption(
+            CommandOptions.value(
+                "period", "PERIOD", "of the history: day, month (default) or year"))
         .addOption(CommandOptions.flag("json", "print one JSON object"));
   }
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
     in.operands(0, 0, "no operand");
+    LongFunction<String> size = in.has("h") ? Sizes::human : Long::toString;
+    if (in.has("history")) {
+      return showHistory(in, size);
+    }
+    if (in.has("period")) {
+      throw new UsageException("--period needs --history");
+    }
     try (Connection connection = Connection.open(in)) {
       MasterReply.Space space = connection.fs().statfs();
       MonitorReply.Ssds ssds = connection.fs().admin().ssds();
@@ -50,7 +67,6 @@ public final class DfCommand extends DescribedCommand {
         out.println(Json.pretty(fields));
         return ExitCode.GOOD;
       }
-      LongFunction<String> size = in.has("h") ? Sizes::human : Long::toString;
       String format = ssds.isEmpty() ? "%-6s" : "%-9s";
       out.printf(format + " %18s %18s %18s %5s%n", "", "size", "used", "free", "used");
       row(out, format.formatted("raw"), space.rawBytes(), space.rawFreeBytes(), size);
@@ -65,6 +81,24 @@ public final class DfCommand extends DescribedCommand {
               + " files and directories, policy "
               + space.policy()
               + (ssds.isEmpty() ? "" : ", on SSDs " + ssd.policy()));
+      return ExitCode.GOOD;
+    }
+  }
+
+  private static int showHistory(Invocation in, LongFunction<String> size)
+      throws UsageException, IOException {
+    String name = in.text("period", HistoryPeriod.MONTH.label());
+    HistoryPeriod period =
+        HistoryPeriod.parse(name)
+            .orElseThrow(() ->
+                new UsageException("--period must be day, month or year, not '" + name + "'"));
+    try (Connection connection = Connection.open(in)) {
+      HistoryReport report = HistoryReport.fetch(connection.fs(), period);
+      if (in.has("json")) {
+        Json.printPretty(report.document(), in.terminal().out());
+      } else {
+        new HistoryPrinter(report, size).print(in.terminal().out());
+      }
       return ExitCode.GOOD;
     }
   }

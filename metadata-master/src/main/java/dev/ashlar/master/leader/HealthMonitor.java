@@ -16,7 +16,6 @@ import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.health.StatusChecks;
-import dev.ashlar.master.health.TrafficHistory;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
@@ -37,7 +36,6 @@ import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
-import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.RiskPage;
 import java.util.ArrayList;
@@ -48,7 +46,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -82,7 +79,6 @@ public final class HealthMonitor {
   private final EventService history;
   private final SingleCopies singleCopies = new SingleCopies();
   private final AcknowledgementExpiry expiry = new AcknowledgementExpiry();
-  private final TrafficHistory traffic;
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
 
   private long loggedNs;
@@ -105,7 +101,6 @@ public final class HealthMonitor {
     suspectAfterMs = timing.suspectAfter().toMillis();
     startNs = metadata.world().nanoTime();
     loggedNs = startNs;
-    traffic = new TrafficHistory(metadata.world()::nanoTime);
     events =
         new ClusterEventLog(
             metadata.topology(), (level, line) -> LOG.atLevel(level).log(line), history::note);
@@ -204,22 +199,6 @@ public final class HealthMonitor {
     return metadata.read(t ->
         new LossAnalysis(t, Topology.load(t), view)
             .unreadable(disks, request.from(), SCAN_BUDGET, RISK_FILES_PER_PAGE));
-  }
-
-  void sampleTraffic(LongSupplier rebuildRate) {
-    traffic.sample(rebuildRate);
-  }
-
-  /** Records the traffic report of a registered chunk server. */
-  public MasterReply.Done reportTraffic(MonitorRequest.ReportTraffic report) {
-    if (metadata.topology().servers().containsKey(report.server())) {
-      traffic.report(report);
-    }
-    return new MasterReply.Done();
-  }
-
-  public MonitorReply.Activity activity() {
-    return traffic.activity(liveness.machines());
   }
 
   private void requireWarm() throws AshlarException {

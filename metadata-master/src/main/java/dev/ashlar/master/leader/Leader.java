@@ -63,6 +63,7 @@ public final class Leader {
   private final ClusterClock clusterClock;
   private final LivenessTracker liveness;
   private final HealthMonitor health;
+  private final HistoryService history;
   private final StorageChecks storage;
   private final EventService events;
   private final AlertService alerts;
@@ -250,6 +251,9 @@ public final class Leader {
     health.register(lifecycle::healthReasons);
     health.register(_ -> healing.healthReasons());
     health.register(topology -> metadata.read(t -> Narrowing.healthReasons(topology, t)));
+    history =
+        new HistoryService(metadata, liveness, clusterClock::agreedMs, () -> healing.status(0));
+    health.register(history::healthReasons);
     BlockDeleter deleter =
         new BlockDeleter(
             metadata, liveness, dispatcher, leases::pinned, timing.leaseTimeout().toNanos(), clock);
@@ -301,6 +305,10 @@ public final class Leader {
 
   public HealthMonitor health() {
     return health;
+  }
+
+  public HistoryService history() {
+    return history;
   }
 
   public EventService events() {

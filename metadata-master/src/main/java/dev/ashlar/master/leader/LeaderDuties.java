@@ -56,9 +56,7 @@ record LeaderDuties(
             () ->
                 List.of(new JobStatus.Count("clocks_known", leader.clock().offsets().getCount()))));
     jobs.runDuty("event-log", () -> leader.health().run(topology));
-    jobs.runDuty(
-        "traffic",
-        () -> leader.health().sampleTraffic(() -> leader.healing().status(0).bytesPerSecond()));
+    jobs.runDuty("traffic", leader.history()::run);
     jobs.runDuty("task-expiry", dispatcher::expire);
     jobs.runDuty(
         "silent-servers", () -> dispatcher.failUnlessLive(leader.liveness().freeSlots().keySet()));

@@ -185,7 +185,7 @@ final class MasterRequestHandler implements RpcHandler {
       case MonitorRequest.RejoinMaster m ->
           onAdminThread(r, () -> new MasterReply.Text(node.administration().rejoin(m)));
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeats().handle(h));
-      case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.health().reportTraffic(t));
+      case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.history().reportTraffic(t));
       case MonitorRequest.ReportJob job ->
           pooled(
               r,

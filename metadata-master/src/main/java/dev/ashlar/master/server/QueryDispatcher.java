@@ -46,7 +46,9 @@ record QueryDispatcher(IdentityService identities) {
     return switch (request) {
       case JournalRequest j -> leader.journals().answer(j);
       case MasterRequest.GetHealth _ -> new MasterReply.HealthReply(leader.health().report());
-      case MonitorRequest.GetActivity _ -> leader.health().activity();
+      case MonitorRequest.GetActivity _ -> leader.history().activity();
+      case MonitorRequest.GetHistory m -> leader.history().history(m.period());
+      case MonitorRequest.GetForecasts _ -> leader.history().forecasts();
       case MonitorRequest.GetEvictionObstacle m ->
           new MasterReply.Text(leader.health().evictionObstacle(m.server()));
       case MonitorRequest.GetDiskDetails _ -> leader.ledger().details();

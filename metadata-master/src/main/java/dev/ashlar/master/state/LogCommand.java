@@ -5,6 +5,7 @@ import dev.ashlar.master.state.Lifecycle.ServerModeRow;
 import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.DiskSite;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.internal.HistoryPoint;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.protocol.message.Tag;
@@ -175,6 +176,12 @@ public sealed interface LogCommand {
 
   /** Commands on events and notifications. */
   sealed interface Alert extends LogCommand permits AlertCommand {}
+
+  /** Adds intervals of five minutes to the {@link TimeSeriesTable}, oldest first. */
+  @Tag(6400)
+  record AppendTimeSeries(List<HistoryPoint> points) implements LogCommand {
+    public static final int MAX_POINTS = 12;
+  }
 
   /** Only advances the time. */
   @Tag(18)

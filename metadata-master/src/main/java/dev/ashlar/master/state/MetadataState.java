@@ -284,6 +284,7 @@ public final class MetadataState {
       case LogCommand.RegisterMaster m -> Roster.register(c, m);
       case HistoryCommand m -> HistoryTable.apply(c, m);
       case AlertCommand m -> AlertTables.apply(c, m);
+      case LogCommand.AppendTimeSeries m -> TimeSeriesTable.append(c, m.points());
       case LogCommand.RetireMaster m -> Roster.retire(c, m);
       case LogCommand.DropOrphan m -> new Level1(c).dropOrphan(m.inode());
       case LogCommand.Tick _ -> {}

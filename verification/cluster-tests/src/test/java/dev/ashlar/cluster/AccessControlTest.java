@@ -388,6 +388,8 @@ class AccessControlTest {
       assertTrue(
           result.exit() == 1 && result.err().contains("limited to /home/alice"), result.toString());
     }
+    Shell.Result history = attempt(alice, "df --history");
+    assertTrue(history.exit() == 1 && history.out().isEmpty(), history.toString());
     assertEquals(2, attempt(alice, "chmod u+x /home/alice").exit());
     assertEquals(2, attempt(alice, "chown alice /home/alice").exit());
   }

@@ -109,6 +109,8 @@ class DeviceClassesTest {
     assertEquals("rs-2-1@ssd", fs.admin().space(directory).policy());
     assertEquals("rs-2-1", fs.admin().space(Attr.ROOT).policy());
     assertTrue(cluster.run("df").mustSucceed().out().contains("on SSDs rs-2-1@ssd"));
+    String history = cluster.run("df", "--history").mustSucceed().out();
+    assertTrue(history.contains("SSD USED") && history.contains("for the SSDs: none yet"), history);
     try (FileSystem nio =
         FileSystems.newFileSystem(URI.create("ashlar://" + cluster.address() + "/"), Map.of())) {
       assertNotEquals(Files.getFileStore(nio.getPath("/")), Files.getFileStore(nio.getPath("/d")));

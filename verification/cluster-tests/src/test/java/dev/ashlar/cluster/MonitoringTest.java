@@ -202,6 +202,15 @@ class MonitoringTest {
   }
 
   @Test
+  void historyIsShown() throws Exception {
+    open("history?period=day");
+    browser.awaitText(".notice", "no forecast yet");
+    browser.awaitText(".history", "Files and volumes");
+    assertEquals(5, browser.count(".history .chart"));
+    assertEquals(400, get(follower, "/api/history?period=week").statusCode());
+  }
+
+  @Test
   void eventsAndReleasesAreShown() throws Exception {
     cluster.run("mkdir", "/rtl\u202egpj").mustSucceed();
     cluster.run("snapshot", "create", "/rtl\u202egpj@s").mustSucceed();

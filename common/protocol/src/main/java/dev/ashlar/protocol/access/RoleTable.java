@@ -174,6 +174,8 @@ public final class RoleTable {
         MasterRequest.ExplainBlocks.class,
         MasterRequest.GetRisk.class,
         MonitorRequest.GetActivity.class,
+        MonitorRequest.GetHistory.class,
+        MonitorRequest.GetForecasts.class,
         MonitorRequest.ListJobs.class,
         MonitorRequest.GetDiskDetails.class,
         MonitorRequest.ListProcesses.class,

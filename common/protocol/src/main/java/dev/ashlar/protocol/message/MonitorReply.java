@@ -1,7 +1,9 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.internal.CapacityForecast;
 import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.DiskDetails;
+import dev.ashlar.protocol.internal.HistoryPoint;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +20,19 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
   record ServerActivity(String server, String machine, long readRate, long writeRate) {}
 
   record Sample(long ageMs, long readRate, long writeRate, long rebuildRate) {}
+
+  /**
+   * For Ashlar's own commands.
+   *
+   * @param nowMs the cluster's time
+   * @param points oldest first, without the intervals in which no master led
+   */
+  @Tag(6401)
+  record History(long nowMs, List<HistoryPoint> points) implements MonitorReply {}
+
+  /** For Ashlar's own commands. It has one forecast for each device class that has disks. */
+  @Tag(6403)
+  record Forecasts(List<CapacityForecast> forecasts) implements MonitorReply {}
 
   /** A time by which data may expire, in ms since 1970. It can be late, but is not ahead. */
   @Tag(4192)

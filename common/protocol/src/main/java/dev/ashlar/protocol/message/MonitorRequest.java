@@ -2,6 +2,7 @@ package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.ClientProcess;
+import dev.ashlar.protocol.internal.HistoryPeriod;
 import java.time.Duration;
 import java.util.List;
 
@@ -10,10 +11,33 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   /**
    * A chunk server's client traffic in bytes per second over the last {@code intervalMs}. Idle
    * servers send none. Answered by {@link MasterReply.Done}.
+   *
+   * @param reads the reads that were answered in that time; like the next three, 0 before 0.7.0
+   * @param readMicros the sum of their times
    */
   @Tag(2400)
-  record ReportTraffic(String server, long readRate, long writeRate, long intervalMs)
-      implements MonitorRequest {}
+  record ReportTraffic(
+      String server,
+      long readRate,
+      long writeRate,
+      long intervalMs,
+      long reads,
+      long readMicros,
+      long writes,
+      long writeMicros)
+      implements MonitorRequest {
+    public ReportTraffic(String server, long readRate, long writeRate, long intervalMs) {
+      this(server, readRate, writeRate, intervalMs, 0, 0, 0, 0);
+    }
+  }
+
+  /** Needs feature level 7. Answered by {@link MonitorReply.History}. */
+  @Tag(6400)
+  record GetHistory(HistoryPeriod period) implements MonitorRequest {}
+
+  /** Needs feature level 7. Answered by {@link MonitorReply.Forecasts}. */
+  @Tag(6402)
+  record GetForecasts() implements MonitorRequest {}
 
   /** Answered by {@link MonitorReply.Activity}. */
   @Tag(2401)

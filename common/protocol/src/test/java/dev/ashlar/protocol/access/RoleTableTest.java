@@ -57,7 +57,7 @@ class RoleTableTest {
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
       ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption GetDiskDetails
-      ListProcesses ListAcknowledgements ListLockBuckets
+      GetHistory GetForecasts ListProcesses ListAcknowledgements ListLockBuckets
       """;
 
   private static final String OBJECTS =

@@ -3,6 +3,7 @@ package dev.ashlar.monitor.console;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.Json;
+import dev.ashlar.cli.internal.HistoryReport;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.cluster.QuotaUsage;
@@ -10,6 +11,7 @@ import dev.ashlar.monitor.http.Request;
 import dev.ashlar.monitor.http.Response;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.HistoryPeriod;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.Credentials;
 import io.netty.handler.codec.http.cookie.Cookie;
@@ -131,9 +133,16 @@ public final class Console {
           ReplicationView.read(reader.fs(), System.currentTimeMillis(), offset(request, "offset"));
       case "/api/jobs" -> Page.of(reader.fs().admin().jobs(), offset(request, "offset"));
       case "/api/events" -> EventsView.read(reader.fs(), offset(request, "before"));
+      case "/api/history" -> HistoryReport.fetch(reader.fs(), period(request)).document();
       case "/api/risk" -> RiskView.read(reader, request.values("server"), request.values("disk"));
       default -> throw new AshlarException(ErrorCode.NOT_FOUND, "Not found");
     };
+  }
+
+  private static HistoryPeriod period(Request request) throws AshlarException {
+    return HistoryPeriod.parse(request.value("period", HistoryPeriod.MONTH.label()))
+        .orElseThrow(
+            () -> new AshlarException(ErrorCode.INVALID, "The period must be day, month or year"));
   }
 
   private static long offset(Request request, String parameter) throws AshlarException {

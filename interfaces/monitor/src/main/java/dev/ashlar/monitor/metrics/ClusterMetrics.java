@@ -1,10 +1,12 @@
 package dev.ashlar.monitor.metrics;
 
+import dev.ashlar.cli.internal.HistoryReport;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.cluster.ClusterSnapshot;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.internal.CapacityForecast;
 import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
@@ -15,6 +17,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.ScrubReply;
 import dev.ashlar.protocol.message.ScrubReport;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -55,9 +58,28 @@ public final class ClusterMetrics {
       // In a secure cluster, clients that are confined to one tree can read the metrics too.
       QuotaMetrics.collect(out, fs.quotas().list(), fs.credentials() == null);
       fs.admin().jobs().forEach(metrics::job);
+      HistoryReport.fetchForecasts(fs).forEach(metrics::forecast);
     } catch (AshlarException e) {
-      LOG.info("A scrape lacks the jobs or the quotas: {}", e.getMessage());
+      LOG.info("A scrape lacks the jobs, the quotas or the forecast: {}", e.getMessage());
     }
+  }
+
+  private void forecast(CapacityForecast forecast) {
+    Samples of = out.with("class", HistoryReport.deviceClass(forecast));
+    long dayS = Duration.ofDays(1).toSeconds();
+    boolean known = forecast.historyDays() >= CapacityForecast.MIN_HISTORY_DAYS;
+    of.gauge(
+        "capacity_growth_bytes_per_second",
+        "Lasting growth of the used space; NaN with too little history.",
+        known ? forecast.growthBytesPerDay() / (double) dayS : Double.NaN);
+    of.gauge(
+        "capacity_forecast_seconds",
+        "Time until 80% full; +Inf without growth, NaN with too little history.",
+        switch (forecast.state()) {
+          case TOO_LITTLE_HISTORY -> Double.NaN;
+          case STABLE -> Double.POSITIVE_INFINITY;
+          case GROWING, REACHED -> (double) (forecast.daysLeft() * dayS);
+        });
   }
 
   private void job(JobStatus job) {

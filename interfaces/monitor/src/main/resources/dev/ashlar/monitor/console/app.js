@@ -5,6 +5,7 @@ import { badge, empty, notice } from './widgets.js';
 import * as buckets from './views/buckets.js';
 import * as events from './views/events.js';
 import * as files from './views/files.js';
+import * as history from './views/history.js';
 import * as jobs from './views/jobs.js';
 import * as overview from './views/overview.js';
 import * as quotas from './views/quotas.js';
@@ -16,7 +17,8 @@ import * as whatIf from './views/what-if.js';
 
 const VIEWS = new Map(
   Object.entries({
-    overview, servers, events, volumes, buckets, files, snapshots, replication, quotas, jobs, 'what-if': whatIf,
+    overview, servers, history, events, volumes, buckets, files, snapshots, replication, quotas, jobs,
+    'what-if': whatIf,
   }));
 const STATUS_INTERVAL_MS = 2000;
 const VIEW_INTERVAL_MS = 10_000;

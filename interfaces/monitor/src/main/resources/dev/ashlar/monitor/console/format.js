@@ -11,6 +11,7 @@ export function bytes(count) {
 }
 
 export const rate = count => `${bytes(count)}/s`;
+export const latency = micros => `${Number((micros / 1000).toFixed(micros < 10_000 ? 2 : 0))} ms`;
 export const number = count => count.toLocaleString('en');
 export const plural = (count, noun) => `${number(count)} ${noun}${count === 1 ? '' : 's'}`;
 export const share = (part, total) => total > 0 ? Math.min(1, part / total) : 0;

@@ -175,7 +175,8 @@ public final class Metadata {
     return replicator
         .propose(RecordCodec.encodeTagged((Record) command))
         .thenApply(reply -> {
-          if (!(command instanceof HistoryCommand.Checkpoint)) {
+          if (!(command instanceof HistoryCommand.Checkpoint
+              || command instanceof LogCommand.AppendTimeSeries)) {
             changes.incrementAndGet();
             longPolls.stateChanged();
           }
@@ -183,7 +184,10 @@ public final class Metadata {
         });
   }
 
-  /** Counts the commands of this process that were applied, except checkpoints. */
+  /**
+   * Counts the commands of this process that were applied. It leaves out checkpoints and the time
+   * series, which must not make the disks of an idle cluster store a new stamp.
+   */
   public long changes() {
     return changes.get();
   }

@@ -49,6 +49,8 @@ public final class Keys {
     NOTIFY_TARGETS(173),
     /** The acknowledged warnings. */
     ACKNOWLEDGEMENTS(174),
+    /** (period, slot) of the history of space, traffic and repairs. */
+    TIME_SERIES(175),
     LEASES(14),
     LEASE_EPOCHS(15),
     /** (client, epoch) of open leases. */

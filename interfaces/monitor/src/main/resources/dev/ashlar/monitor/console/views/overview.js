@@ -1,4 +1,4 @@
-import { chart } from '../chart.js';
+import { recentRates } from '../chart.js';
 import { html } from '../dom.js';
 import { bytes, duration, number, percent, plural, share } from '../format.js';
 import { diskTile, hostMap, hostsOf } from '../hosts.js';
@@ -40,7 +40,8 @@ function capacity({ space, ssdSpace }) {
     html('p.muted', `${bytes(used(of))} of ${bytes(of.usableBytes)} used${suffix}`),
   ];
   return tile('Usable capacity', `${bytes(space.usableFreeBytes)} free`,
-    usage(space, ''), ssdSpace && usage(ssdSpace, ` on SSDs, at ${ssdSpace.policy}`));
+    usage(space, ''), ssdSpace && usage(ssdSpace, ` on SSDs, at ${ssdSpace.policy}`),
+    html('p', link('history', {}, 'History and forecast')));
 }
 
 function redundancy({ chunks, whole, degraded, away, lost }) {
@@ -82,7 +83,7 @@ function map(cluster) {
 }
 
 function throughput({ history }) {
-  return card('Client throughput', 'at the chunk servers, with parity', chart(history, [
+  return card('Client throughput', 'at the chunk servers, with parity', recentRates(history, [
     { label: 'Read', field: 'readRate', color: 'accent' },
     { label: 'Write', field: 'writeRate', color: 'second' },
   ]));
@@ -90,7 +91,7 @@ function throughput({ history }) {
 
 function rebuild(cluster) {
   return card('Rebuild', rebuildProgress(cluster),
-    chart(cluster.history, [{ label: 'Rebuild', field: 'rebuildRate', color: 'ok' }]));
+    recentRates(cluster.history, [{ label: 'Rebuild', field: 'rebuildRate', color: 'ok' }]));
 }
 
 function rebuildProgress({ rebuild: { pendingBytes, etaMs }, movement, redundancy: { missingBlocks } }) {

@@ -1,5 +1,6 @@
-package dev.ashlar.master.health;
+package dev.ashlar.master.history;
 
+import dev.ashlar.protocol.internal.HistoryPoint.Transfers;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.Sample;
 import dev.ashlar.protocol.message.MonitorReply.ServerActivity;
@@ -13,8 +14,11 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/** Client and rebuild throughput over the last ten minutes of a leader's term. Thread-safe. */
-public final class TrafficHistory {
+/**
+ * Collects the traffic reports of the chunk servers during a leader's term: their totals for the
+ * stored history, and the rates of the last ten minutes for the console's overview. Thread-safe.
+ */
+public final class LiveTraffic {
   private static final long SAMPLE_INTERVAL_MS = 2000;
   private static final long RETENTION_MS = 600_000;
 
@@ -42,11 +46,17 @@ public final class TrafficHistory {
 
   private record Point(long atMs, long read, long write, long rebuild) {}
 
+  /** The clients' traffic in some interval. */
+  public record Totals(Transfers reads, Transfers writes) {
+    static final Totals NONE = new Totals(Transfers.NONE, Transfers.NONE);
+  }
+
   private final LongSupplier clockNs;
   private final Map<String, Rates> servers = new HashMap<>();
   private final Deque<Point> points = new ArrayDeque<>();
+  private Totals totals = Totals.NONE;
 
-  public TrafficHistory(LongSupplier clockNs) {
+  public LiveTraffic(LongSupplier clockNs) {
     this.clockNs = clockNs;
   }
 
@@ -60,6 +70,23 @@ public final class TrafficHistory {
             intervalMs,
             nowMs() + MISSED_REPORTS * intervalMs),
         Rates::followedBy);
+    long readBytes = report.readRate() * report.intervalMs() / 1000;
+    long writtenBytes = report.writeRate() * report.intervalMs() / 1000;
+    totals =
+        new Totals(
+            totals.reads.plus(new Transfers(readBytes, report.reads(), report.readMicros())),
+            totals.writes.plus(new Transfers(writtenBytes, report.writes(), report.writeMicros())));
+  }
+
+  /** The traffic since the last {@link #takeTotals}. */
+  public synchronized Totals totals() {
+    return totals;
+  }
+
+  public synchronized Totals takeTotals() {
+    Totals taken = totals;
+    totals = Totals.NONE;
+    return taken;
   }
 
   /** Adds a sample if one is due. */

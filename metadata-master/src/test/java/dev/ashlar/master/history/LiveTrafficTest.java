@@ -1,4 +1,4 @@
-package dev.ashlar.master.health;
+package dev.ashlar.master.history;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-class TrafficHistoryTest {
+class LiveTrafficTest {
   private long nowNs;
-  private final TrafficHistory history = new TrafficHistory(() -> nowNs);
+  private final LiveTraffic history = new LiveTraffic(() -> nowNs);
 
   private void run(int seconds) {
     for (int i = 0; i < seconds; i++) {
