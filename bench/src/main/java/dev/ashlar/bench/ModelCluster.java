@@ -10,6 +10,7 @@ import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
@@ -175,6 +176,7 @@ final class ModelCluster implements ClusterView {
         counts,
         List.of(),
         Lifecycle.NONE,
+        PeakCapacity.UNKNOWN,
         FeatureLevel.LATEST);
   }
 

@@ -1,6 +1,8 @@
 package dev.ashlar.maintenance;
 
+import dev.ashlar.cli.internal.SpaceOutlook;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NarrowPolicy;
@@ -39,13 +41,17 @@ final class BackgroundReencoding implements Job {
   private static final Duration MAX_BACKOFF = Duration.ofMinutes(1);
 
   private final Supplier<Assignment> assignments;
+  private final ClusterAdmin admin;
   private final List<Compactor> compactors;
   private final AtomicLong filesDone = new AtomicLong();
   private final Map<String, Exception> failures = new ConcurrentHashMap<>();
   private Duration pause = POLL;
+  private boolean waits; // guarded by this
+  private long askedNs = System.nanoTime() - POLL.toNanos();
 
   BackgroundReencoding(AshlarFileSystem files, Supplier<Assignment> assignments) {
     this.assignments = assignments;
+    admin = files.admin();
     compactors = Stream.generate(() -> new Compactor(files, Duration.ZERO)).limit(THREADS).toList();
   }
 
@@ -54,7 +60,7 @@ final class BackgroundReencoding implements Job {
     failures.clear();
     pause = POLL;
     Assignment assigned = assignments.get();
-    if (assigned.narrowChunks() == 0) {
+    if (assigned.narrowChunks() == 0 || waitsForSpace()) {
       return;
     }
     long startNs = System.nanoTime();
@@ -80,7 +86,7 @@ final class BackgroundReencoding implements Job {
       do {
         files =
             compactor.restorePolicies(
-                () -> isCurrent(assigned),
+                () -> isCurrent(assigned) && !waitsForSpace(),
                 assigned.share() * THREADS + thread,
                 assigned.shares() * THREADS,
                 assigned.reencodeInReserve());
@@ -98,6 +104,20 @@ final class BackgroundReencoding implements Job {
             failures.put(item, e);
           }
         });
+  }
+
+  /** Whether the free space is down to the clients' share. Asks the leader once a second. */
+  private synchronized boolean waitsForSpace() {
+    if (System.nanoTime() - askedNs >= POLL.toNanos()) {
+      try {
+        waits = SpaceOutlook.backlog(admin).reencodingWaits();
+      } catch (AshlarException e) {
+        LOG.debug("Re-encoding waits for a leader: {}", e.getMessage());
+        waits = true;
+      }
+      askedNs = System.nanoTime();
+    }
+    return waits;
   }
 
   /** Whether a failure is due to absent disks. The job then waits; health reports the outage. */

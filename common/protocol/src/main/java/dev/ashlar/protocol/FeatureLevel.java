@@ -156,6 +156,12 @@ public final class FeatureLevel {
   /** Chunk servers send partial sums for rebuilds. */
   public static final int PARTIAL_SUMS = 6;
 
+  /**
+   * The masters record the cluster's peak capacity. When hardware is missing and space is short,
+   * packs and compaction may use a narrow code with one parity block.
+   */
+  public static final int CLIENT_SHARE = 7;
+
   /** The masters keep a history of space, traffic and repairs. */
   public static final int CLUSTER_HISTORY = 7;
 

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.BlockLayout;
  * @param left the number of blocks usable for decoding: available ones and empty ones
  * @param needed blocks that need a rebuild
  * @param rebuildable needed blocks that can be rebuilt now
+ * @param deferred needed blocks that wait, because endangered chunks or clients need the space
  * @param urgent blocks on unavailable disks that must be replaced at once, because the chunk has no
  *     redundancy left
  * @param kept blocks whose replacement disk must not be dropped, because the chunk may depend on it
@@ -28,6 +29,7 @@ public record ChunkHealth(
     int left,
     long needed,
     long rebuildable,
+    long deferred,
     long urgent,
     long kept) {
 
@@ -46,6 +48,7 @@ public record ChunkHealth(
     boolean last = left == g.policy.k() && g.policy.m() > 0;
     long needed = 0;
     long rebuildable = 0;
+    long deferred = 0;
     long urgent = 0;
     long kept = 0;
     for (int i = 0; i < g.policy.width(); i++) {
@@ -57,7 +60,12 @@ public record ChunkHealth(
       int sources = usableOthers(left, available, i) + Long.bitCount(partlyReadable & ~bit);
       // A readable block on the wrong disk is copied if it cannot be decoded from the others.
       boolean hasSources = Chunks.has(available, i) || sources >= g.policy.k();
-      rebuildable |= hasSources && canRebuild(row, g, i, last) ? bit : 0;
+      if (hasSources && canRebuild(row, g, i, last)) {
+        int spares = left - g.policy.k() + Long.bitCount(rebuildable & ~available) + 1;
+        boolean allowed = Chunks.has(available, i) || g.limits().allow(i, spares);
+        rebuildable |= allowed ? bit : 0;
+        deferred |= allowed ? 0 : bit;
+      }
       urgent |=
           last && !Chunks.has(available, i) && !g.absentForMaintenance(g.group.target(i)) ? bit : 0;
       // Keeping a lost disk preserves nothing. If it returns, see ReportDiff#misplaced.
@@ -67,7 +75,13 @@ public record ChunkHealth(
               && g.replacement(i) != Health.LOST;
       kept |= onlyOnReplacement && usableOthers(left, available, i) < g.policy.k() ? bit : 0;
     }
-    return new ChunkHealth(row, stored, available, left, needed, rebuildable, urgent, kept);
+    return new ChunkHealth(
+        row, stored, available, left, needed, rebuildable, deferred, urgent, kept);
+  }
+
+  /** The spare blocks that the chunk has once the rebuilds of its earlier blocks are done. */
+  int marginBefore(GroupHealth g, int index) {
+    return left - g.policy.k() + Long.bitCount(rebuildable & ~available & (Chunks.bit(index) - 1));
   }
 
   /** Returns the number of usable blocks other than block i, which a rebuild prefers as sources. */

@@ -2,6 +2,7 @@ package dev.ashlar.master.healing;
 
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -13,6 +14,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongPredicate;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /** A placement group together with a snapshot of the health of its disks. */
@@ -24,6 +26,7 @@ public final class GroupHealth {
   private final List<Health> replacements = new ArrayList<>();
   private final ClusterView view;
   private final LongPredicate inMaintenance;
+  private SlotLimits limits = SlotLimits.NONE;
 
   /** The state whose change invalidates earlier scan results for the group. */
   record Signature(
@@ -86,9 +89,58 @@ public final class GroupHealth {
     return replacements.get(index);
   }
 
+  SlotLimits limits() {
+    return limits;
+  }
+
+  void limit(SlotLimits newLimits) {
+    limits = newLimits;
+  }
+
   /** Whether the target disk of this slot can accept a rebuilt block now. */
   boolean targetWritable(int index) {
-    return view.disk(group.target(index)).writableAtNeed();
+    return view.disk(group.target(index)).writableAtNeed() && !Chunks.has(limits.unfit(), index);
+  }
+
+  boolean replacementComplete(int index) {
+    return counts.replaced()[index] == counts.stored()[index] && replacement(index).readable();
+  }
+
+  boolean replacementHasMostBlocks(int index) {
+    return 2 * counts.replaced()[index] >= counts.stored()[index];
+  }
+
+  /** The most blocks of a slot that the counters allow to be unreadable. */
+  private long unreadableBlocks(int index) {
+    long offReplacement =
+        counts.stored()[index] - (replacement(index).readable() ? counts.replaced()[index] : 0);
+    return member(index).readable()
+        ? Math.min(counts.missing()[index], offReplacement)
+        : offReplacement;
+  }
+
+  /** The most chunks that the counters allow to lack a block. */
+  long maxDegradedChunks() {
+    return Math.min(
+        counts.chunks(),
+        IntStream.range(0, policy.width()).mapToLong(this::unreadableBlocks).sum());
+  }
+
+  /** Whether the group has enough disks to be decoded, and a replacement for an absent one. */
+  boolean isRebuilding() {
+    return usable() >= policy.k()
+        && IntStream.range(0, policy.width()).anyMatch(i -> replacing(i) && !member(i).readable());
+  }
+
+  /** Estimates the bytes to rebuild until each chunk has this many spare blocks, or all. */
+  long bytesFor(int spares) {
+    long blockBytes = counts.bytes() / policy.k() / Math.max(1, counts.chunks());
+    return blockBytes
+        * IntStream.range(0, policy.width())
+            .mapToLong(this::unreadableBlocks)
+            .sorted()
+            .limit(Math.min(policy.width(), policy.k() + spares))
+            .sum();
   }
 
   /** Whether the member could take its blocks, although another disk should. */

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.LongPredicate;
+import java.util.stream.IntStream;
 
 /** Decides the next {@link ReplacementState} transition for each slot of one placement group. */
 final class GroupPlan {
@@ -150,8 +151,7 @@ final class GroupPlan {
   }
 
   private boolean replacementComplete(int slot) {
-    return health.counts.replaced()[slot] == health.counts.stored()[slot]
-        && health.replacement(slot).readable();
+    return health.replacementComplete(slot);
   }
 
   private boolean memberPreferred(int slot) {
@@ -159,7 +159,7 @@ final class GroupPlan {
         || placement.crowdingChange(row, slot) > 0;
   }
 
-  /** Whether the replacement is full or ailing. */
+  /** Whether the replacement is full, ailing or badly placed. */
   private boolean replacementUnfit(int slot) {
     return health.replacement(slot).readable()
         && (!health.targetWritable(slot) || health.replacement(slot) == Health.AILING);
@@ -175,8 +175,9 @@ final class GroupPlan {
       return true;
     }
     if (!health.replacement(slot).readable()) {
-      boolean hasMostBlocks = 2 * health.counts.replaced()[slot] >= health.counts.stored()[slot];
-      return isUrgent(slot) && !hasMostBlocks && placement.replacement(row, slot, 0).isPresent();
+      return isUrgent(slot)
+          && !health.replacementHasMostBlocks(slot)
+          && placement.replacement(row, slot).isPresent();
     }
     return replacementUnfit(slot) && diskWithSpace(slot).isPresent();
   }
@@ -190,7 +191,7 @@ final class GroupPlan {
     if (health.counts.replaced()[slot] == 0) {
       return true;
     }
-    if (!scan.complete() || dropped) {
+    if (!scan.complete() || dropped || yieldsToOtherSlot(slot)) {
       return false;
     }
     boolean hasNeededBlocks = Chunks.has(scan.kept(), slot);
@@ -202,17 +203,28 @@ final class GroupPlan {
         && diskWithSpace(slot).isPresent();
   }
 
+  /**
+   * Whether the blocks on a readable replacement should stay until another slot is rebuilt. They
+   * may be the only spare blocks of their chunks.
+   */
+  private boolean yieldsToOtherSlot(int slot) {
+    long[] replaced = health.counts.replaced();
+    return health.replacement(slot).readable()
+        && IntStream.range(0, health.policy.width())
+            .filter(other -> other != slot && health.member(other).gone())
+            .filter(other -> health.replacing(other) && !replacementComplete(other))
+            .anyMatch(other ->
+                replacementUnfit(other)
+                    ? replaced[other] < replaced[slot] && diskWithSpace(other).isPresent()
+                    : scan.progressing(other));
+  }
+
   private OptionalLong diskWithSpace(int slot) {
-    return placement.replacement(
-        row, slot, health.counts.bytes() / health.policy.k() + Placement.MIN_FREE_BYTES);
+    return placement.diskWithSpace(row, slot);
   }
 
   private void start(int slot, ReplacementState state) {
-    OptionalLong withSpace = diskWithSpace(slot);
-    OptionalLong disk =
-        withSpace.isPresent() || !mustReplace(slot)
-            ? withSpace
-            : placement.replacement(row, slot, 0);
+    OptionalLong disk = mustReplace(slot) ? placement.replacement(row, slot) : diskWithSpace(slot);
     // A slow member is better than losing the tolerance of a host loss for all of the group's data.
     if (disk.isPresent()
         && !(health.member(slot) == Health.AILING

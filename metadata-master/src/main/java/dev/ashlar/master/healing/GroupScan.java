@@ -6,8 +6,9 @@ import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
+import java.util.Arrays;
 import java.util.List;
-import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +17,38 @@ import org.jspecify.annotations.Nullable;
  */
 final class GroupScan {
 
+  /** A group in which nothing can be rebuilt rests for this long per chunk between two scans. */
+  private static final long REST_PER_CHUNK_NS = 20_000_000L;
+
+  /** Receives a block to rebuild, with the spare blocks that its chunk has without it. */
+  interface Findings {
+    void add(RebuildTask task, int margin);
+  }
+
+  /** The state, besides the signature, on which the results of a scan depend. */
+  private record Inputs(
+      SlotLimits limits, List<Boolean> writable, long missing, long replaced, long chunks) {
+    static Inputs of(GroupHealth g) {
+      return new Inputs(
+          g.limits(),
+          IntStream.range(0, g.policy.width()).mapToObj(g::targetWritable).toList(),
+          Arrays.stream(g.counts.missing()).sum(),
+          Arrays.stream(g.counts.replaced()).sum(),
+          g.counts.chunks());
+    }
+
+    /** The totals may lag by a hundredth of the chunks. */
+    boolean isCloseTo(Inputs other) {
+      return limits.equals(other.limits)
+          && writable.equals(other.writable)
+          && missing == other.missing
+          && 100 * (Math.abs(replaced - other.replaced) + Math.abs(chunks - other.chunks)) < chunks;
+    }
+  }
+
   final long sinceNs;
+  private @Nullable Inputs scanned;
+  private long maxDegradedChunks;
   private @Nullable Signature signature;
   private long changedNs;
   private List<Purpose> purposes = List.of();
@@ -41,6 +73,7 @@ final class GroupScan {
    */
   void observe(GroupHealth g, List<Purpose> slotPurposes, long nowNs) {
     purposes = slotPurposes;
+    maxDegradedChunks = g.maxDegradedChunks();
     if (!g.signature().equals(signature)) {
       signature = g.signature();
       changedNs = nowNs;
@@ -52,8 +85,22 @@ final class GroupScan {
   }
 
   /** Whether a scan is in progress or due. */
-  boolean due(long nowNs, long pauseNs) {
-    return from != 0 || finishedNs == Long.MIN_VALUE || nowNs - finishedNs >= pauseNs;
+  boolean due(GroupHealth g, long nowNs, long pauseNs) {
+    if (from != 0 || finishedNs == Long.MIN_VALUE) {
+      return true;
+    }
+    boolean resting =
+        last.rebuildable == 0
+            && last.lost + last.away + last.unusedBlocks == 0
+            && scanned != null
+            && scanned.isCloseTo(Inputs.of(g));
+    long restNs = resting ? g.counts.chunks() * REST_PER_CHUNK_NS : 0;
+    return nowNs - finishedNs >= Math.max(pauseNs, restNs);
+  }
+
+  /** The chunks that may lack blocks, and that no scan has counted since the last change. */
+  long unexamined() {
+    return complete ? 0 : Math.max(0, maxDegradedChunks - tally().notWhole());
   }
 
   /**
@@ -99,9 +146,10 @@ final class GroupScan {
   }
 
   /** Scans up to {@code rows} chunks and returns the number scanned. */
-  int advance(Tables t, GroupHealth g, int rows, long nowNs, Consumer<RebuildTask> found) {
+  int advance(Tables t, GroupHealth g, int rows, long nowNs, Findings found) {
     if (from == 0) {
       current = new ScanTotals();
+      scanned = Inputs.of(g);
     }
     List<ChunkRow> page = t.chunksOfGroup(g.group.id(), from, rows);
     page.forEach(row -> examine(t, ChunkHealth.of(row, g), g, found));
@@ -116,7 +164,7 @@ final class GroupScan {
     return page.size();
   }
 
-  private void examine(Tables t, ChunkHealth h, GroupHealth g, Consumer<RebuildTask> found) {
+  private void examine(Tables t, ChunkHealth h, GroupHealth g, Findings found) {
     if (!h.decodable(g) && new Retention(t).users(g.group.id(), h.row().chunk(), 1).isEmpty()) {
       current.addUnused(h, g); // its files were deleted, but a backup may pin it
     } else {
@@ -124,7 +172,7 @@ final class GroupScan {
     }
     for (int i = 0; i < g.policy.width(); i++) {
       if (Chunks.has(h.rebuildable(), i)) {
-        found.accept(h.task(g, i, 0, purpose(i)));
+        found.add(h.task(g, i, 0, purpose(i)), h.marginBefore(g, i));
       }
     }
   }

@@ -64,7 +64,7 @@ public final class HealingLog {
     moves.update(true, plan.movement().pendingBlocks(), movedBlocks, nowNs);
     stalls.stream()
         .filter(s -> !loggedStalls.contains(s.reason()))
-        .forEach(s -> LOG.warn("{}. {}", s.message(), s.reason().remedy()));
+        .forEach(s -> LOG.warn("{}. {}", s.message(), s.remedy()));
     loggedStalls = stalls.stream().map(Stall::reason).toList();
   }
 

@@ -17,6 +17,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -99,7 +100,8 @@ public final class HealingPlanner {
   }
 
   /**
-   * Chunk and block counts for status reports. A group that has not been scanned counts as healthy.
+   * Chunk and block counts for status reports. A chunk that may lack blocks and has not been
+   * examined yet is neither whole nor in any other class.
    *
    * @param unusedBlocks the part of {@link Topology#missingBlocks} that belongs to undecodable
    *     chunks of deleted files
@@ -163,6 +165,7 @@ public final class HealingPlanner {
    * Runs one planning round.
    *
    * @param topology from the same transaction, or slightly older
+   * @param running the tasks that have been dispatched and are not recorded yet
    * @param isBusy whether a block is already being rebuilt or is backing off after a failure
    * @param reserveSlot reserves a task slot for a target disk; if it returns true, the task is in
    *     the plan
@@ -172,6 +175,7 @@ public final class HealingPlanner {
       Tables t,
       Topology topology,
       ClusterView view,
+      Collection<RebuildTask> running,
       Predicate<RebuildTask> isBusy,
       LongPredicate reserveSlot,
       long nowNs) {
@@ -182,6 +186,12 @@ public final class HealingPlanner {
     boolean settled = nowNs - firstNs >= GRACE_NS;
     Placement placement = new Placement(topology, view);
     List<GroupHealth> degraded = groupsNeedingHealing(topology, view, placement, nowNs);
+    Map<Boolean, RebuildSpace> spaces = ration(placement, degraded);
+    Function<RebuildTask, RebuildSpace> spaceOf =
+        task -> Objects.requireNonNull(spaces.get(topology.isSsd(task.disk())));
+    running.forEach(task -> spaceOf.apply(task).take(task));
+    Map<Long, SlotLimits> slotLimits =
+        degraded.stream().collect(Collectors.toMap(g -> g.group.id(), GroupHealth::limits));
     // Separate budgets, so that moves never delay the search for blocks to rebuild.
     scan(t, degraded.stream().filter(g -> !onlyMoving(g)).toList(), nowNs);
     scan(t, degraded.stream().filter(this::onlyMoving).toList(), nowNs);
@@ -204,12 +214,22 @@ public final class HealingPlanner {
       }
     }
     Function<RebuildTask, @Nullable RebuildTask> refresh =
-        found -> isBusy.test(found) ? null : refreshed(t, topology, view, found, nowNs >> 30);
-    List<RebuildTask> tasks =
-        new ArrayList<>(backlog.take(refresh, task -> reserveSlot.test(task.disk())));
+        found ->
+            isBusy.test(found)
+                ? null
+                : refreshed(t, topology, view, slotLimits, found, nowNs >> 30);
+    Predicate<RebuildTask> start =
+        task -> {
+          RebuildSpace space = spaceOf.apply(task);
+          boolean admitted = space.admits(task) && admit(task, topology, reserveSlot, nowNs);
+          if (admitted) {
+            space.take(task);
+          }
+          return admitted;
+        };
+    List<RebuildTask> tasks = new ArrayList<>(backlog.take(refresh, start));
     boolean rebuilding = !tasks.isEmpty();
-    tasks.addAll(
-        backgroundBacklog.take(refresh, task -> admit(task, topology, reserveSlot, nowNs)));
+    tasks.addAll(backgroundBacklog.take(refresh, start));
     boolean allReported =
         topology.disks().keySet().stream().noneMatch(d -> view.disk(d).health() == Health.SUSPECT);
     if ((settled || allReported)
@@ -225,6 +245,18 @@ public final class HealingPlanner {
       commands.addAll(moves.commands());
     }
     return new Plan(commands, tasks, totals(topology), stalls.found(), movement(), settled);
+  }
+
+  /** Sets the limits of the groups, and returns the space of the hard disks and of the SSDs. */
+  private Map<Boolean, RebuildSpace> ration(Placement placement, List<GroupHealth> degraded) {
+    Map<Boolean, RebuildSpace> spaces = new HashMap<>();
+    for (boolean ssd : List.of(false, true)) {
+      List<GroupHealth> ofClass = degraded.stream().filter(g -> g.policy.ssd() == ssd).toList();
+      RebuildSpace space = new RebuildSpace(placement.ofClass(ssd), ofClass);
+      ofClass.forEach(g -> g.limit(space.limits(g, scanOf(g))));
+      spaces.put(ssd, space);
+    }
+    return spaces;
   }
 
   /** Applies the rebalancing rate of the receiving server. */
@@ -348,10 +380,8 @@ public final class HealingPlanner {
     order.sort(Comparator.comparingLong(g -> scanOf(g).finishedNs()));
     for (GroupHealth g : order) {
       GroupScan s = scanOf(g);
-      if (rows > 0 && s.due(nowNs, PAUSE_NS)) {
-        rows -=
-            s.advance(
-                t, g, rows, nowNs, task -> enqueue(task, task.left() - g.policy.k(), s.sinceNs));
+      if (rows > 0 && s.due(g, nowNs, PAUSE_NS)) {
+        rows -= s.advance(t, g, rows, nowNs, (task, margin) -> enqueue(task, margin, s.sinceNs));
       }
     }
   }
@@ -364,7 +394,12 @@ public final class HealingPlanner {
 
   /** Recomputes a queued task from the current state. Returns null if it is no longer needed. */
   private static @Nullable RebuildTask refreshed(
-      Tables t, Topology topology, ClusterView view, RebuildTask found, long rotation) {
+      Tables t,
+      Topology topology,
+      ClusterView view,
+      Map<Long, SlotLimits> limits,
+      RebuildTask found,
+      long rotation) {
     ChunkRow row = t.chunkById(found.group(), found.block().chunk());
     if (row == null || row.version() != found.block().version()) {
       return null;
@@ -372,6 +407,7 @@ public final class HealingPlanner {
     GroupRow group = t.groupOf(row);
     GroupHealth g =
         new GroupHealth(group, Counts.none(group.members().length), view, topology::inMaintenance);
+    g.limit(limits.getOrDefault(group.id(), SlotLimits.NONE));
     ChunkHealth h = ChunkHealth.of(row, g);
     return Chunks.has(h.rebuildable(), found.block().index())
         ? h.task(g, found.block().index(), rotation, found.purpose())
@@ -380,9 +416,10 @@ public final class HealingPlanner {
 
   private Totals totals(Topology topology) {
     long chunks = topology.cluster().chunks();
+    long unexamined = scans.values().stream().mapToLong(GroupScan::unexamined).sum();
     return new Totals(
         chunks,
-        Math.max(0, chunks - sum(y -> y.degraded + y.lost + y.away)),
+        Math.max(0, chunks - sum(ScanTotals::notWhole) - unexamined),
         sum(y -> y.degraded),
         sum(y -> y.critical),
         sum(y -> y.lost),

@@ -41,8 +41,18 @@ final class ScanTotals {
   /** Union of {@link ChunkHealth#needed} over the chunks that can be decoded. */
   long repairable;
 
+  /** Some blocks and their size. */
+  record Blocks(long count, long bytes) {
+    Blocks plus(Blocks other) {
+      return new Blocks(count + other.count, bytes + other.bytes);
+    }
+  }
+
   /** By slot, blocks to rebuild that have no writable disk to go to. */
-  final Map<Integer, Long> withoutTarget = new TreeMap<>();
+  final Map<Integer, Blocks> withoutTarget = new TreeMap<>();
+
+  /** By slot, the blocks that are {@link ChunkHealth#deferred}. */
+  final Map<Integer, Blocks> deferred = new TreeMap<>();
 
   final Set<Long> lostInodes = new LinkedHashSet<>();
   final Map<UnreadableData.Kind, UnreadableData> unreadable = new LinkedHashMap<>();
@@ -102,17 +112,21 @@ final class ScanTotals {
 
   private void addPending(ChunkHealth chunk, GroupHealth group, int index, Purpose purpose) {
     blocks.merge(purpose, 1L, Long::sum);
-    bytes.merge(
-        purpose,
-        BlockLayout.blockLength(group.policy, chunk.row().storedLength(), index),
-        Long::sum);
+    long length = BlockLayout.blockLength(group.policy, chunk.row().storedLength(), index);
+    bytes.merge(purpose, length, Long::sum);
     if (!purpose.background() && !Chunks.has(chunk.rebuildable(), index)) {
-      if (chunk.decodable(group)) {
-        withoutTarget.merge(index, 1L, Long::sum);
+      if (Chunks.has(chunk.deferred(), index)) {
+        deferred.merge(index, new Blocks(1, length), Blocks::plus);
+      } else if (chunk.decodable(group)) {
+        withoutTarget.merge(index, new Blocks(1, length), Blocks::plus);
       } else {
         withoutSources++;
       }
     }
+  }
+
+  long notWhole() {
+    return degraded + lost + away;
   }
 
   long pendingBlocks(Purpose purpose) {

@@ -1,19 +1,28 @@
 package dev.ashlar.master.healing;
 
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.internal.ByteSize;
 
 /**
  * Blocks that need a rebuild and cannot get one now.
  *
+ * @param bytes their size, if they wait for a disk or for space; else 0
  * @param detail an example: a disk or an error message
+ * @param remedy the next step for the operator
  */
-public record Stall(Reason reason, long blocks, String detail) {
+public record Stall(Reason reason, long blocks, long bytes, String detail, String remedy) {
+  public Stall(Reason reason, long blocks, String detail) {
+    this(reason, blocks, 0, detail, reason.remedy);
+  }
+
   /** The obstacle, and how to remove it. */
   public enum Reason {
     NO_REPLACEMENT_DISK(
         "every disk in service already holds a block of the same chunks",
         "Bring the missing servers back, replace the failed disks, or add disks"),
-    NO_SPACE("no suitable disk has enough free space", "Add disks or delete files"),
+    NO_SPACE(
+        "they wait for space, because the rest is kept for the clients",
+        "Add disks or delete files"),
     TARGET_UNAVAILABLE(
         "the disk that should receive them is unavailable",
         "Bring the disk or its server back. If it is gone for good, run 'ashlar disk fail'"),
@@ -25,21 +34,18 @@ public record Stall(Reason reason, long blocks, String detail) {
         "Check the chunk server's log and the network between the chunk servers");
 
     private final String description;
-    private final String remedy;
+    final String remedy;
 
     Reason(String description, String remedy) {
       this.description = description;
       this.remedy = remedy;
-    }
-
-    public String remedy() {
-      return remedy;
     }
   }
 
   public String message() {
     return "The rebuild of "
         + Plural.of(blocks, "block")
+        + (bytes == 0 ? "" : " (" + ByteSize.of(bytes) + ")")
         + " is stalled: "
         + reason.description
         + "; "
@@ -47,6 +53,10 @@ public record Stall(Reason reason, long blocks, String detail) {
   }
 
   Stall plus(Stall other) {
-    return new Stall(reason, blocks + other.blocks, detail);
+    return new Stall(reason, blocks + other.blocks, bytes + other.bytes, detail, remedy);
+  }
+
+  Stall withRemedy(String specific) {
+    return new Stall(reason, blocks, bytes, detail, specific);
   }
 }

@@ -6,7 +6,9 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest.ReportVolumes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Warns before a device class is full, and earlier if its thin volumes can fill it. */
@@ -15,9 +17,12 @@ public record CapacityChecks(
   private static final int NEARLY_FULL_PERCENT = 80;
   private static final int OVERCOMMITTED_PERCENT = 70;
 
-  public List<Problem> reasons() {
+  /**
+   * @param lacksDisks whether a class has no free space for want of disks, which has its own reason
+   */
+  public List<Problem> reasons(Predicate<Boolean> lacksDisks) {
     List<Problem> reasons = new ArrayList<>();
-    for (boolean ssd : List.of(false, true)) {
+    for (boolean ssd : Stream.of(false, true).filter(lacksDisks.negate()).toList()) {
       long percent = usedPercent(ssd ? ssds : hardDisks);
       String fill = (ssd ? "The SSDs are " : "The cluster is ") + percent + "% full";
       if (percent >= NEARLY_FULL_PERCENT) {
@@ -92,10 +97,7 @@ public record CapacityChecks(
   }
 
   private static long usedPercent(MasterReply.Space space) {
-    // No usable space may also mean too few disks, which has its own reason.
-    return space.usableFreeBytes() > 0
-        ? usedPercent(space.usableBytes(), space.usableFreeBytes())
-        : usedPercent(space.rawBytes(), space.rawFreeBytes());
+    return usedPercent(space.usableBytes(), space.usableFreeBytes());
   }
 
   private static long usedPercent(long total, long free) {

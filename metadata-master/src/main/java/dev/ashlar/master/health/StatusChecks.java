@@ -2,30 +2,23 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle;
-import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Plural;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ClusterStatus.Disk;
 import dev.ashlar.protocol.message.ClusterStatus.Master;
 import dev.ashlar.protocol.message.ClusterStatus.Server;
 import dev.ashlar.protocol.message.DiskHold;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /** Derives health reasons from the state of masters, servers, disks and chunks. */
 public final class StatusChecks {
@@ -38,39 +31,32 @@ public final class StatusChecks {
   private final LongPredicate isSsd;
   private final LongFunction<String> replacement;
   private final ClusterView view;
-  private final int level;
   private final List<Problem> reasons = new ArrayList<>();
 
   private StatusChecks(
       ClusterStatus status,
       ClusterView view,
-      int level,
       LongPredicate isSsd,
       LongFunction<String> replacement) {
     this.replacement = replacement;
     this.isSsd = isSsd;
-    this.level = level;
+
     this.status = status;
-    this.view = SpaceReserve.excludedFrom(view);
+    this.view = view;
   }
 
   /**
-   * Checks the leader's status, for a cluster at this feature level.
+   * Checks the leader's status.
    *
-   * @param ssdPolicies the policies that have data on SSDs
    * @param replacement gives the {@link DriveRemedy} of a disk
    */
   public static List<Problem> reasons(
       ClusterStatus status,
       ClusterView view,
-      int level,
       LongPredicate isSsd,
-      Collection<String> ssdPolicies,
       LongFunction<String> replacement) {
-    StatusChecks checks = new StatusChecks(status, view, level, isSsd, replacement);
+    StatusChecks checks = new StatusChecks(status, view, isSsd, replacement);
     checks.checkData();
-    checks.checkWrites(forPolicy(status, status.policy(), isSsd));
-    ssdPolicies.forEach(policy -> checks.checkWrites(forPolicy(status, policy, isSsd)));
     status.masters().forEach(checks::checkMaster);
     status.servers().forEach(checks::checkServer);
     checks.checkDisks();
@@ -97,67 +83,10 @@ public final class StatusChecks {
     };
   }
 
-  /** The status as it would be with this default policy, and with the disks of its class only. */
-  public static ClusterStatus forPolicy(ClusterStatus s, String policy, LongPredicate isSsd) {
-    boolean ssd = !policy.isEmpty() && Policies.of(policy).ssd();
-    List<Disk> disks = s.disks().stream().filter(disk -> isSsd.test(disk.id()) == ssd).toList();
-    return new ClusterStatus(
-        s.cluster(),
-        policy,
-        s.answeredBy(),
-        s.leader(),
-        s.term(),
-        s.masters(),
-        s.servers(),
-        disks,
-        s.groups(),
-        s.redundancy(),
-        s.rebuild(),
-        s.files(),
-        s.directories(),
-        s.dataBytes());
-  }
-
   /** Returns how many more masters may fail without loss of the majority. */
   public static int masterMargin(ClusterStatus status) {
     long reachable = status.masters().stream().filter(Master::reachable).count();
     return (int) Math.max(0, reachable - (status.masters().size() / 2 + 1));
-  }
-
-  /** Whether the default policy and those in use on SSDs could be written without these disks. */
-  public static boolean canWriteWithout(
-      ClusterStatus status, LongPredicate isSsd, Set<Long> lost, int level) {
-    Stream<String> onSsds =
-        status.groups().stream()
-            .filter(group -> group.chunks() > 0)
-            .map(group -> Policies.of(group.policy()))
-            .filter(policy -> policy.ssd() && !NarrowPolicy.isNarrow(policy))
-            .map(Policy::toString)
-            .distinct();
-    return Stream.concat(Stream.of(status.policy()), onSsds)
-        .allMatch(policy -> canWriteWithout(forPolicy(status, policy, isSsd), lost, level));
-  }
-
-  private static boolean canWriteWithout(ClusterStatus status, Set<Long> lost, int level) {
-    Set<Long> usable =
-        status.disks().stream()
-            .filter(disk -> disk.state().equals("up") && !isFull(disk) && !lost.contains(disk.id()))
-            .map(Disk::id)
-            .collect(Collectors.toSet());
-    long inService =
-        status.disks().stream()
-            .filter(
-                disk -> List.of("up", "full").contains(disk.state()) && !lost.contains(disk.id()))
-            .count();
-    return canWrite(status, usable::contains)
-        || Narrowing.isPossible(
-            level,
-            Policies.of(status.policy()),
-            status.disks().size(),
-            inService,
-            status.disks().stream().filter(disk -> !disk.state().equals("failed")).count()
-                - inService,
-            usable.size());
   }
 
   private void checkData() {
@@ -176,74 +105,6 @@ public final class StatusChecks {
                   "Bring missing servers back, or wait for the rebuild; 'ashlar status' shows its progress")
               .counting(Math.min(1, data.critical())));
     }
-  }
-
-  private void checkWrites(ClusterStatus status) {
-    if (status.servers().isEmpty()) {
-      error(
-          "NO_SERVERS",
-          "No chunk server has joined the cluster",
-          "Start 'ashlar chunk-server' with --masters set to the addresses of these masters");
-      return;
-    }
-    Policy policy = Policies.of(status.policy());
-    if (canWrite(status, disk -> view.disk(disk).writable())) {
-      return;
-    }
-    LongPredicate inService = disk -> view.disk(disk).health().inService();
-    long writable = count(status, disk -> view.disk(disk).writable());
-    long silent = count(status, disk -> view.disk(disk).health().isAbsent());
-    if (Narrowing.isPossible(
-        level, policy, status.disks().size(), count(status, inService), silent, writable)) {
-      reasons.add(writesNarrow(status, view));
-    } else if (canWrite(status, inService)) {
-      error(
-          "CLUSTER_FULL",
-          "Writes fail: too few disks have free space for policy " + policy,
-          addCapacity(policy.ssd()));
-    } else {
-      error(
-          "TOO_FEW_DISKS",
-          "Writes fail: policy %s needs %s, but the cluster has %s in service"
-              .formatted(policy, Plural.of(policy.width(), "disk"), count(status, inService)),
-          status.disks().size() < this.status.disks().size()
-              ? "Start the missing servers, or " + Placement.addDisks(policy.ssd())
-              : "Start the missing servers or add disks");
-    }
-  }
-
-  /** The warning that new data gets a narrower code. */
-  public static Problem writesNarrow(ClusterStatus status, ClusterView view) {
-    Policy policy = Policies.of(status.policy());
-    return Problem.warn(
-        "WRITES_NARROW",
-        "Policy %s needs %s, but only %s can be written. New data gets a narrower code"
-            .formatted(
-                policy,
-                Plural.of(policy.width(), "disk"),
-                count(status, disk -> view.disk(disk).writable())),
-        "Start the missing servers, replace failing disks, or add disks");
-  }
-
-  /** Whether these disks suffice for a new placement group, or for a write to an existing one. */
-  private static boolean canWrite(ClusterStatus status, LongPredicate usable) {
-    Policy policy = Policies.of(status.policy());
-    return count(status, usable) >= policy.width()
-        || status.groups().stream()
-            .filter(group -> group.policy().equals(status.policy()))
-            .anyMatch(group -> usableBlocks(group, usable) >= policy.minimumBlocks());
-  }
-
-  private static long usableBlocks(ClusterStatus.Group group, LongPredicate usable) {
-    return IntStream.range(0, group.disks().length)
-        .filter(i ->
-            usable.test(group.disks()[i])
-                || group.replacements()[i] != 0 && usable.test(group.replacements()[i]))
-        .count();
-  }
-
-  private static long count(ClusterStatus status, LongPredicate usable) {
-    return status.disks().stream().mapToLong(Disk::id).filter(usable).count();
   }
 
   private void checkMaster(Master master) {
@@ -360,9 +221,5 @@ public final class StatusChecks {
 
   private void warn(String code, String subject, String message, String remedy) {
     reasons.add(Problem.warn(code, message, remedy).about(subject));
-  }
-
-  private void error(String code, String message, String remedy) {
-    reasons.add(Problem.error(code, message, remedy));
   }
 }

@@ -169,7 +169,7 @@ public record ClusterStatusBuilder(MasterConfig config, Metadata metadata) {
     long missing = now.missingBlocks();
     if (!leader.healing().planned()) {
       long chunks = now.cluster().chunks();
-      return new ClusterStatus.Redundancy(chunks, chunks, 0, 0, 0, missing, List.of(), 0);
+      return new ClusterStatus.Redundancy(chunks, 0, 0, 0, 0, missing, List.of(), 0);
     }
     List<String> lost =
         metadata.read(tables ->

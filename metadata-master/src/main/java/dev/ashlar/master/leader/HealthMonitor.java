@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.alert.AcknowledgementExpiry;
 import dev.ashlar.master.health.AbandonedReceives;
+import dev.ashlar.master.health.AbsorptionCheck;
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
 import dev.ashlar.master.health.DiskChecks;
@@ -16,12 +17,13 @@ import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.health.StatusChecks;
+import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.placement.Narrowing;
+import dev.ashlar.master.placement.LossRehearsal;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.SpaceHolders;
 import dev.ashlar.master.query.SpaceQueries;
@@ -36,6 +38,7 @@ import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.RiskPage;
 import java.util.ArrayList;
@@ -48,6 +51,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -191,6 +195,19 @@ public final class HealthMonitor {
     return new HealthReport(condense(all.reasons()), all.tolerance(), all.volumes());
   }
 
+  /**
+   * @param disks those that are assumed to fail together; none for each disk and each server
+   */
+  public MonitorReply.Absorptions absorptions(long[] disks) throws AshlarException {
+    requireWarm();
+    LossRehearsal rehearsal = new LossRehearsal(metadata.reload(), liveness.snapshot());
+    return new MonitorReply.Absorptions(
+        disks.length > 0
+            ? List.of(rehearsal.of(Arrays.stream(disks).boxed().collect(Collectors.toSet())))
+            : Stream.concat(rehearsal.ofEachDisk().stream(), rehearsal.ofEachServer().stream())
+                .toList());
+  }
+
   /** Returns one page of the files that the loss of some disks would leave unreadable. */
   public RiskPage risk(MasterRequest.GetRisk request) throws AshlarException {
     requireWarm();
@@ -219,21 +236,16 @@ public final class HealthMonitor {
     reasons.addAll(masters.reasons());
     Topology topology = metadata.topology();
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));
-    Set<String> ssdPolicies = topology.ofClass(true).bytesByPolicy().keySet();
-    reasons.addAll(
-        StatusChecks.reasons(
-            current, view, metadata.level(), topology::isSsd, ssdPolicies, this::replacement));
+    WriteChecks writes = new WriteChecks(topology, view);
+    reasons.addAll(writes.reasons());
+    reasons.addAll(StatusChecks.reasons(current, view, topology::isSsd, this::replacement));
     reasons.removeIf(problem -> StatusChecks.isAboutRemoved(problem, topology));
-    if (Narrowing.isPreferred(topology, view)) {
-      reasons.add(
-          StatusChecks.writesNarrow(
-              StatusChecks.forPolicy(current, current.policy(), topology::isSsd), view));
-    }
+    reasons.addAll(new AbsorptionCheck(topology, view).reasons());
     reasons.addAll(tolerance.reasons());
     MasterReply.Space space = metadata.read(t -> Topology.load(t).space(view));
     var capacity =
         new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);
-    reasons.addAll(capacity.reasons());
+    reasons.addAll(capacity.reasons(writes::lacksDisks));
     CapacityChecks.explain(
         reasons,
         () -> metadata.read(SpaceHolders::describe) + capacity.foreignFiles(current.disks()));

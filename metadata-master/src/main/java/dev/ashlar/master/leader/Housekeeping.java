@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.NominalCapacity;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.server.MasterConfig;
@@ -10,6 +11,7 @@ import dev.ashlar.master.server.MasterIdentity.Founder;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Roster;
+import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -118,6 +120,14 @@ final class Housekeeping {
     if (now - groupsNs >= GROUP_CHECK_INTERVAL_NS || disksChanged(topology, view, now)) {
       groupsNs = now;
       makeGroups(topology, view);
+      recordPeakCapacity(topology, view);
+    }
+  }
+
+  private void recordPeakCapacity(Topology topology, ClusterView view) {
+    PeakCapacity peak = NominalCapacity.peak(topology, view);
+    if (topology.level() >= FeatureLevel.CLIENT_SHARE && !peak.equals(topology.peak())) {
+      var _ = metadata.propose(new LogCommand.SetPeakCapacity(peak));
     }
   }
 

@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.health.JobBoard;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.tree.Schedules;
@@ -29,6 +30,15 @@ public record JobService(Metadata metadata, Leader leader) {
             Narrowing.mayUseReserve(topology, leader.view()),
             Schedules.any(t),
             leader.content().compactionRequests()));
+  }
+
+  public MonitorReply.Backlog backlog() {
+    Topology topology = metadata.reload();
+    ClusterView view = leader.view();
+    return new MonitorReply.Backlog(
+        metadata.read(t -> Narrowing.chunks(topology, t)),
+        Narrowing.reencodingWaits(topology, view),
+        leader.healing().blocksToMove(topology, view));
   }
 
   public MasterReply.Done report(MonitorRequest.ReportJob job, @Nullable Caller restricted) {

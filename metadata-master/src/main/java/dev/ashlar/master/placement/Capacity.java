@@ -1,7 +1,6 @@
 package dev.ashlar.master.placement;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
-import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.protocol.Policy;
@@ -56,17 +55,29 @@ final class Capacity {
         own, (sum(sharing, DiskView::usedBytes) + sharedFree(sharing)) / sharing.size());
   }
 
-  MasterReply.Space space(String policy) {
+  /** A disk's part of the free space, if the disks on one file system divide it. */
+  long freeShare(DiskView disk) {
+    List<DiskView> sharing = fileSystems.get(disk.fileSystem());
+    if (disk.fileSystem() == 0 || sharing == null) {
+      return disk.health() == Health.FULL ? 0 : disk.freeBytes();
+    }
+    double part = (double) sharedFree(sharing) / Math.max(1, sum(sharing, DiskView::freeBytes));
+    return disk.health() == Health.FULL ? 0 : (long) (disk.freeBytes() * Math.min(1, part));
+  }
+
+  /**
+   * @param free the file data that fits
+   */
+  MasterReply.Space space(String policy, long free) {
     ClusterRow cluster = topology.cluster();
-    List<Long> targets =
-        inService.keySet().stream().filter(d -> !topology.lifecycle().draining(d)).toList();
+
     long rawUsed = sum(inService.values(), DiskView::usedBytes);
     long rawFree =
         sum(
-            byFileSystem(targets).values(),
+            byFileSystem(targets()).values(),
             disks -> Math.min(sharedFree(disks), sum(disks, DiskView::freeBytes)));
     long used = sum(topology.counts().values(), GroupCounts::bytes);
-    long free = policy.isEmpty() ? 0 : usableFree(currentCode(Policies.of(policy)), targets);
+
     return new MasterReply.Space(
         rawUsed + rawFree,
         rawFree,
@@ -76,19 +87,20 @@ final class Capacity {
         policy);
   }
 
-  /** The code that new files of a policy get now. */
-  private Policy currentCode(Policy policy) {
-    return inService.size() >= policy.width()
-        ? policy
-        : Narrowing.choose(new Placement(topology, SpaceReserve.excludedFrom(view)), policy)
-            .orElse(policy);
+  private List<Long> targets() {
+    return inService.keySet().stream().filter(d -> !topology.lifecycle().draining(d)).toList();
+  }
+
+  /** The file data that fits under one code. */
+  long usableFree(Policy code) {
+    return usableFree(code, targets());
   }
 
   /**
    * The usable free space. Writes can skip full hosts if the same losses stay survivable, so this
    * also tries leaving out the fullest hosts, one after another.
    */
-  private long usableFree(Policy policy, List<Long> targets) {
+  long usableFree(Policy policy, List<Long> targets) {
     if (targets.size() < policy.minimumBlocks() || topology.disks().size() < policy.width()) {
       return 0;
     }
@@ -157,7 +169,8 @@ final class Capacity {
     }
   }
 
-  private static long reserve(DiskView disk) {
+  /** The free space that a disk has left when it takes no more of the clients' blocks. */
+  static long reserve(DiskView disk) {
     return Placement.MIN_FREE_BYTES + SpaceReserve.bytes(disk.capacityBytes());
   }
 

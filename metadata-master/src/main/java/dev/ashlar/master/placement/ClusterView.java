@@ -10,6 +10,11 @@ import dev.ashlar.protocol.BlockKey;
 public interface ClusterView {
   DiskView disk(long disk);
 
+  /** The disks as their servers report them, if this view adjusts their free space. */
+  default ClusterView reported() {
+    return this;
+  }
+
   /** Returns the disk that last reported a misplaced copy of this block, or 0 if none is known. */
   default long misplacedCopy(BlockKey block) {
     return 0;
@@ -55,17 +60,27 @@ public interface ClusterView {
 
     /** The same disk while its server does not answer. */
     public DiskView silent() {
-      return health.readable()
-          ? new DiskView(
-              Health.SUSPECT,
-              address,
-              capacityBytes,
-              freeBytes,
-              usedBytes,
-              fileSystem,
-              fileSystemFreeBytes,
-              ailment)
-          : this;
+      return health.readable() ? with(Health.SUSPECT, 0) : this;
+    }
+
+    DiskView lost() {
+      return with(Health.LOST, 0);
+    }
+
+    DiskView withMoreData(long bytes) {
+      return with(health, Math.min(bytes, freeBytes));
+    }
+
+    private DiskView with(Health newHealth, long moreBytes) {
+      return new DiskView(
+          newHealth,
+          address,
+          capacityBytes,
+          freeBytes - moreBytes,
+          usedBytes + moreBytes,
+          fileSystem,
+          fileSystemFreeBytes - moreBytes,
+          ailment);
     }
 
     /** Whether new blocks can be put on it. */

@@ -30,8 +30,11 @@ final class DiskLoad {
   final Map<String, Integer> slotsByPolicy = new HashMap<>();
   long bytes;
 
-  /** Free space that no replacement has reserved. */
+  /** Free space above the floor of the {@link ClientShare} that no replacement has reserved. */
   long free;
+
+  /** The bytes that replacements have yet to write to it. */
+  long incoming;
 
   DiskLoad(long id, int domain, int host, long capacity, long free, boolean eligible) {
     this.id = id;

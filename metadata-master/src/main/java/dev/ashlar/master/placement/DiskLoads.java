@@ -20,9 +20,12 @@ final class DiskLoads {
   private final Map<Long, DiskLoad> disks = new LinkedHashMap<>();
   private final List<DiskLoad> eligible;
   private final Map<String, DiskIndex> bySlots = new HashMap<>();
+  private final ClientShare share;
   private @Nullable DiskIndex byFill;
+  private long incoming;
 
-  DiskLoads(Topology topology, ClusterView view) {
+  DiskLoads(Topology topology, ClusterView view, ClientShare share) {
+    this.share = share;
     Map<String, Integer> domains = new HashMap<>();
     Map<String, Integer> hosts = new HashMap<>();
     Capacity capacity = new Capacity(topology, view);
@@ -35,7 +38,7 @@ final class DiskLoads {
               domains.computeIfAbsent(topology.domain(id), _ -> domains.size()),
               hosts.computeIfAbsent(topology.host(id), _ -> hosts.size()),
               capacity.share(disk),
-              disk.freeBytes(),
+              disk.freeBytes() - share.floorBytes(id),
               disk.writable() && !topology.lifecycle().draining(id)));
     }
     eligible = disks.values().stream().filter(d -> d.eligible).toList();
@@ -52,8 +55,25 @@ final class DiskLoads {
           disk.id == group.members()[i]
               ? counts.missing()[i]
               : slot.blocks() - counts.replaced()[i];
-      disk.free -= slot.bytes() / Math.max(1, slot.blocks()) * pendingBlocks;
+      reserve(disk, slot.bytes() / Math.max(1, slot.blocks()) * pendingBlocks);
     }
+  }
+
+  private void reserve(DiskLoad disk, long bytes) {
+    disk.free -= bytes;
+    disk.incoming += bytes;
+    incoming += disk.eligible ? bytes : 0;
+  }
+
+  /**
+   * Whether a slot may move to a disk although its data is safe where it is. Such a move gets only
+   * the space that the clients and the replacements in progress leave.
+   */
+  boolean affords(Slot slot, DiskLoad target) {
+    return target.fits(slot)
+        && (slot.bytes() == 0
+            || slot.bytes() <= share.spareBytes() - incoming
+            || slot.bytes() <= share.surplusBytes(target.id) - target.incoming);
   }
 
   DiskLoad get(long disk) {
@@ -111,7 +131,7 @@ final class DiskLoads {
   void move(Slot slot, DiskLoad target) {
     change(get(slot.group().target(slot.index())), slot.group().policy(), -1, -slot.bytes());
     change(target, slot.group().policy(), 1, slot.bytes());
-    target.free -= slot.bytes();
+    reserve(target, slot.bytes());
   }
 
   private void change(DiskLoad disk, String policy, int slots, long bytes) {

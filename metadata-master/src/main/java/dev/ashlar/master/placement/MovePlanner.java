@@ -3,6 +3,7 @@ package dev.ashlar.master.placement;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ReplacementState;
+import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.NarrowPolicy;
 import java.util.ArrayList;
@@ -11,8 +12,10 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -23,6 +26,12 @@ import java.util.stream.Stream;
 public final class MovePlanner {
   /** Slots that a disk receives at a time from drains and for a better spread. */
   private static final int MAX_INCOMING = 6;
+
+  /**
+   * A group that already has the best {@link Spread} is evened out further only onto disks below
+   * this fill. The gap keeps it from undoing the moves of the {@link Rebalancer}.
+   */
+  private static final double MAX_FILL_FOR_EVENNESS = Rebalancer.NEARLY_FULL - 0.1;
 
   /**
    * @param commands to be proposed in this order
@@ -114,6 +123,34 @@ public final class MovePlanner {
   }
 
   /**
+   * The blocks that are left on draining disks, in running moves and in those that would start now.
+   * Rebalancing is planned a few slots at a time, so more may follow.
+   */
+  public static long blocksToMove(Topology topology, ClusterView view, boolean rebalance) {
+    long blocks = 0;
+    for (GroupRow group : topology.groups().values()) {
+      GroupCounts counts = topology.countsOf(group);
+      for (int i = 0; i < group.members().length; i++) {
+        boolean leaves =
+            ReplacementState.of(group, i) == ReplacementState.MOVING
+                || topology.lifecycle().draining(group.members()[i]);
+        blocks += leaves ? counts.stored()[i] - counts.replaced()[i] : 0;
+      }
+    }
+    if (blocks > 0) {
+      return blocks;
+    }
+    Placement placement = new Placement(topology, view);
+    return Stream.of(false, true)
+        .map(ssd -> new MovePlanner(placement.ofClass(ssd), Map.of(), Integer.MAX_VALUE))
+        .flatMap(planner -> planner.plan(Set.of(), rebalance).commands().stream())
+        .mapToLong(move ->
+            topology.countsOf(Objects.requireNonNull(topology.groups().get(move.group())))
+                .stored()[move.index()])
+        .sum();
+  }
+
+  /**
    * Plans a complete drain of these disks, and of those already draining, without starting it.
    *
    * @param maxFill the share of a disk's capacity that the drain may fill
@@ -152,7 +189,7 @@ public final class MovePlanner {
                     loads.neighbors(current, i),
                     d ->
                         !disks.contains(d.id)
-                            && d.fits(slot)
+                            && loads.affords(slot, d)
                             && d.fillWith(slot.bytes()) <= maxFill);
         if (target != null) {
           batch.add(slot, target);
@@ -174,7 +211,7 @@ public final class MovePlanner {
     if (ReplacementState.of(group, slot.index()) != ReplacementState.NONE) {
       return;
     }
-    if (!move(slot, loads.neighbors(group, slot.index()), Integer.MAX_VALUE)
+    if (!move(slot, loads.neighbors(group, slot.index()), Integer.MAX_VALUE, _ -> true)
         && topology.inUse(group)) {
       blockedDrains.computeIfAbsent(source.id, _ -> obstacle(group, Set.of()));
     }
@@ -220,20 +257,23 @@ public final class MovePlanner {
             .thenComparingDouble(c -> c.disk.fill())
             .thenComparingInt(c -> c.disk.slotCount(group.policy()))
             .reversed());
+    Spread best =
+        bestByWidth.computeIfAbsent(
+            group.members().length, width -> Spread.best(topology, inService, width));
+    boolean isUneven = !crowded.isEmpty() && Spread.of(topology, group).worseThan(best);
     for (Crowded candidate : crowded) {
       Slot slot = Slot.of(group, topology.countsOf(group), candidate.index);
-      if (move(slot, occupied(group, candidate.index), candidate.crowding - 1)) {
+      Predicate<DiskLoad> worthwhile =
+          disk -> isUneven || disk.fillWith(slot.bytes()) <= MAX_FILL_FOR_EVENNESS;
+      if (move(slot, occupied(group, candidate.index), candidate.crowding - 1, worthwhile)) {
         unevenBlocks += slot.blocks();
         return;
       }
     }
     if (!moving && !crowded.isEmpty() && topology.countsOf(group).chunks() > 0) {
-      Spread best =
-          bestByWidth.computeIfAbsent(
-              group.members().length, width -> Spread.best(topology, inService, width));
       boolean available =
           Arrays.stream(group.members()).allMatch(d -> view.disk(d).health().inService());
-      unevenWithoutSpace += available && Spread.of(topology, group).worseThan(best) ? 1 : 0;
+      unevenWithoutSpace += available && isUneven ? 1 : 0;
     }
   }
 
@@ -255,11 +295,16 @@ public final class MovePlanner {
   /**
    * Starts a move unless the best targets are busy. Returns whether the slot has a target at all.
    */
-  private boolean move(Slot slot, Neighbors neighbors, int maxCrowding) {
+  private boolean move(
+      Slot slot, Neighbors neighbors, int maxCrowding, Predicate<DiskLoad> suitable) {
     GroupRow group = batch.current(slot.group());
     DiskIndex index = slot.blocks() == 0 ? loads.bySlots(group.policy()) : loads.byFill();
     DiskLoad target =
-        index.best(neighbors, maxCrowding, Double.MAX_VALUE, d -> !group.has(d.id) && d.fits(slot));
+        index.best(
+            neighbors,
+            maxCrowding,
+            Double.MAX_VALUE,
+            d -> !group.has(d.id) && loads.affords(slot, d) && suitable.test(d));
     if (target != null && !batch.full() && batch.admits(slot, target, MAX_INCOMING)) {
       batch.add(slot, target);
     }

@@ -15,67 +15,106 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 
-/** Chooses a code with fewer blocks ({@link NarrowPolicy}) to write while disks are absent. */
+/**
+ * Chooses a code with fewer blocks ({@link NarrowPolicy}) to write while disks are absent, or full
+ * in an otherwise roomy cluster.
+ */
 public final class Narrowing {
   private Narrowing() {}
 
   /**
-   * The stand-in for a policy that cannot be written because disks are absent. It keeps as much
-   * parity as the disks allow. It is the widest such code that still survives the loss of a domain,
-   * or else of a host, if the policy does; otherwise the widest that fits.
-   *
-   * <p>Empty if the policy is writable on its usual hosts, if the cluster never had enough disks
-   * for it, or if it only lacks space.
+   * The code that new data of a policy gets instead. Empty if the policy is writable on its usual
+   * hosts, if the cluster never had enough disks for it, or if it is plainly full.
    */
   public static Optional<Policy> choose(Placement anyClass, Policy policy) {
     Placement placement = anyClass.of(policy);
+    Optional<Policy> safest = withFullParity(placement, policy);
+    int writable = placement.loads().eligible().size();
+    if (!isPossible(placement, policy) || policy.m() == 0 || !placement.share().isShort()) {
+      return safest;
+    }
+    Policy lean = NarrowPolicy.of(policy, Math.min(policy.k(), writable - 1), 1);
+    Policy usual = safest.orElse(policy);
+    boolean savesSpace =
+        lean.width() * usual.k() < Math.min(usual.width(), writable) * lean.k()
+            || (safest.isEmpty() && !placement.accepts(policy));
+    return savesSpace ? Optional.of(lean) : safest;
+  }
+
+  /** A stand-in must survive one loss if the policy does. */
+  static boolean isPossible(Placement placement, Policy policy) {
+    return placement.topology().level() >= FeatureLevel.EXTENTS
+        && placement.topology().disks().size() >= policy.width()
+        && placement.loads().eligible().size() > Math.min(1, policy.m());
+  }
+
+  /**
+   * The stand-in that keeps as much parity as the disks allow. It is the widest such code that
+   * still survives the loss of a domain, or else of a host, if the policy does; otherwise the
+   * widest that fits. While no hardware is missing, it must survive the same losses as the policy.
+   */
+  static Optional<Policy> withFullParity(Placement placement, Policy policy) {
+    if (!isPossible(placement, policy)
+        || (placement.isWritable(policy) && !placement.isSqueezed(policy))) {
+      return Optional.empty();
+    }
     Topology topology = placement.topology();
     List<Long> disks = placement.loads().eligible().stream().map(disk -> disk.id).toList();
-    long silent =
-        topology.disks().keySet().stream()
-            .map(disk -> placement.view().disk(disk).health())
-            .filter(Health::isAbsent)
-            .count();
-    if (!isPossible(
-            topology.level(),
-            policy,
-            topology.disks().size(),
-            placement.inService().size(),
-            silent,
-            disks.size())
-        || (placement.isWritable(policy) && !placement.isSqueezed(policy))) {
+    boolean absence = lacksDisks(placement, policy);
+    if (!absence && placement.accepts(policy)) {
+      return Optional.empty();
+    }
+    ClientShare share = placement.share();
+    boolean mayWeaken = absence || (share.lacksHardware() && share.nominalFreeBytes() > 0);
+    if (!mayWeaken && share.freeBeyondMargin() == 0) {
       return Optional.empty();
     }
     int m = Math.min(policy.m(), disks.size() - 1);
     int widest = Math.min(policy.k(), disks.size() - m);
     Spread normalSpread = Spread.best(topology, topology.disks().keySet(), policy.width());
+    int k = widestThatSurvives(topology, disks, policy, m, normalSpread).orElse(widest);
+    boolean asSafe =
+        m == policy.m()
+            && Spread.best(topology, disks, k + m).keepsToleranceOf(normalSpread, policy);
+    return mayWeaken || asSafe ? Optional.of(NarrowPolicy.of(policy, k, m)) : Optional.empty();
+  }
+
+  /** Whether the policy lacks disks that are absent, rather than full. */
+  private static boolean lacksDisks(Placement placement, Policy policy) {
+    long writable = placement.loads().eligible().size();
+    long absent =
+        placement.topology().disks().keySet().stream()
+            .filter(disk -> placement.view().disk(disk).health().isAbsent())
+            .count();
+    return placement.inService().size() < policy.width()
+        || (writable < policy.width() && writable + absent >= policy.width());
+  }
+
+  private static OptionalInt widestThatSurvives(
+      Topology topology, List<Long> disks, Policy policy, int m, Spread normalSpread) {
+    int widest = Math.min(policy.k(), disks.size() - m);
     for (ToIntFunction<Spread> blocks :
         List.<ToIntFunction<Spread>>of(Spread::perDomain, Spread::perHost)) {
       for (int k = widest; k >= 1 && blocks.applyAsInt(normalSpread) <= policy.m(); k--) {
         if (blocks.applyAsInt(Spread.best(topology, disks, k + m)) <= m) {
-          return Optional.of(NarrowPolicy.of(policy, k, m));
+          return OptionalInt.of(k);
         }
       }
     }
-    return Optional.of(NarrowPolicy.of(policy, widest, m));
+    return OptionalInt.empty();
   }
 
-  /**
-   * Whether a stand-in exists at this feature level for these numbers of disks. It must survive one
-   * loss if the policy does.
-   */
-  public static boolean isPossible(
-      int level, Policy policy, long registered, long inService, long silent, long writable) {
-    boolean causedByAbsence =
-        inService < policy.width()
-            || (writable < policy.width() && writable + silent >= policy.width());
-    return level >= FeatureLevel.EXTENTS
-        && registered >= policy.width()
-        && causedByAbsence
-        && writable > Math.min(1, policy.m());
+  /** Whether re-encoding must wait, because the free space is down to the clients' share. */
+  public static boolean reencodingWaits(Topology topology, ClusterView view) {
+    Placement placement = new Placement(topology, view);
+    List<Boolean> classes =
+        groups(topology).map(group -> Policies.of(group.policy()).ssd()).distinct().toList();
+    return !classes.isEmpty()
+        && classes.stream().allMatch(ssd -> placement.ofClass(ssd).share().spareBytes() <= 0);
   }
 
   /** The number of chunks that wait to be re-encoded; those of backups only wait to be freed. */
@@ -118,18 +157,12 @@ public final class Narrowing {
         .filter(group -> topology.countsOf(group).chunks() > 0);
   }
 
-  /** Whether the default policy is narrowed although older clients can still write it. */
-  public static boolean isPreferred(Topology topology, ClusterView view) {
-    if (topology.cluster().policy().isEmpty()) {
-      return false;
-    }
-    Policy policy = Policies.of(topology.cluster().policy());
-    return isPreferred(new Placement(topology, SpaceReserve.excludedFrom(view)), policy);
-  }
-
   /** Whether a policy is narrowed although older clients can still write it. */
   public static boolean isPreferred(Placement placement, Policy policy) {
-    return placement.of(policy).isSqueezed(policy) && choose(placement, policy).isPresent();
+    Placement ofClass = placement.of(policy);
+    return (ofClass.share().isShort() || ofClass.isSqueezed(policy))
+        && ofClass.accepts(policy)
+        && choose(ofClass, policy).isPresent();
   }
 
   public static List<Problem> healthReasons(Topology topology, Tables t) {
@@ -141,7 +174,7 @@ public final class Narrowing {
                 "DATA_NARROW",
                 "A narrower code than the policy is used for "
                     + Plural.of(chunks, "chunk")
-                    + ", written while disks were absent",
+                    + ", written while disks were absent or full",
                 "Bring the missing servers back or add disks; the chunks are then re-encoded"));
   }
 }

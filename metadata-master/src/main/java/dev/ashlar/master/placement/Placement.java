@@ -5,6 +5,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
@@ -15,7 +16,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,6 +60,7 @@ public final class Placement {
   private final Map<String, List<Choice>> best = new HashMap<>();
   private final Map<Long, Integer> handedOut = new HashMap<>();
   private @Nullable DiskLoads loads;
+  private @Nullable ClientShare share;
   private @Nullable Placement otherClass;
 
   /**
@@ -105,9 +109,16 @@ public final class Placement {
 
   DiskLoads loads() {
     if (loads == null) {
-      loads = new DiskLoads(topology, view);
+      loads = new DiskLoads(topology, view, share());
     }
     return loads;
+  }
+
+  public ClientShare share() {
+    if (share == null) {
+      share = new ClientShare(allClasses, ssd, view);
+    }
+    return share;
   }
 
   /**
@@ -178,12 +189,13 @@ public final class Placement {
 
   /**
    * Whether the disks with free space allow a group that survives the same losses as one on all
-   * disks in service.
+   * disks in service. A narrow code was chosen for the disks with free space.
    */
   private boolean spaceOnEnoughHosts(Policy policy) {
-    return Spread.best(
-            topology, loads().eligible().stream().map(d -> d.id).toList(), policy.width())
-        .keepsToleranceOf(Spread.best(topology, inService(), policy.width()), policy);
+    return NarrowPolicy.isNarrow(policy)
+        || Spread.best(
+                topology, loads().eligible().stream().map(d -> d.id).toList(), policy.width())
+            .keepsToleranceOf(Spread.best(topology, inService(), policy.width()), policy);
   }
 
   /** Disks that are in service and not draining. */
@@ -365,6 +377,26 @@ public final class Placement {
         && loads().eligible().size() >= policy.minimumBlocks();
   }
 
+  /** Whether a group of the policy is writable, or would be created for a writer. */
+  public boolean accepts(Policy policy) {
+    return isWritable(policy)
+        || (loads().eligible().size() >= policy.width() && spaceOnEnoughHosts(policy));
+  }
+
+  /** Whether free space would make the policy, or a narrower code, writable. */
+  public boolean hasDisksFor(Policy policy) {
+    List<Long> inService = inService();
+    if (topology.level() >= FeatureLevel.EXTENTS && topology.disks().size() >= policy.width()) {
+      return inService.size() > Math.min(1, policy.m());
+    }
+    return inService.size() >= policy.width()
+        || topology.groups().values().stream()
+            .filter(group -> group.policy().equals(policy.toString()))
+            .anyMatch(group ->
+                Arrays.stream(group.targets()).filter(inService::contains).count()
+                    >= policy.minimumBlocks());
+  }
+
   boolean isWritable(Policy policy) {
     return !choices(policy).isEmpty();
   }
@@ -387,27 +419,53 @@ public final class Placement {
   }
 
   /**
-   * The best disk outside the group to rebuild a slot onto. A caller that uses it must {@link
-   * #reserve} it.
-   *
-   * @param bytes free space required, 0 to accept any writable disk, and at need one that ails or
-   *     was drained for that
+   * The best disk outside the group that has room for all blocks of a slot. A caller that uses it
+   * must {@link #reserve} it.
    */
-  public OptionalLong replacement(GroupRow group, int index, long bytes) {
+  public OptionalLong diskWithSpace(GroupRow group, int index) {
+    Slot slot = Slot.of(group, topology.countsOf(group), index);
+    return best(group, index, disk -> disk.fits(slot));
+  }
+
+  /**
+   * The disk to rebuild a slot onto, if there is any. Without room for all blocks, it is the disk
+   * with the most room. The last resort is a disk that ails, or was drained for that.
+   */
+  public OptionalLong replacement(GroupRow group, int index) {
+    OptionalLong withSpace = diskWithSpace(group, index);
+    if (withSpace.isPresent()) {
+      return withSpace;
+    }
+    long bytes = Slot.of(group, topology.countsOf(group), index).bytes();
+    OptionalLong tight = best(group, index, disk -> disk.free >= bytes + MIN_FREE_BYTES);
+    if (tight.isPresent()) {
+      return tight;
+    }
+    return LongStream.concat(
+            loads().eligible().stream()
+                .sorted(Comparator.<DiskLoad>comparingLong(disk -> disk.free).reversed())
+                .mapToLong(disk -> disk.id),
+            topology.disks().keySet().stream()
+                .filter(d -> !topology.lifecycle().drainedByOperator(d))
+                .filter(d -> view.disk(d).writableAtNeed())
+                .mapToLong(d -> d))
+        .filter(disk -> !group.has(disk))
+        .findFirst();
+  }
+
+  private OptionalLong best(GroupRow group, int index, Predicate<DiskLoad> suitable) {
     DiskLoad disk =
         loads()
             .bySlots(group.policy())
-            .best(
-                loads().neighbors(group, index),
-                d -> !group.has(d.id) && (bytes == 0 || d.free >= bytes));
-    if (disk != null) {
-      return OptionalLong.of(disk.id);
-    }
-    return topology.disks().keySet().stream()
-        .filter(d -> !topology.lifecycle().drainedByOperator(d))
-        .filter(d -> bytes == 0 && !group.has(d) && view.disk(d).writableAtNeed())
-        .mapToLong(d -> d)
-        .findFirst();
+            .best(loads().neighbors(group, index), d -> !group.has(d.id) && suitable.test(d));
+    return disk == null ? OptionalLong.empty() : OptionalLong.of(disk.id);
+  }
+
+  /** Whether a disk with room for a slot would spread the group better than its replacement. */
+  public boolean hasBetterSpread(GroupRow group, int index) {
+    OptionalLong other = diskWithSpace(group, index);
+    return other.isPresent()
+        && crowdingChange(group, index, other.getAsLong()) < crowdingChange(group, index);
   }
 
   /** Reserves space on a disk for a slot that will move there. */

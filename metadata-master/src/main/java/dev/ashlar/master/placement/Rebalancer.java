@@ -5,7 +5,9 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.NarrowPolicy;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.function.BiPredicate;
@@ -17,8 +19,9 @@ import java.util.function.ToDoubleFunction;
  * The second moves empty and small slots until each disk is in as many groups as its size warrants,
  * which gives it its share of future writes.
  *
- * <p>No move worsens the spread of a group, and each move of data leaves its target emptier than
- * its source was. Rebalancing therefore ends.
+ * <p>No move worsens the {@link Spread} of a group, and each move of data leaves its target emptier
+ * than its source was. Rebalancing therefore ends. A move also keeps the group as even as it was,
+ * unless its source is nearly full: a small host cannot hold a block of every group.
  */
 final class Rebalancer {
   /** A target's load must be below this fraction of the source's. */
@@ -29,6 +32,9 @@ final class Rebalancer {
 
   /** The first pass ignores slots below this fraction of their disk's data. */
   private static final double MIN_SLOT_SHARE = 0.001;
+
+  /** A fuller disk may pass a slot to a host that has more of the group's blocks. */
+  static final double NEARLY_FULL = 0.8;
 
   private static final int MAX_INCOMING = 2;
 
@@ -47,6 +53,7 @@ final class Rebalancer {
   private final MoveBatch batch;
   private final Set<Long> changing;
   private final List<DiskLoad> disks;
+  private final Map<Integer, Spread> bestByWidth = new HashMap<>();
   private final double meanFill;
   private final double maxCapacity;
 
@@ -108,12 +115,20 @@ final class Rebalancer {
             .filter(s -> s.bytes() > MIN_SLOT_SHARE * source.bytes)
             .sorted(Comparator.comparingLong(s -> Math.abs(s.bytes() - excess)))
             .toList();
-    return moveOne(
-        source,
-        slots,
-        loads.byFill(),
-        slot -> Math.min(limit, source.fill() - slot.bytes() / maxCapacity),
-        (_, _) -> true);
+    ToDoubleFunction<Slot> loadLimit =
+        slot -> Math.min(limit, source.fill() - slot.bytes() / maxCapacity);
+    Outcome even = moveOne(source, slots, loads.byFill(), loadLimit, true, (_, _) -> true);
+    return even == Outcome.BALANCED && source.fill() > NEARLY_FULL
+        ? moveOne(source, slots, loads.byFill(), loadLimit, false, this::keepsBestSpread)
+        : even;
+  }
+
+  private boolean keepsBestSpread(Slot slot, DiskLoad target) {
+    List<Long> ids = disks.stream().map(disk -> disk.id).toList();
+    Spread best =
+        bestByWidth.computeIfAbsent(
+            slot.group().members().length, width -> Spread.best(topology, ids, width));
+    return !Spread.after(topology, slot.group(), slot.index(), target.id).worseThan(best);
   }
 
   private Outcome shedSlot(DiskLoad source, String policy) {
@@ -130,6 +145,7 @@ final class Rebalancer {
         slots,
         loads.bySlots(policy),
         _ -> limit,
+        true,
         (slot, target) ->
             (target.slotCount(policy) + 1) / target.capacity < limit
                 && (slot.bytes() == 0 || target.fill() < source.fill() / 2));
@@ -141,6 +157,7 @@ final class Rebalancer {
       List<Slot> slots,
       DiskIndex targets,
       ToDoubleFunction<Slot> loadLimit,
+      boolean keepEven,
       BiPredicate<Slot, DiskLoad> suitable) {
     Outcome outcome = Outcome.BALANCED;
     for (Slot slot : slots) {
@@ -148,11 +165,11 @@ final class Rebalancer {
       DiskLoad target =
           targets.best(
               neighbors,
-              neighbors.crowding(source),
+              keepEven ? neighbors.crowding(source) : Integer.MAX_VALUE,
               loadLimit.applyAsDouble(slot),
               d ->
                   d.id != source.id
-                      && d.fits(slot)
+                      && loads.affords(slot, d)
                       && improves(slot, source, d)
                       && suitable.test(slot, d)
                       && stable(d.id));

@@ -42,17 +42,25 @@ public final class SpaceReserve {
 
   private static ClusterView withFreeBytes(
       ClusterView view, ToLongFunction<ClusterView.DiskView> free) {
-    return disk -> {
-      ClusterView.DiskView v = view.disk(disk);
-      return new ClusterView.DiskView(
-          v.health(),
-          v.address(),
-          v.capacityBytes(),
-          free.applyAsLong(v),
-          v.usedBytes(),
-          v.fileSystem(),
-          v.fileSystemFreeBytes(),
-          v.ailment());
+    return new ClusterView() {
+      @Override
+      public ClusterView reported() {
+        return view.reported();
+      }
+
+      @Override
+      public DiskView disk(long disk) {
+        DiskView v = view.disk(disk);
+        return new DiskView(
+            v.health(),
+            v.address(),
+            v.capacityBytes(),
+            free.applyAsLong(v),
+            v.usedBytes(),
+            v.fileSystem(),
+            v.fileSystemFreeBytes(),
+            v.ailment());
+      }
     };
   }
 }

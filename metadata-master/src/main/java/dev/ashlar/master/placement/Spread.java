@@ -30,6 +30,13 @@ public record Spread(int perDomain, int perHost) implements Comparable<Spread> {
     return new Spread(perDomain, perHost);
   }
 
+  /** The spread that a group would have with one slot on another disk. */
+  static Spread after(Topology topology, GroupRow group, int index, long disk) {
+    long[] disks = group.targets().clone();
+    disks[index] = disk;
+    return of(topology, disks);
+  }
+
   /** The most even spread of {@code width} blocks over these disks, however full they are. */
   static Spread best(Topology topology, Collection<Long> disks, int width) {
     Map<String, Map<String, Integer>> hostsByDomain = new HashMap<>();

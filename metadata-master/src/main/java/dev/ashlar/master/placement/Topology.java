@@ -4,6 +4,7 @@ import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.table.Counts;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.ClusterRow;
@@ -46,6 +47,7 @@ public record Topology(
     SortedMap<Long, GroupCounts> counts,
     List<TokenKeyRow> keys,
     Lifecycle lifecycle,
+    PeakCapacity peak,
     int level) {
 
   public static Topology load(Tables t) {
@@ -70,6 +72,7 @@ public record Topology(
         Collections.unmodifiableSortedMap(counts),
         keys,
         lifecycle,
+        PeakCapacity.load(t),
         t.level());
   }
 
@@ -107,7 +110,12 @@ public record Topology(
     ownGroups.values().removeIf(group -> Policies.of(group.policy()).ssd() != ssd);
     SortedMap<Long, GroupCounts> ownCounts = new TreeMap<>(counts);
     ownCounts.keySet().retainAll(ownGroups.keySet());
-    return new Topology(cluster, servers, ownDisks, ownGroups, ownCounts, keys, lifecycle, level);
+    return new Topology(
+        cluster, servers, ownDisks, ownGroups, ownCounts, keys, lifecycle, peak, level);
+  }
+
+  Topology withCounts(SortedMap<Long, GroupCounts> other) {
+    return new Topology(cluster, servers, disks, groups, other, keys, lifecycle, peak, level);
   }
 
   public boolean isSsd(long disk) {
@@ -256,7 +264,8 @@ public record Topology(
 
   /** The same for the device class of another policy. */
   public MasterReply.Space space(ClusterView view, String policy) {
-    return new Capacity(ofClass(!policy.isEmpty() && Policies.of(policy).ssd()), view)
-        .space(policy);
+    boolean ssd = !policy.isEmpty() && Policies.of(policy).ssd();
+    long free = policy.isEmpty() ? 0 : FreeSpace.of(this, view, Policies.of(policy));
+    return new Capacity(ofClass(ssd), view).space(policy, free);
   }
 }

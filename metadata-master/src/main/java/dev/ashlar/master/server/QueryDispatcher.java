@@ -92,6 +92,8 @@ record QueryDispatcher(IdentityService identities) {
         SpaceQueries space = new SpaceQueries(node.metadata().reload(), leader.view());
         yield node.metadata().read(t -> space.statfs(t, m));
       }
+      case MonitorRequest.GetAbsorptions m -> leader.health().absorptions(m.disks());
+      case MonitorRequest.GetBacklog _ -> new JobService(node.metadata(), leader).backlog();
       case MonitorRequest.GetSsds _ ->
           new SpaceQueries(node.metadata().reload(), leader.view()).ssds();
       case MasterRequest.GetLayout l -> layout(l, node, leader);

@@ -30,6 +30,8 @@ record RestrictedQueries(Metadata metadata, Caller caller) {
     return switch (query) {
       case MasterRequest.StatFs m -> m.inode() == 0;
       case MonitorRequest.GetSsds _,
+          MonitorRequest.GetAbsorptions _,
+          MonitorRequest.GetBacklog _,
           MonitorRequest.GetMasterAddresses _,
           MasterRequest.GetHealth _,
           FeatureRequest.GetFeatures _,

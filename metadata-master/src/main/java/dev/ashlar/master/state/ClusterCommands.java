@@ -95,6 +95,11 @@ record ClusterCommands(Changes c) {
     }
   }
 
+  void setPeakCapacity(LogCommand.SetPeakCapacity m) {
+    c.requireLevel(FeatureLevel.CLIENT_SHARE, "Recording the capacity");
+    c.put(Table.PEAK_CAPACITY.key(), m.peak());
+  }
+
   void addTokenKey(LogCommand.AddTokenKey m) {
     List<Tables.Found<TokenKeyRow>> kept = c.all(TokenKeyRow.class, Table.TOKEN_KEYS.key());
     if (m.id() < 1 || kept.stream().anyMatch(k -> k.row().id() >= m.id())) {

@@ -4,6 +4,7 @@ import dev.ashlar.master.state.Lifecycle.DiskModeRow;
 import dev.ashlar.master.state.Lifecycle.ServerModeRow;
 import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.DiskSite;
+import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.internal.HistoryPoint;
 import dev.ashlar.protocol.message.Command;
@@ -82,6 +83,10 @@ public sealed interface LogCommand {
   /** Ends a server's maintenance, unless its deadline is no longer {@code untilMs}. */
   @Tag(1101)
   record EndMaintenance(String server, long untilMs) implements LogCommand {}
+
+  /** Records the capacity that the cluster has when no hardware is missing. */
+  @Tag(6100)
+  record SetPeakCapacity(PeakCapacity peak) implements LogCommand {}
 
   /** Replaces the record of a disk path. */
   @Tag(1300)

@@ -265,6 +265,7 @@ public final class MetadataState {
       case AccessCommand.RestoreLocks m ->
           m.commands().forEach(lock -> LockReplay.apply(c, lock, m.now()));
       case LogCommand.SetPolicy m -> cluster.setPolicy(m);
+      case LogCommand.SetPeakCapacity m -> cluster.setPeakCapacity(m);
       case LogCommand.SetModes m -> LifecycleCommands.setModes(c, m);
       case LogCommand.EndMaintenance m -> LifecycleCommands.endMaintenance(c, m);
       case LogCommand.CreateGroup m -> groups.create(m);

@@ -30,6 +30,6 @@ class CapacityChecksTest {
     assertEquals(new Provisioning(2, 400, 100, 35), checks.provisioning());
     assertEquals(
         List.of("The SSDs are 75% full, and thin volumes can grow by 1 MiB more than is free"),
-        checks.reasons().stream().map(Problem::message).toList());
+        checks.reasons(_ -> false).stream().map(Problem::message).toList());
   }
 }

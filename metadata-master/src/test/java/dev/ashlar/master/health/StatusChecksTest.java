@@ -9,7 +9,6 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
-import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ClusterStatus.Disk;
 import dev.ashlar.protocol.message.ClusterStatus.Server;
@@ -31,10 +30,8 @@ final class StatusChecksTest {
   private ClusterStatus.Redundancy data =
       new ClusterStatus.Redundancy(0, 0, 0, 0, 0, 0, List.of(), 0);
   private List<Long> ssds = List.of();
-  private List<String> ssdPolicies = List.of();
+
   private boolean followerAnswers = true;
-  private String policy = "mirror-2";
-  private int level = FeatureLevel.LATEST;
 
   /** Gives each server one disk in the given state. */
   private void cluster(String... states) {
@@ -62,12 +59,11 @@ final class StatusChecksTest {
             new ClusterStatus.Master("m3", "", "", false, followerAnswers, 1));
     var rebuild = new ClusterStatus.Rebuild(false, 0, 0, 0, 0, 0, 0, 0, 0);
     return new ClusterStatus(
-        1, policy, "m1", "m1", 1, masters, servers, disks, List.of(), data, rebuild, 0, 0, 0);
+        1, "mirror-2", "m1", "m1", 1, masters, servers, disks, List.of(), data, rebuild, 0, 0, 0);
   }
 
   private List<Problem> problems() {
-    return StatusChecks.reasons(
-        status(), this::view, level, ssds::contains, ssdPolicies, disk -> "Swap " + disk);
+    return StatusChecks.reasons(status(), this::view, ssds::contains, disk -> "Swap " + disk);
   }
 
   private HealthReport report() {
@@ -78,18 +74,6 @@ final class StatusChecksTest {
 
   private String verdict() {
     return report().verdict() + " " + report().reasons().stream().map(HealthReason::code).toList();
-  }
-
-  @Test
-  void eachDeviceClassMustSufficeForItsPolicies() {
-    cluster("up", "up", "up");
-    ssds = List.of(0xa1L);
-    assertEquals("OK []", verdict());
-    ssdPolicies = List.of("mirror-2@ssd");
-    assertEquals("ERROR [TOO_FEW_DISKS]", verdict());
-    ssds = List.of(0xa1L, 0xa2L, 0xa3L);
-    assertEquals("ERROR [TOO_FEW_DISKS]", verdict());
-    assertTrue(report().reasons().getFirst().remedy().contains("give them all as --disk"));
   }
 
   @Test
@@ -105,32 +89,18 @@ final class StatusChecksTest {
   void fullSsdsAreNotBlamedOnTheCluster() {
     cluster("up", "up", "full", "full");
     ssds = List.of(0xa3L, 0xa4L);
-    ssdPolicies = List.of("mirror-2@ssd");
-    assertEquals("ERROR [CLUSTER_FULL, DISK_FULL, DISK_FULL]", verdict());
+    assertEquals("WARN [DISK_FULL, DISK_FULL]", verdict());
     report().reasons().forEach(r -> assertTrue(r.remedy().startsWith("Add SSDs"), r::remedy));
   }
 
   @Test
   void hardwareProblemsCountEvenWithoutDegradedChunks() {
-    assertEquals("ERROR [NO_SERVERS]", verdict());
-    cluster("up");
-    assertEquals("ERROR [TOO_FEW_DISKS]", verdict());
     cluster("up", "up");
     assertEquals("OK []", verdict());
     cluster("up", "full");
-    assertEquals("ERROR [CLUSTER_FULL, DISK_FULL]", verdict());
+    assertEquals("WARN [DISK_FULL]", verdict());
     cluster("up", "up", "down", "full");
     assertEquals("WARN [SERVER_DOWN, DISK_FULL]", verdict());
-  }
-
-  @Test
-  void promisesANarrowCodeOnlyFromLevelTwo() {
-    policy = "rs-2-1";
-    cluster("up", "up", "down");
-    level = FeatureLevel.EXTENTS;
-    assertEquals("WARN [WRITES_NARROW, SERVER_DOWN]", verdict());
-    level = FeatureLevel.INITIAL;
-    assertEquals("ERROR [TOO_FEW_DISKS, SERVER_DOWN]", verdict());
   }
 
   @Test
@@ -144,7 +114,7 @@ final class StatusChecksTest {
   void diskWithOnlyTheCompactionReserveLeftIsFull() {
     cluster("up");
     disks.add(new Disk(9, "s1", "/e", "up", 100 * GIB, 99 * GIB, GIB, 0, ""));
-    assertEquals("ERROR [CLUSTER_FULL, DISK_FULL]", verdict());
+    assertEquals("WARN [DISK_FULL]", verdict());
   }
 
   @Test

@@ -3,6 +3,7 @@ package dev.ashlar.master.journal;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
@@ -48,6 +49,7 @@ class JournalPlacementTest {
             new TreeMap<>(),
             List.of(),
             null,
+            PeakCapacity.UNKNOWN,
             FeatureLevel.LATEST);
     List<Long> all = List.copyOf(disks.keySet());
     long[] chosen =

@@ -52,7 +52,8 @@ final class HealingLogTest {
     assertLogs();
     c.setHost("h1", Health.LOST);
     assertLogs(
-        "INFO Rebuild started: 5 blocks pending", "WARNING The rebuild of 5 blocks is stalled: .*");
+        "INFO Rebuild started: 5 blocks pending",
+        "WARNING The rebuild of 5 blocks .40.0 MiB. is stalled: .*");
     c.addDisks("h3", "", 1, 4 * PlannedCluster.GIB);
     assertLogs(
         "INFO Disk 1000 (h1, /d4096) failed: rebuilding 5 blocks",

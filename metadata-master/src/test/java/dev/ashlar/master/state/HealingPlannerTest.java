@@ -73,13 +73,14 @@ final class HealingPlannerTest {
             new Tables(txn),
             w.topology(),
             d -> TestView.UP,
+            List.of(),
             t -> false,
             d -> false,
             nowNs - 20_000_000_000L);
         settled = false;
       }
       nowNs += 4_000_000_000L;
-      return planner.plan(new Tables(txn), w.topology(), view, t -> false, room, nowNs);
+      return planner.plan(new Tables(txn), w.topology(), view, List.of(), t -> false, room, nowNs);
     }
   }
 
@@ -734,9 +735,8 @@ final class HealingPlannerTest {
     plan(w, 0).commands().forEach(w::apply);
     List<RebuildTask> found = plan(w, 100).tasks();
     assertEquals(9, found.size());
-    for (int i = 0; i < 6; i++) {
-      assertEquals(2, found.get(i).group());
-    }
+    assertEquals(List.of(2L, 2L, 2L), found.stream().limit(3).map(RebuildTask::group).toList());
+    assertEquals(3, found.stream().limit(3).map(task -> task.block().chunk()).distinct().count());
   }
 
   /**
@@ -752,7 +752,7 @@ final class HealingPlannerTest {
     w.file(ROOT, "easy", 20, 2);
     planner = new HealingPlanner(new Limits(20_000, 64, 50), PlacementSettings.DEFAULT);
     view.set(Health.LOST, 100, 101, 105);
-    view.set(Health.FULL, 102, 103, 104, 106, 107, 108, 109);
+    view.set(Health.AILING, 102, 103, 104, 106, 107, 108, 109); // so that they are no targets
     plan(w, 0).commands().forEach(w::apply);
     long good = w.group(2).target(0);
     assertFalse(w.group(1).has(good));

@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.NominalCapacity;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Spread;
@@ -129,10 +130,14 @@ final class PlannedCluster {
   /** One round of the leader's duties, four seconds after the previous one. */
   HealingPlanner.Plan step() {
     nowNs += 4_000_000_000L;
+    if (topology().level() >= FeatureLevel.CLIENT_SHARE) {
+      world.apply(new LogCommand.SetPeakCapacity(NominalCapacity.peak(topology(), view())));
+    }
     new Placement(topology(), view()).missingGroups(world.policy, false).forEach(world::apply);
     HealingPlanner.Plan plan =
-        world.read(
-            txn -> planner.plan(new Tables(txn), topology(), view(), _ -> false, _ -> true, nowNs));
+        world.read(txn ->
+            planner.plan(
+                new Tables(txn), topology(), view(), List.of(), _ -> false, _ -> true, nowNs));
     plan.commands().forEach(command -> StateFixture.done(world.apply(command)));
     world.apply(
         new LogCommand.BlocksRebuilt(
@@ -145,7 +150,7 @@ final class PlannedCluster {
 
   /** Runs until the planner has been idle for longer than its initial grace period. */
   HealingPlanner.Plan settle() {
-    for (int round = 0; round < 300; round++) {
+    for (int round = 0; round < 1_000; round++) {
       HealingPlanner.Plan plan = step();
       if (plan.settled() && plan.commands().isEmpty() && plan.tasks().isEmpty()) {
         return plan;

@@ -236,8 +236,8 @@ final class StateFixture implements AutoCloseable {
   CommittedChunk sealed(ChunkPlace p, long length, long lost) {
     long member = 0;
     long replacement = 0;
-    int[] roots = new int[policy.width()];
-    for (int i = 0; i < policy.width(); i++) {
+    int[] roots = new int[p.blocks().size()];
+    for (int i = 0; i < roots.length; i++) {
       roots[i] = root(p.chunk(), p.version(), i);
       BlockPlace b = p.blocks().get(i);
       if ((lost & 1L << i) == 0) {

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state;
 
+import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.protocol.BlockKey;
@@ -39,9 +40,13 @@ final class TestView implements ClusterView {
     return this;
   }
 
+  /** Other programs use the rest of these disks. */
   TestView free(long bytes, long... ids) {
     for (long id : ids) {
-      disks.put(id, view(id, Health.UP, bytes));
+      disks.put(
+          id,
+          new DiskView(
+              Health.UP, "host-of-" + id + ":1", 1L << 40, bytes, 0, 0, bytes, Ailment.NONE));
     }
     return this;
   }

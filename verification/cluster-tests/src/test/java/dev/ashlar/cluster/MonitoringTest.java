@@ -243,9 +243,11 @@ class MonitoringTest {
     open("volumes");
     browser.awaitText("tbody", "64 MiB");
     open("what-if");
+    browser.awaitText("tbody", "Host server-1");
     browser.enter("[data-host=server-1] .button", "");
     browser.awaitText(".notice", "All data would stay readable");
     browser.awaitText("main", "enough would remain for writes");
+    browser.awaitText(".notice", "absorb the loss");
     browser.enter("[data-host=server-2] .disk", "");
     browser.awaitText("tbody", MARKUP);
     assertEquals(404, get(follower, "/api/risk?server=typo").statusCode());

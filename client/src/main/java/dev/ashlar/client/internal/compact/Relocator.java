@@ -179,9 +179,11 @@ final class Relocator {
       }
       ChunkUpload.Result target =
           ChunkUpload.run(services, NAME, allocator, policy, copy.length, copy::writeTo);
-      int k = target.at(0).chunk().policy().k();
-      for (CommittedChunk written : target.chunks()) {
-        requireParity(Long.bitCount(written.onMember() | written.onReplacement()) - k);
+      Policy code = target.at(0).chunk().policy();
+      if (!NarrowPolicy.isNarrow(code)) { // the leader offers the best narrow code that fits
+        for (CommittedChunk written : target.chunks()) {
+          requireParity(Long.bitCount(written.onMember() | written.onReplacement()) - code.k());
+        }
       }
       Command relocate =
           new ExtentCommand.Relocate(

@@ -76,6 +76,8 @@ public final class RoleTable {
         MasterRequest.GetHealth.class,
         MonitorRequest.GetTrustedTime.class,
         MonitorRequest.GetSsds.class,
+        MonitorRequest.GetAbsorptions.class,
+        MonitorRequest.GetBacklog.class,
         MonitorRequest.ReportClient.class,
         SecurityRequest.CheckAccess.class,
         ExtentRequest.OpenExtents.class,

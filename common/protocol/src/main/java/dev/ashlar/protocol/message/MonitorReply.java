@@ -1,5 +1,6 @@
 package dev.ashlar.protocol.message;
 
+import dev.ashlar.protocol.internal.Absorption;
 import dev.ashlar.protocol.internal.CapacityForecast;
 import dev.ashlar.protocol.internal.ClientProcess;
 import dev.ashlar.protocol.internal.DiskDetails;
@@ -57,6 +58,23 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
       boolean hasSchedules,
       long compactionRequests)
       implements MonitorReply {}
+
+  /** For Ashlar's own commands. */
+  @Tag(6101)
+  record Absorptions(List<Absorption> losses) implements MonitorReply {}
+
+  /**
+   * The background work that is left besides rebuilds. For Ashlar's own commands.
+   *
+   * @param narrowChunks those to be re-encoded
+   * @param reencodingWaits whether re-encoding would take the clients' share of the free space
+   * @param blocksToMove for drains and rebalancing, as far as they are planned
+   */
+  @Tag(6103)
+  record Backlog(long narrowChunks, boolean reencodingWaits, long blocksToMove)
+      implements MonitorReply {
+    public static final Backlog NONE = new Backlog(0, false, 0);
+  }
 
   /** The client addresses of the members. */
   @Tag(5701)

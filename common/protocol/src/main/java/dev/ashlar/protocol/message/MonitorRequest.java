@@ -118,6 +118,18 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   record GetDiskDetails() implements MonitorRequest {}
 
   /**
+   * Answered by {@link MonitorReply.Absorptions}.
+   *
+   * @param disks those that are assumed to fail together; none to ask about each disk and each host
+   */
+  @Tag(6100)
+  record GetAbsorptions(long[] disks) implements MonitorRequest {}
+
+  /** Answered by {@link MonitorReply.Backlog}. */
+  @Tag(6102)
+  record GetBacklog() implements MonitorRequest {}
+
+  /**
    * Says that a gateway or a mount is running. The leader keeps that for three intervals. Answered
    * by {@link MonitorReply.MasterAddresses}.
    */

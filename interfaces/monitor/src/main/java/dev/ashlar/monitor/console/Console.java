@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.internal.HistoryReport;
+import dev.ashlar.cli.internal.SpaceOutlook;
 import dev.ashlar.master.server.MasterServer;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.monitor.cluster.QuotaUsage;
@@ -12,6 +13,7 @@ import dev.ashlar.monitor.http.Response;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.HistoryPeriod;
+import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.security.Credentials;
 import io.netty.handler.codec.http.cookie.Cookie;
@@ -134,6 +136,8 @@ public final class Console {
       case "/api/jobs" -> Page.of(reader.fs().admin().jobs(), offset(request, "offset"));
       case "/api/events" -> EventsView.read(reader.fs(), offset(request, "before"));
       case "/api/history" -> HistoryReport.fetch(reader.fs(), period(request)).document();
+      case "/api/absorptions" ->
+          new MonitorReply.Absorptions(SpaceOutlook.absorptions(reader.fs().admin()));
       case "/api/risk" -> RiskView.read(reader, request.values("server"), request.values("disk"));
       default -> throw new AshlarException(ErrorCode.NOT_FOUND, "Not found");
     };

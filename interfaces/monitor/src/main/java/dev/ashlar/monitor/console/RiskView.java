@@ -1,10 +1,11 @@
 package dev.ashlar.monitor.console;
 
-import dev.ashlar.master.health.StatusChecks;
+import dev.ashlar.cli.internal.SpaceOutlook;
 import dev.ashlar.monitor.cluster.ClusterReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Absorption;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.RiskPage;
 import java.time.Duration;
@@ -14,18 +15,20 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The JSON of {@code /api/risk}: the effect of losing some servers and disks.
  *
  * @param complete false if the scan stopped early; an empty list then proves nothing
+ * @param absorption null if nothing is selected, or the leader is older than 0.7.0
  * @param lostMasters masters on the machines of the lost servers
  */
 record RiskView(
     int disks,
     List<RiskPage.File> files,
     boolean complete,
-    boolean writable,
+    @Nullable Absorption absorption,
     List<String> lostMasters,
     boolean quorum) {
   private static final int MAX_FILES = 200;
@@ -56,8 +59,9 @@ record RiskView(
         lost.size(),
         files.values().stream().limit(MAX_FILES).toList(),
         cursor == null && files.size() <= MAX_FILES,
-        StatusChecks.canWriteWithout(
-            status, reader.fs().admin().ssds()::contains, lost, reader.fs().featureLevel()),
+        ids.length == 0
+            ? null
+            : SpaceOutlook.absorptions(reader.fs().admin(), ids).stream().findFirst().orElse(null),
         masters,
         remaining > status.masters().size() / 2);
   }

@@ -11,6 +11,7 @@ import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.MovePlanner;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.BlockQueries;
@@ -75,6 +76,7 @@ public final class HealingService {
   private final LongSupplier clock;
   private final Runnable wakeUp;
   private final HealingPlanner planner;
+  private final boolean rebalance;
   private final HealingLog log;
   private final AtomicLong movedBlocks = new AtomicLong();
   private final Map<BlockKey, RebuildTask> busy = new HashMap<>();
@@ -123,6 +125,7 @@ public final class HealingService {
     this.clock = clock;
     this.wakeUp = wakeUp;
     rate = new Rate(clock);
+    rebalance = settings.rebalance();
     planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT, settings);
   }
 
@@ -132,7 +135,9 @@ public final class HealingService {
     ClusterView view = misplaced.addTo(liveness.snapshot());
     totals =
         metadata
-            .read(t -> planner.plan(t, topology, view, _ -> false, _ -> false, clock.getAsLong()))
+            .read(t ->
+                planner.plan(
+                    t, topology, view, List.of(), _ -> false, _ -> false, clock.getAsLong()))
             .totals();
     planned = true;
   }
@@ -146,7 +151,13 @@ public final class HealingService {
     HealingPlanner.Plan plan =
         metadata.read(t ->
             planner.plan(
-                t, topology, view, task -> isBusyOrBackingOff(task, now), slotReserver(view), now));
+                t,
+                topology,
+                view,
+                running(),
+                task -> isBusyOrBackingOff(task, now),
+                slotReserver(view),
+                now));
     totals = plan.totals();
     movement = plan.movement();
     stalls = Stream.concat(plan.stalls().stream(), failingTasks(topology, now).stream()).toList();
@@ -190,6 +201,10 @@ public final class HealingService {
   /** Forgets failures whose block was not retried long after its backoff ended. */
   private synchronized void expireFailures(long now) {
     failed.values().removeIf(f -> now - f.untilNs >= MAX_UNDECODABLE_RETRY_NS);
+  }
+
+  private synchronized List<RebuildTask> running() {
+    return List.copyOf(busy.values());
   }
 
   private synchronized boolean hasFailed(RebuildTask t) {
@@ -361,14 +376,18 @@ public final class HealingService {
     return movement;
   }
 
+  /** See {@link MovePlanner#blocksToMove}. */
+  public long blocksToMove(Topology topology, ClusterView view) {
+    return MovePlanner.blocksToMove(topology, view, rebalance);
+  }
+
   /** Unreadable data, stalled rebuilds, and groups that cannot be spread evenly. */
   public List<Problem> healthReasons() {
     List<Problem> reasons = new ArrayList<>();
     totals.unreadable().forEach(data -> reasons.add(metadata.read(data::problem)));
     stalls.forEach(s ->
         reasons.add(
-            Problem.warn("REBUILD_STALLED", s.message(), s.reason().remedy())
-                .about(s.reason().name())));
+            Problem.warn("REBUILD_STALLED", s.message(), s.remedy()).about(s.reason().name())));
     int uneven = movement.unevenWithoutSpace();
     if (uneven > 0) {
       reasons.add(

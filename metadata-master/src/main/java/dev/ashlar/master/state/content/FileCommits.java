@@ -21,7 +21,6 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
@@ -319,13 +318,9 @@ public final class FileCommits {
     c.putAttr(file, attr);
   }
 
-  /** Requires the pack to have the file's policy, or a narrow code with at least as much parity. */
+  /** Requires the pack to have the file's policy, or a narrow code that may stand in for it. */
   public static void requirePolicy(Changes c, Supplier<String> file, Policy wanted, Policy pack) {
-    boolean standsIn =
-        c.level() >= FeatureLevel.NARROW_RELOCATION
-            && NarrowPolicy.isNarrow(pack)
-            && pack.m() >= wanted.m();
-    if (!pack.equals(wanted) && !standsIn) {
+    if (!pack.equals(wanted) && !Policies.standsIn(c.level(), pack, wanted)) {
       throw new Refusal(
           ErrorCode.CONFLICT, file.get() + ": has policy " + wanted + ", its pack " + pack);
     }

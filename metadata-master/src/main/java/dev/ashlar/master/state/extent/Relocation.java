@@ -259,16 +259,14 @@ public final class Relocation {
   }
 
   /**
-   * Re-encoding one file must not change the redundancy of its clones. A narrow code with the same
-   * parity keeps it, and is temporary.
+   * Re-encoding one file must not change the redundancy of its clones. A narrow code is temporary,
+   * so it may serve them all.
    */
   private boolean appliesTo(@Nullable InodeRow file, Move move) {
     String policy = c.policyOf(target(move).group());
     String source = c.policyOf(move.group());
     if (policy.equals(source)
-        || (c.level() >= FeatureLevel.NARROW_RELOCATION
-            && NarrowPolicy.isNarrow(Policies.of(policy))
-            && Policies.of(policy).m() >= Policies.of(source).m())) {
+        || Policies.standsIn(c.level(), Policies.of(policy), Policies.of(source))) {
       return true;
     }
     if (file != null) {

@@ -76,6 +76,8 @@ public final class Keys {
     DISK_MODES(60),
     /** (name) of servers that are draining, in maintenance or removed. */
     SERVER_MODES(61),
+    /** The {@link PeakCapacity}. */
+    PEAK_CAPACITY(177),
     /** (inode) of files whose first bytes are in a pack. */
     SLICES(22),
     /** (inode of the pack). */

@@ -1,5 +1,7 @@
 package dev.ashlar.master.state.table;
 
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -32,5 +34,16 @@ public final class Policies {
       KEPT.put(text, policy);
     }
     return policy;
+  }
+
+  /**
+   * Whether data of a policy may be stored under a narrow code for a while. The code needs the same
+   * parity, or from level 7 on at least one parity block.
+   */
+  public static boolean standsIn(int level, Policy code, Policy wanted) {
+    int parity = level >= FeatureLevel.CLIENT_SHARE ? Math.min(1, wanted.m()) : wanted.m();
+    return level >= FeatureLevel.NARROW_RELOCATION
+        && NarrowPolicy.isNarrow(code)
+        && code.m() >= parity;
   }
 }

@@ -503,6 +503,7 @@ final class LivenessTrackerTest {
         t.counts(),
         t.keys(),
         t.lifecycle(),
+        t.peak(),
         t.level());
   }
 }

@@ -7,7 +7,7 @@ import { badge, card, empty, link, name, notice, route, table } from '../widgets
 export const title = 'What if';
 export const keepsFocus = true;
 export const intervalMs = 60_000; // an analysis may scan much metadata
-export const load = parameters => parameters.size > 0 ? get('risk', parameters) : null;
+export const load = parameters => parameters.size > 0 ? get('risk', parameters) : get('absorptions');
 
 const VOLUME_PATH = /^\/\.volumes\/([^./][^/]*)$/;
 
@@ -21,8 +21,9 @@ export function render({ status: { cluster }, data, error, parameters }) {
       hostMap(cluster, disk => diskToggle(disk, parameters), host => toggle(host.servers, 'this host', parameters))),
     html('div.pinned', { 'aria-live': 'polite' },
       error ? notice('ERROR', 'The analysis failed', html('p', error.message))
-        : parameters.size > 0 && (data ? outcome(data) : notice('unknown', 'Checking…'))),
-    data?.files.length > 0 && affectedFiles(data.files),
+        : parameters.size > 0 && (data?.files ? outcome(data) : notice('unknown', 'Checking…'))),
+    data?.files?.length > 0 && affectedFiles(data.files),
+    data?.losses?.length > 0 && singleLosses(data.losses),
   ];
 }
 
@@ -52,13 +53,29 @@ function domains(cluster, parameters) {
 }
 
 function outcome(risk) {
-  const { complete, writable, lostMasters, quorum } = risk;
+  const { complete, absorption, lostMasters, quorum } = risk;
   return notice(...verdict(risk),
-    html('p', `With ${plural(risk.disks, 'disk')} lost, `,
-      writable ? 'enough would remain for writes.' : 'too few with free space would remain for writes.'),
+    absorption && html('p', `With ${plural(risk.disks, 'disk')} lost, `,
+      absorption.writable ? 'enough would remain for writes. ' : 'too few with free space would remain for writes. ',
+      risk.files.length === 0 && absorbs(absorption)),
     lostMasters.length > 0 && html('p', name(lostMasters.toSorted().join(', ')), ' would be lost as well; ',
       quorum ? 'the masters would keep their majority.' : 'the masters would have no majority.'),
     !complete && html('p', 'The analysis stopped early. For the full list, run ', html('code', 'ashlar risk'), '.'));
+}
+
+function absorbs({ outcome, keepsHostTolerance }) {
+  if (outcome === 'TOO_FEW_DISKS') return 'The cluster could not absorb the loss: too few disks would be left for the rebuild.';
+  if (outcome !== 'ABSORBED') return 'The cluster could not absorb the loss: part of the rebuild would wait for space.';
+  return keepsHostTolerance ? 'The cluster would absorb the loss: every block would be rebuilt.'
+    : 'The cluster would absorb the loss, but some data would then depend on one host.';
+}
+
+function singleLosses(losses) {
+  return card('Losses that the cluster can absorb', '', table('Losses that the cluster can absorb', losses, [
+    ['Loss', ({ server, disk }) => disk ? ['Disk ', name(disk), ' of ', name(server)] : ['Host ', name(server)]],
+    ['Absorbed', ({ outcome }) => outcome === 'ABSORBED' ? badge('OK', 'yes') : badge('WARN', 'no')],
+    ['Explanation', absorbs, 'wrap'],
+  ]));
 }
 
 function affectedFiles(files) {
@@ -69,7 +86,7 @@ function affectedFiles(files) {
   ]));
 }
 
-function verdict({ files, complete, writable, quorum }) {
+function verdict({ files, complete, absorption, quorum }) {
   if (files.length > 0) {
     const volumes = files.filter(({ path }) => VOLUME_PATH.test(path)).length;
     const affected = `${plural(files.length - volumes, 'file')} and ${plural(volumes, 'volume')}`;
@@ -77,7 +94,10 @@ function verdict({ files, complete, writable, quorum }) {
   }
   if (!quorum) return ['ERROR', 'The cluster would stop: too few masters'];
   if (!complete) return ['WARN', 'No affected file found so far'];
-  return writable ? ['OK', 'All data would stay readable'] : ['WARN', 'All data would stay readable, but writes would stop'];
+  if (absorption?.writable === false) return ['WARN', 'All data would stay readable, but writes would stop'];
+  return absorption && absorption.outcome !== 'ABSORBED'
+    ? ['WARN', 'All data would stay readable, but the rebuild would need new hardware']
+    : ['OK', 'All data would stay readable'];
 }
 
 function fileLink({ path }) {

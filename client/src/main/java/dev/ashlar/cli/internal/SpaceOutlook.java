@@ -1,0 +1,36 @@
+package dev.ashlar.cli.internal;
+
+import dev.ashlar.client.ClusterAdmin;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Absorption;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.MonitorReply;
+import dev.ashlar.protocol.message.MonitorRequest;
+import java.util.List;
+
+/** Asks the leader about losses and pending work. Masters before 0.7.0 report none. */
+public final class SpaceOutlook {
+  private SpaceOutlook() {}
+
+  /**
+   * @param disks those that are assumed to fail together; none for each disk and each server
+   */
+  public static List<Absorption> absorptions(ClusterAdmin admin, long... disks)
+      throws AshlarException {
+    return Calls.orElse(
+            () ->
+                admin.monitor(
+                    new MonitorRequest.GetAbsorptions(disks), MonitorReply.Absorptions.class),
+            new MonitorReply.Absorptions(List.of()),
+            ErrorCode.UNSUPPORTED_VERSION)
+        .losses();
+  }
+
+  public static MonitorReply.Backlog backlog(ClusterAdmin admin) throws AshlarException {
+    return Calls.orElse(
+        () -> admin.monitor(new MonitorRequest.GetBacklog(), MonitorReply.Backlog.class),
+        MonitorReply.Backlog.NONE,
+        ErrorCode.UNSUPPORTED_VERSION);
+  }
+}

@@ -1,0 +1,84 @@
+package dev.ashlar.master.health;
+
+import dev.ashlar.master.placement.ClientShare;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.DiskAdvice;
+import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.placement.Writability;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.Policy;
+import java.util.List;
+import java.util.Optional;
+
+/** Reports the answer that a writer would get, if it is a refusal or a narrower code. */
+public record WriteChecks(Topology topology, ClusterView view) {
+  public List<Problem> reasons() {
+    if (topology.servers().isEmpty()) {
+      return List.of(
+          Problem.error(
+              "NO_SERVERS",
+              "No chunk server has joined the cluster",
+              "Start 'ashlar chunk-server' with --masters set to the addresses of these masters"));
+    }
+    return Writability.of(topology, view).stream()
+        .flatMap(answer -> problem(answer).stream())
+        .toList();
+  }
+
+  /** Whether a device class refuses writes however much free space its disks have. */
+  public boolean lacksDisks(boolean ssd) {
+    return Writability.of(topology, view).stream()
+        .anyMatch(
+            each -> each.policy().ssd() == ssd && each.code().isEmpty() && !each.lacksSpace());
+  }
+
+  private Optional<Problem> problem(Writability answer) {
+    Policy policy = answer.policy();
+    if (answer.code().isEmpty()) {
+      return Optional.of(answer.lacksSpace() ? full(policy) : tooFewDisks(policy));
+    }
+    return answer.code().filter(code -> !code.equals(policy)).map(code -> narrow(policy, code));
+  }
+
+  private Problem full(Policy policy) {
+    return Problem.error(
+        "CLUSTER_FULL",
+        "Writes fail: too few disks have free space for policy " + policy,
+        restoreHardware(policy)
+            .map(remedy -> remedy + ". Or delete files")
+            .orElse(StatusChecks.addCapacity(policy.ssd())));
+  }
+
+  private Problem tooFewDisks(Policy policy) {
+    Topology ofClass = topology.ofClass(policy.ssd());
+    long inService =
+        ofClass.disks().keySet().stream().filter(d -> view.disk(d).health().inService()).count();
+    return Problem.error(
+        "TOO_FEW_DISKS",
+        "Writes fail: policy %s needs %s, but the cluster has %s in service"
+            .formatted(policy, Plural.of(policy.width(), "disk"), inService),
+        ofClass.disks().size() < topology.disks().size()
+            ? "Start the missing servers, or " + Placement.addDisks(policy.ssd())
+            : "Start the missing servers or add disks");
+  }
+
+  private Problem narrow(Policy policy, Policy code) {
+    return Problem.warn(
+        "WRITES_NARROW",
+        "Too few disks are in service and have free space for policy %s. New data gets a narrower code, with %s and %s"
+            .formatted(
+                policy, Plural.of(code.k(), "data block"), Plural.of(code.m(), "parity block")),
+        restoreHardware(policy)
+            .orElse("Wait for rebalancing to relieve the full disks, or add disks to their hosts"));
+  }
+
+  private Optional<String> restoreHardware(Policy policy) {
+    ClientShare share = new Placement(topology, view).of(policy).share();
+    List<Long> missing = share.missingDisks().stream().map(DiskRow::id).toList();
+    return missing.isEmpty()
+        ? Optional.empty()
+        : Optional.of(DiskAdvice.replace(topology, view, missing));
+  }
+}

@@ -1,0 +1,55 @@
+package dev.ashlar.master.placement;
+
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.protocol.internal.ByteSize;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** Tells the operator which disks to add to which hosts. */
+public final class DiskAdvice {
+  private static final int MAX_NAMED_HOSTS = 5;
+
+  private DiskAdvice() {}
+
+  /** The disks that take the place of these absent or full ones, as a sentence without a period. */
+  public static String replace(Topology topology, ClusterView view, Collection<Long> disks) {
+    Map<String, List<DiskRow>> byHost =
+        disks.stream()
+            .map(topology.disks()::get)
+            .filter(Objects::nonNull)
+            .collect(Collectors.groupingBy(DiskRow::server, TreeMap::new, Collectors.toList()));
+    String steps =
+        byHost.entrySet().stream()
+            .limit(MAX_NAMED_HOSTS)
+            .map(host -> step(topology, view, host.getKey(), host.getValue()))
+            .collect(Collectors.joining("; and "));
+    return steps.isEmpty()
+        ? "Add disks"
+        : Character.toUpperCase(steps.charAt(0)) + steps.substring(1);
+  }
+
+  private static String step(
+      Topology topology, ClusterView view, String host, List<DiskRow> disks) {
+    String wanted = describe(disks);
+    List<Health> all = topology.disksOf(host).stream().map(d -> view.disk(d).health()).toList();
+    if (all.stream().noneMatch(Health::readable) && all.stream().anyMatch(Health::isSilent)) {
+      return "bring back " + host + ", or add a host with " + wanted;
+    }
+    return topology.lifecycle().server(host).removed()
+        ? "add a host with " + wanted
+        : "add " + wanted + " to " + host;
+  }
+
+  private static String describe(List<DiskRow> disks) {
+    boolean ssds = disks.stream().allMatch(DiskRow::ssd);
+    long size = disks.stream().mapToLong(DiskRow::capacityBytes).max().orElse(0);
+    String one = ssds ? "an SSD" : "a disk";
+    return (disks.size() == 1 ? one : disks.size() + (ssds ? " SSDs" : " disks"))
+        + " of at least "
+        + ByteSize.roundedUp(size);
+  }
+}

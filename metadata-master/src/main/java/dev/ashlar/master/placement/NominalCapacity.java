@@ -1,0 +1,155 @@
+package dev.ashlar.master.placement;
+
+import dev.ashlar.master.placement.ClusterView.DiskView;
+import dev.ashlar.master.state.table.PeakCapacity;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.Policy;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * One device class as it would be without its present failures: all disks in service, and all data
+ * balanced and under its policy. The figures follow from the present state, so every leader finds
+ * the same ones. All of them are raw bytes.
+ *
+ * <p>A disk that an operator drains is leaving on purpose, and does not count. A failed disk counts
+ * until it is replaced, or removed and rebuilt. The {@link PeakCapacity} keeps it from being
+ * counted in addition to its replacement.
+ */
+public final class NominalCapacity {
+  private final Topology topology;
+  private final ClusterView view;
+  private final List<DiskRow> disks;
+  private final long servingCapacity;
+  private final long registeredCapacity;
+  private final long peakCapacity;
+
+  /**
+   * @param bytes the space that clients could fill under the class's main policy
+   * @param dataBytes the space that the stored data would take
+   * @param missingBytes the size of the hardware that is out of service and has no successor
+   * @param overflows whether the data cannot fit, because too many disks are being drained
+   */
+  record Figures(long bytes, long dataBytes, long missingBytes, boolean overflows) {
+    long freeBytes() {
+      return Math.max(0, bytes - dataBytes);
+    }
+  }
+
+  NominalCapacity(Topology allClasses, boolean ssd, ClusterView view) {
+    topology = allClasses.ofClass(ssd);
+    this.view = view;
+    Set<Long> named = new HashSet<>();
+    for (GroupRow group : topology.groups().values()) {
+      if (topology.inUse(group)) {
+        Arrays.stream(group.members()).forEach(named::add);
+      }
+    }
+    Set<List<String>> servedPaths =
+        topology.disks().values().stream()
+            .filter(this::isServing)
+            .map(NominalCapacity::location)
+            .collect(Collectors.toSet());
+    disks =
+        topology.disks().values().stream()
+            .filter(disk -> !topology.lifecycle().drainedByOperator(disk.id()))
+            .filter(disk -> !topology.lifecycle().removed(disk.id()) || named.contains(disk.id()))
+            .filter(disk -> isServing(disk) || !servedPaths.contains(location(disk)))
+            .toList();
+    servingCapacity =
+        disks.stream().filter(this::isServing).mapToLong(DiskRow::capacityBytes).sum();
+    registeredCapacity = disks.stream().mapToLong(DiskRow::capacityBytes).sum();
+    peakCapacity = Math.clamp(topology.peak().bytes(ssd), servingCapacity, registeredCapacity);
+  }
+
+  /** The peak capacity that the leader should record now. */
+  public static PeakCapacity peak(Topology topology, ClusterView view) {
+    return new PeakCapacity(
+        new NominalCapacity(topology, false, view).peakCapacity,
+        new NominalCapacity(topology, true, view).peakCapacity);
+  }
+
+  private static List<String> location(DiskRow disk) {
+    return List.of(disk.server(), disk.path());
+  }
+
+  private boolean isServing(DiskRow disk) {
+    return view.disk(disk.id()).health().inService() && !topology.lifecycle().draining(disk.id());
+  }
+
+  /** The disks that are in service and stay so. */
+  List<Long> serving() {
+    return disks.stream().filter(this::isServing).map(DiskRow::id).toList();
+  }
+
+  /** The disks that count, but are out of service. */
+  List<DiskRow> missing() {
+    return disks.stream().filter(disk -> !isServing(disk)).toList();
+  }
+
+  /**
+   * @param capacity of the present disks
+   */
+  Figures figures(Policy main, Capacity capacity) {
+    Map<Long, DiskView> empty = new HashMap<>();
+    long servingSize = 0;
+    long used = 0;
+    for (long id : serving()) {
+      DiskView disk = view.disk(id);
+      long size = disk.usedBytes() + capacity.freeShare(disk);
+      empty.put(id, new DiskView(Health.UP, "nominal", disk.capacityBytes(), size));
+      servingSize += size;
+      used += disk.usedBytes();
+    }
+    // Other programs and disks presumably share the absent file systems as they do the others.
+    double ownPart = servingCapacity == 0 ? 1 : (double) servingSize / servingCapacity;
+    for (DiskRow disk : missing()) {
+      long size = (long) (ownPart * disk.capacityBytes());
+      empty.put(disk.id(), new DiskView(Health.UP, "nominal", disk.capacityBytes(), size));
+    }
+    long total =
+        empty.values().stream()
+            .mapToLong(disk -> Math.max(0, disk.freeBytes() - Capacity.reserve(disk)))
+            .sum();
+    long peak = (long) ((double) total * peakCapacity / Math.max(1, registeredCapacity));
+    long fillable =
+        raw(
+            main,
+            new Capacity(topology, id -> empty.getOrDefault(id, DiskView.UNKNOWN))
+                .usableFree(main, disks.stream().map(DiskRow::id).toList()));
+    long missing = (long) (ownPart * (peakCapacity - servingCapacity));
+    long data = dataBytes(main);
+    return new Figures(
+        disks.size() < main.width() ? peak : Math.min(fillable, peak),
+        Math.max(data, used), // the counters lack uncommitted chunks and the overhead of blocks
+        missing,
+        data > servingSize + missing);
+  }
+
+  private long dataBytes(Policy main) {
+    long bytes = 0;
+    for (GroupRow group : topology.groups().values()) {
+      Policy code = Policies.of(group.policy());
+      bytes += raw(NarrowPolicy.isNarrow(code) ? main : code, topology.countsOf(group).bytes());
+    }
+    return bytes;
+  }
+
+  /** The size of some data with its parity. */
+  static long raw(Policy code, long dataBytes) {
+    return dataBytes / code.k() * code.width();
+  }
+
+  /** The data that fits into some raw space. */
+  static long usable(Policy code, long rawBytes) {
+    return rawBytes / code.width() * code.k();
+  }
+}

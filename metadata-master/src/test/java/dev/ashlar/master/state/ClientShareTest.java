@@ -1,0 +1,316 @@
+package dev.ashlar.master.state;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.healing.HealingPlanner;
+import dev.ashlar.master.healing.Stall;
+import dev.ashlar.master.health.AbsorptionCheck;
+import dev.ashlar.master.health.Problem;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.LossRehearsal;
+import dev.ashlar.master.placement.MovePlanner;
+import dev.ashlar.master.placement.PlacementSettings;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.PeakCapacity;
+import dev.ashlar.master.state.table.Rows.DiskRow;
+import dev.ashlar.master.state.table.Rows.GroupCounts;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Absorption;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** No single failure takes the clients' space, and the cluster heals when the hardware is back. */
+@Tag("extended")
+final class ClientShareTest {
+  private static final long UNIT = 512L << 20;
+
+  /**
+   * @param layout the hosts, as the sizes of their disks: "22 13" has disks of 2, 2, 1 and 3 units
+   */
+  static PlannedCluster cluster(String policy, String layout) {
+    PlannedCluster c = new PlannedCluster(policy);
+    String[] hosts = layout.split(" ", -1);
+    for (int h = 0; h < hosts.length; h++) {
+      for (char size : hosts[h].toCharArray()) {
+        c.addDisks("h" + (h + 1), "", 1, (size - '0') * UNIT);
+      }
+    }
+    c.settle();
+    return c;
+  }
+
+  /** The disks of h1, or its largest one. */
+  static List<DiskRow> victims(PlannedCluster c, String failure) {
+    return c.topology().disks().values().stream()
+        .filter(disk -> disk.server().equals("h1"))
+        .sorted(Comparator.comparingLong(DiskRow::capacityBytes).reversed())
+        .limit(failure.equals("disk") ? 1 : Integer.MAX_VALUE)
+        .toList();
+  }
+
+  private static Set<Long> ids(List<DiskRow> disks) {
+    return disks.stream().map(DiskRow::id).collect(Collectors.toSet());
+  }
+
+  private static PlannedClient filled(PlannedCluster c, int percent) throws AshlarException {
+    PlannedClient client = new PlannedClient(c, c.world.policy);
+    client.fillTo(percent);
+    c.settle();
+    c.completed.clear();
+    return client;
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "rs-4-2, 22 22 22, 80, disk",
+    "rs-4-2, 22 22 22, 80, host",
+    "rs-4-2, 222 222 222, 80, disk",
+    "rs-4-2, 222 222 222, 74, disk",
+    "rs-4-2, 222 222 222, 80, host",
+    "rs-4-2, 222 222 222, 60, host",
+    "rs-4-2, 222 222 222, 45, host",
+    "rs-4-2, 222 222 222, 80, replaced host",
+    "rs-4-2, 2222 2222 2222, 80, disk",
+    "rs-4-2, 2222 2222 2222, 70, disk",
+    "rs-4-2, 2222 2222 2222, 80, host",
+    "rs-4-2, 2222 2222 2222, 70, replaced host",
+    "rs-6-3, 2222 2222 2222, 80, disk",
+    "rs-6-3, 2222 2222 2222, 80, host",
+    "rs-4-2, 422 332 2222, 80, disk",
+    "rs-4-2, 422 332 2222, 80, host",
+    "rs-4-2, 633 222 33, 80, disk",
+    "rs-4-2, 633 222 33, 80, host",
+    "rs-4-2, 22 22 22 22 22, 80, disk",
+    "rs-4-2, 22 22 22 22 22, 80, host",
+    "rs-4-2, 4 524 5 4 423, 80, disk",
+    "rs-4-2, 2 34 3 4 425, 80, replaced host",
+    "rs-4-2, 555 2 224 5 2, 70, host",
+    "rs-2-2, 22 22 22, 80, host",
+    "mirror-3, 22 22 22, 80, disk",
+    "mirror-3, 22 22 22, 80, host"
+  })
+  void clientsKeepAThirdOfTheFreeSpace(String policy, String layout, int percent, String failure)
+      throws AshlarException {
+    PlannedCluster c = cluster(policy, layout);
+    PlannedClient client = filled(c, percent);
+    Absorption predicted = new LossRehearsal(c.topology(), c.view()).of(ids(victims(c, failure)));
+    long third = client.df().usableFreeBytes() / 3;
+    List<DiskRow> lost = victims(c, failure);
+    lost.forEach(
+        disk -> c.health.put(disk.id(), failure.equals("disk") ? Health.LOST : Health.DOWN));
+    HealingPlanner.Totals rebuilt = c.settle().totals();
+    assertEquals(
+        rebuilt.whole() == rebuilt.chunks(),
+        predicted.outcome() == Absorption.Outcome.ABSORBED,
+        predicted + ", but then " + rebuilt);
+    assertTrue(predicted.writable());
+    assertTrue(client.df().usableFreeBytes() >= third, client.df() + " shows less than " + third);
+
+    long workingSet = client.storedBytes() / 20;
+    client.overwrite(workingSet, 3 * third);
+    c.settle();
+    client.add(third);
+    c.settle();
+    client.overwrite(workingSet, 3 * third);
+    assertEquals(0, c.settle().totals().lost());
+
+    if (failure.equals("host")) {
+      c.health.clear();
+    } else {
+      String host = failure.equals("disk") ? "h1" : "new";
+      lost.forEach(disk -> c.addDisks(host, "", 1, disk.capacityBytes()));
+    }
+    c.settle();
+    client.reencode();
+    HealingPlanner.Plan healed = c.settle();
+    assertEquals(List.of(), healed.stalls());
+    assertEquals(healed.totals().chunks(), healed.totals().whole());
+    assertEquals(0, healed.movement().unevenWithoutSpace());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "22 22 22, disk", "22 22 22, host", "222 222 222, disk", "222 222 222, host",
+    "2222 2222 2222, disk", "2222 2222 2222, host", "633 222 33, disk", "22 22 22 22 22, host"
+  })
+  void dfHealthAndWritesAgree(String layout, String failure) throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", layout);
+    PlannedClient client = filled(c, 78);
+    long size = client.df().usableBytes();
+    victims(c, failure).forEach(disk -> c.health.put(disk.id(), Health.LOST));
+    c.settle();
+    long shown = client.df().usableFreeBytes();
+    long written = client.addAll();
+    assertEquals((double) shown, (double) written, 0.05 * (double) size);
+    assertTrue(client.df().usableFreeBytes() < size / 100, client.df()::toString);
+    assertEquals(List.of("CLUSTER_FULL"), WriteChecksTest.codes(c));
+  }
+
+  @Test
+  void everyChunkGetsOneSpareBlockBeforeAnyGetsASecond() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "2222 2222 2222");
+    filled(c, 70);
+    c.setHost("h1", Health.DOWN);
+    HealingPlanner.Plan stalled = c.settle();
+    assertTrue(stalled.totals().critical() > 0 && !c.completed.isEmpty());
+    assertEquals(0, stalled.totals().whole());
+
+    Stall stall = stalled.stalls().getFirst();
+    assertEquals(
+        List.of(Stall.Reason.NO_SPACE), stalled.stalls().stream().map(Stall::reason).toList());
+    assertEquals(stalled.totals().missingBlocks() * c.world.policy.blockBytes(), stall.bytes());
+    assertEquals("Bring back h1, or add a host with 4 disks of at least 1.0 GiB", stall.remedy());
+  }
+
+  @Test
+  void secondSpareBlocksComeLastEvenWithAmpleSpace() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "2222 2222 2222");
+    int chunks = filled(c, 20).files.size();
+    c.planner =
+        new HealingPlanner(
+            new HealingPlanner.Limits(1_000, 1_000, 1_000), PlacementSettings.DEFAULT);
+    c.setHost("h1", Health.DOWN);
+    assertEquals(chunks, c.settle().totals().whole());
+    assertEquals(
+        chunks,
+        c.completed.stream().limit(chunks).map(task -> task.block().chunk()).distinct().count());
+  }
+
+  @Test
+  void atTheFillOfTheReferenceClusterAllDataCanBeRewrittenWithoutAHost() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "2222 2222 2222");
+    PlannedClient client = filled(c, 70);
+    c.setHost("h1", Health.DOWN);
+    c.settle();
+    client.overwrite(client.storedBytes(), 2 * client.storedBytes());
+    assertEquals(0, c.settle().totals().critical());
+  }
+
+  @Test
+  void newHostTakesTheRestOfTheRebuildWithoutEndangeringChunks() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "2222 2222 2222");
+    PlannedClient client = filled(c, 74);
+    c.setHost("h1", Health.DOWN);
+    c.settle();
+    Map<Long, Long> before = readableBlocks(c);
+    long free = client.df().usableFreeBytes();
+    c.addDisks("new", "", 4, 2 * UNIT);
+    for (int round = 0; round < 30; round++) {
+      c.step();
+      Map<Long, Long> now = readableBlocks(c);
+      before.forEach((group, blocks) -> assertTrue(now.get(group) >= blocks, "group " + group));
+      assertTrue(client.df().usableFreeBytes() >= free, "round " + round);
+    }
+    assertEquals(client.files.size(), c.settle().totals().whole());
+    assertEquals(2, c.mostBlocksOnOneHost());
+  }
+
+  private static Map<Long, Long> readableBlocks(PlannedCluster c) {
+    Map<Long, Long> blocks = new HashMap<>();
+    for (GroupRow group : c.topology().groups().values()) {
+      GroupCounts counts = c.topology().countsOf(group);
+      for (int i = 0; i < group.members().length; i++) {
+        boolean absent = c.health.containsKey(group.members()[i]);
+        blocks.merge(group.id(), absent ? counts.replaced()[i] : counts.stored()[i], Long::sum);
+      }
+    }
+    return blocks;
+  }
+
+  @Test
+  void removingADeadHostDoesNotReleaseTheClientsShare() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "222 222 222");
+    PlannedClient client = filled(c, 65);
+    long third = client.df().usableFreeBytes() / 3;
+    c.world.apply(
+        new LogCommand.SetModes(
+            List.of(),
+            victims(c, "host").stream()
+                .map(disk -> new Lifecycle.DiskModeRow(disk.id(), Lifecycle.DiskMode.REMOVED, 0))
+                .toList()));
+    c.settle();
+    client.add(third);
+  }
+
+  @Test
+  void lostSsdLeavesTheOthersToTheClients() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "22 22 22");
+    List<Long> ssds = Stream.of("h1", "h2", "h3", "h1").map(c::addSsd).toList();
+    PlannedClient client = new PlannedClient(c, Policy.parse("mirror-3@ssd"));
+    client.fillTo(80);
+    long third = client.df().usableFreeBytes() / 3;
+    c.health.put(ssds.get(1), Health.LOST);
+    c.settle();
+    client.add(third);
+    client.overwrite(client.storedBytes() / 20, 3 * third);
+  }
+
+  @Test
+  void forcedDrainThatCannotFitLeavesEveryDiskWritable() throws AshlarException {
+    PlannedCluster c = cluster("rs-2-1", "2 2 2 2");
+    PlannedClient client = filled(c, 80);
+    c.world.apply(
+        new LogCommand.SetModes(
+            List.of(Lifecycle.ServerModeRow.active("h1").withDrain()), List.of()));
+    assertEquals(1, c.settle().movement().blockedDrains().size());
+    assertTrue(MovePlanner.blocksToMove(c.topology(), c.view(), true) > 0);
+    client.add(client.df().usableBytes() / 30);
+  }
+
+  @Test
+  void healthWarnsBeforeADiskCanNoLongerBeAbsorbedIfItEverCould() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "444 444 444");
+    PlannedClient client = filled(c, 60);
+    while (new AbsorptionCheck(c.topology(), c.view()).reasons().isEmpty()) {
+      client.add(c.world.policy.chunkBytes());
+    }
+    Problem warning = new AbsorptionCheck(c.topology(), c.view()).reasons().getFirst();
+    assertTrue(warning.message().startsWith("With 4% more data"), warning::message);
+    assertTrue(client.df().usableFreeBytes() < client.df().usableBytes() * 0.3);
+
+    c.addDisks(
+        warning.remedy().replaceFirst("Add a disk of at least 2.0 GiB to (h.),.*", "$1"),
+        "",
+        1,
+        4 * UNIT);
+    c.settle();
+    assertEquals(List.of(), new AbsorptionCheck(c.topology(), c.view()).reasons());
+
+    PlannedCluster small = cluster("rs-4-2", "22 22 22");
+    filled(small, 79);
+    assertEquals(List.of(), new AbsorptionCheck(small.topology(), small.view()).reasons());
+  }
+
+  @Test
+  void unexaminedChunksAreNotCountedAsWhole() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "22 22 22");
+    filled(c, 50);
+    c.planner =
+        new HealingPlanner(new HealingPlanner.Limits(1, 64, 100), PlacementSettings.DEFAULT);
+    c.health.put(victims(c, "disk").getFirst().id(), Health.LOST);
+    assertEquals(0, c.step().totals().whole());
+  }
+
+  @Test
+  void peakCapacityKeepsItsFormat() {
+    PlannedCluster c = new PlannedCluster("rs-4-2");
+    StateFixture.done(c.world.apply(new LogCommand.SetPeakCapacity(new PeakCapacity(3, 4))));
+    assertEquals(
+        "020608",
+        HexFormat.of()
+            .formatHex(c.world.<byte[]>tables(t -> t.bytes(Keys.Table.PEAK_CAPACITY.key()))));
+  }
+}

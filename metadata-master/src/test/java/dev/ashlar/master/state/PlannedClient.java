@@ -1,0 +1,156 @@
+package dev.ashlar.master.state;
+
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.Narrowing;
+import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.SpaceReserve;
+import dev.ashlar.master.placement.Topology;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MasterReply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+
+/** Writes files of one chunk to a {@link PlannedCluster}, following offers of narrower codes. */
+final class PlannedClient {
+  record File(String name, Policy code) {}
+
+  final List<File> files = new ArrayList<>();
+  private final PlannedCluster cluster;
+  private final Policy policy;
+  private final Random random = new Random(91);
+  private int names;
+
+  /** The bytes that deletions and writes should still make up for. */
+  private long owed;
+
+  PlannedClient(PlannedCluster cluster, Policy policy) {
+    this.cluster = cluster;
+    this.policy = policy;
+  }
+
+  MasterReply.Space df() {
+    return cluster.topology().space(cluster.view(), policy.toString());
+  }
+
+  void fillTo(int percent) throws AshlarException {
+    add(df().usableFreeBytes() - df().usableBytes() / 100 * (100 - percent) - policy.chunkBytes());
+  }
+
+  /** Writes at least this much, while the leader does its duties. */
+  void add(long bytes) throws AshlarException {
+    for (owed += bytes; owed > 0; ) {
+      owed -= put(true).chunkBytes();
+      if (names % 16 == 0) {
+        cluster.step();
+      }
+    }
+  }
+
+  /** Writes until the cluster refuses, and returns the amount. */
+  long addAll() {
+    long before = storedBytes();
+    try {
+      add(1L << 50);
+    } catch (AshlarException full) {
+      owed = 0;
+    }
+    return storedBytes() - before;
+  }
+
+  long storedBytes() {
+    return files.stream().mapToLong(file -> file.code.chunkBytes()).sum();
+  }
+
+  /** Replaces the oldest of the newest files, again and again. The copy precedes the deletion. */
+  void overwrite(long workingSet, long bytes) throws AshlarException {
+    for (long done = 0; done < bytes; ) {
+      int index = files.size();
+      for (long newer = 0; newer < workingSet && index > 0; ) {
+        newer += files.get(--index).code.chunkBytes();
+      }
+      File old = files.get(index);
+      add(old.code.chunkBytes());
+      delete(old);
+      done += old.code.chunkBytes();
+    }
+  }
+
+  /** Gives narrow data its policy, as the re-encoder does. */
+  void reencode() throws AshlarException {
+    for (File file : List.copyOf(files)) {
+      if (NarrowPolicy.isNarrow(file.code)) {
+        delete(file);
+        for (owed += file.code.chunkBytes(); owed > 0; ) {
+          owed -= put(false).chunkBytes();
+        }
+        cluster.step();
+      }
+    }
+  }
+
+  void delete(File file) {
+    files.remove(file);
+    StateFixture.done(cluster.world.ask(new Command.Unlink(Attr.ROOT, file.name)));
+    cluster.world.reclaim();
+  }
+
+  private Placement placement() {
+    return new Placement(cluster.topology(), SpaceReserve.excludedFrom(cluster.view())).of(policy);
+  }
+
+  /** Makes the decisions of the leader's allocator. */
+  private Policy put(boolean acceptsNarrow) throws AshlarException {
+    Placement placement = placement();
+    Policy code = policy;
+    if (acceptsNarrow && Narrowing.isPreferred(placement, policy)) {
+      code = Narrowing.choose(placement, policy).orElseThrow();
+    }
+    while (true) {
+      try {
+        return store(code, group(placement, code));
+      } catch (AshlarException refusal) {
+        placement = placement();
+        Optional<Policy> offer = Narrowing.choose(placement, code);
+        code = offer.filter(_ -> acceptsNarrow).orElseThrow(() -> refusal);
+      }
+    }
+  }
+
+  private long group(Placement placement, Policy code) throws AshlarException {
+    try {
+      return placement.choose(code, 1, new long[0], random)[0];
+    } catch (AshlarException noGroup) {
+      placement.missingGroups(code, true).forEach(cluster.world::apply);
+      return placement().choose(code, 1, new long[0], random)[0];
+    }
+  }
+
+  private Policy store(Policy code, long group) {
+    StateFixture world = cluster.world;
+    Topology topology = cluster.topology();
+    ClusterView view = cluster.view();
+    long skipped = 0;
+    for (int i = 0; i < code.width(); i++) {
+      skipped |= view.disk(topology.groups().get(group).target(i)).writable() ? 0 : 1L << i;
+    }
+    File file = new File("c" + names++, code);
+    MasterReply.Opened opened =
+        StateFixture.opened(
+            world.ask(new Command.Create(Attr.ROOT, file.name, 0644, 0, 0, true, code.toString())));
+    long size = code.chunkBytes();
+    StateFixture.attr(
+        world.commit(
+            opened,
+            size,
+            true,
+            world.sealed(world.allocate(opened, 0, 1, true, group).getFirst(), size, skipped)));
+    files.add(file);
+    return code;
+  }
+}

@@ -1,0 +1,85 @@
+package dev.ashlar.master.state;
+
+import static dev.ashlar.master.state.PlannedCluster.GIB;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.health.Problem;
+import dev.ashlar.master.health.WriteChecks;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Policy;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Health reports what a writer would be answered. */
+final class WriteChecksTest {
+  private static List<Problem> problems(PlannedCluster c) {
+    return new WriteChecks(c.topology(), c.view()).reasons();
+  }
+
+  static List<String> codes(PlannedCluster c) {
+    return problems(c).stream().map(Problem::code).toList();
+  }
+
+  @Test
+  void tellsALackOfDisksFromALackOfSpace() {
+    PlannedCluster c = new PlannedCluster("mirror-2");
+    assertEquals(List.of("NO_SERVERS"), codes(c));
+    c.addDisks("h1", "", 1, GIB);
+    assertEquals(List.of("TOO_FEW_DISKS"), codes(c));
+    c.addDisks("h2", "", 1, GIB);
+    assertEquals(List.of(), codes(c));
+    c.setHost("h2", Health.FULL);
+    assertEquals(List.of("CLUSTER_FULL"), codes(c));
+    c.addDisks("h3", "", 1, GIB);
+    c.setHost("h3", Health.DOWN);
+    c.addDisks("h4", "", 1, 16 << 20); // it has only its reserve
+    assertEquals(List.of("CLUSTER_FULL"), codes(c));
+  }
+
+  @Test
+  void oneFullHostMakesTheClusterFullAlthoughOtherDisksHaveSpace() {
+    PlannedCluster c = PlannedCluster.of("rs-4-2", 3, 3);
+    c.setHost("h1", Health.FULL);
+    assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
+    assertEquals(List.of("CLUSTER_FULL"), codes(c));
+  }
+
+  @Test
+  void promisesANarrowCodeOnlyFromLevelTwo() {
+    PlannedCluster c = new PlannedCluster("rs-2-1", FeatureLevel.INITIAL).withHosts(3, 1);
+    c.setHost("h3", Health.DOWN);
+    assertEquals(List.of("TOO_FEW_DISKS"), codes(c));
+    c.world.raiseLevel(FeatureLevel.EXTENTS);
+    assertEquals(List.of("WRITES_NARROW"), codes(c));
+    assertEquals(
+        "Bring back h3, or add a host with a disk of at least 4.0 GiB",
+        problems(c).getFirst().remedy());
+  }
+
+  @Test
+  void eachDeviceClassMustSufficeForItsPolicies() throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("mirror-2", 2, 1);
+    long first = c.addSsd("h1");
+    c.addSsd("h2");
+    new PlannedClient(c, Policy.parse("mirror-2@ssd")).add(1);
+    assertEquals(List.of(), codes(c));
+    c.health.put(first, Health.FULL);
+    assertEquals(List.of("CLUSTER_FULL"), codes(c));
+    assertTrue(problems(c).getFirst().remedy().startsWith("Add SSDs"));
+    c.health.put(first, Health.LOST);
+    assertEquals(List.of("TOO_FEW_DISKS"), codes(c));
+  }
+
+  @Test
+  void clusterOfSsdsAloneIsToldToUseThemAsDisks() {
+    PlannedCluster c = new PlannedCluster("mirror-2");
+    c.addDisks("h1", "", 0, GIB);
+    c.addSsd("h1");
+    c.addSsd("h1");
+    assertEquals(List.of("TOO_FEW_DISKS"), codes(c));
+    assertTrue(problems(c).getFirst().remedy().contains("give them all as --disk"));
+  }
+}
