@@ -23,6 +23,7 @@ public final class HealthCommand extends DescribedCommand {
         read or written, or no leader answers). Each reason has a stable code for scripts.
         "may fail" is the number of disks, or hosts, or failure domains that may still
         fail at once, whichever they are, with all data readable and a majority of masters left.
+        "absorbs" says whether the lost blocks could then be rebuilt without new hardware.
         """,
         "ashlar health",
         "ashlar health --json | jq -r '.reasons[].code'");

@@ -3,10 +3,13 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.internal.AbsorptionText;
+import dev.ashlar.cli.internal.SpaceOutlook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.internal.Absorption;
 import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.AlertRequest;
@@ -27,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * fields.
  *
  * @param mayFail null if no leader reported it
+ * @param absorbs the answers for each disk and each server; empty if no leader reported them
  * @param volumes null until the leader has counted them
  * @param protection null if no leader reported it
  */
@@ -34,6 +38,7 @@ record HealthView(
     HealthReason.Severity verdict,
     List<HealthReason> reasons,
     @Nullable Tolerance mayFail,
+    List<Absorption> absorbs,
     HealthReport.@Nullable Provisioning volumes,
     @Nullable Protection protection,
     List<Acknowledgement> acknowledged) {
@@ -82,6 +87,7 @@ record HealthView(
           report.verdict(),
           report.reasons(),
           report.tolerance(),
+          absorptions(fs),
           report.volumes(),
           Protection.fetch(fs),
           acknowledged(fs));
@@ -98,6 +104,14 @@ record HealthView(
     return status.answeredBy().equals(status.leader())
         ? fetch(fs)
         : noLeader("The leader, " + status.leader() + ", does not answer");
+  }
+
+  private static List<Absorption> absorptions(AshlarFileSystem fs) {
+    try {
+      return SpaceOutlook.absorptions(fs.admin());
+    } catch (AshlarException e) {
+      return List.of(); // the verdict matters more
+    }
   }
 
   private static List<Acknowledgement> acknowledged(AshlarFileSystem fs) {
@@ -148,7 +162,8 @@ record HealthView(
   }
 
   private static HealthView of(HealthReason reason) {
-    return new HealthView(reason.severity(), List.of(reason), null, null, null, List.of());
+    return new HealthView(
+        reason.severity(), List.of(reason), null, List.of(), null, null, List.of());
   }
 
   int exitCode() {
@@ -185,6 +200,8 @@ record HealthView(
           Plural.of(mayFail.domains(), "domain"),
           Plural.of(mayFail.masters(), "master"));
     }
+    AbsorptionText.summary(absorbs)
+        .forEach(line -> out.println("absorbs     " + Terminal.harmless(line)));
     acknowledged.forEach(
         known -> out.println("accepted    " + Terminal.harmless(known.describe())));
     if (volumes != null && volumes.count() > 0) {

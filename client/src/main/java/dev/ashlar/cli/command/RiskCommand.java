@@ -6,14 +6,17 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.AbsorptionText;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.SpaceOutlook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
+import dev.ashlar.protocol.internal.Absorption;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.RiskPage;
 import java.io.IOException;
@@ -29,6 +32,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** risk: the files and volumes that a loss would make unreadable. */
 public final class RiskCommand extends DescribedCommand {
@@ -41,13 +45,18 @@ public final class RiskCommand extends DescribedCommand {
 
   record Volume(String name, boolean alreadyUnreadable) {}
 
-  /** The components are the JSON fields. */
+  /**
+   * The components are the JSON fields.
+   *
+   * @param absorption null if the leader is older than 0.7.0
+   */
   record Result(
       boolean safe,
       List<LostDisk> disks,
       long chunks,
       List<RiskPage.File> files,
-      List<Volume> volumes) {}
+      List<Volume> volumes,
+      @Nullable Absorption absorption) {}
 
   public RiskCommand() {
     super(
@@ -148,7 +157,10 @@ public final class RiskCommand extends DescribedCommand {
         disks.stream()
             .map(disk -> new LostDisk(DiskName.id(disk.id()), disk.server(), disk.path()))
             .toList();
-    return new Result(paths.isEmpty(), lost, chunks, files, volumes);
+    List<Absorption> answer =
+        ids.length == 0 ? List.of() : SpaceOutlook.absorptions(fs.admin(), ids);
+    return new Result(
+        paths.isEmpty(), lost, chunks, files, volumes, answer.isEmpty() ? null : answer.getFirst());
   }
 
   private static void print(Result result, PrintStream out) {
@@ -162,6 +174,9 @@ public final class RiskCommand extends DescribedCommand {
     String loss = "After this loss (" + Plural.of(result.disks().size(), "disk") + ")";
     if (result.safe()) {
       out.println(loss + ", all files and volumes would stay readable");
+      if (result.absorption() != null) {
+        out.println("The cluster would absorb it: " + AbsorptionText.answer(result.absorption()));
+      }
     } else {
       out.printf(
           "%s, %s and %s would be unreadable%n",

@@ -193,9 +193,17 @@ record StatusPage(
 
   private void redundancy() {
     ClusterStatus.Redundancy r = s.redundancy();
+    long unexamined = r.chunks() - r.whole() - r.degraded() - r.away() - r.lost();
     out.printf(
-        "redundancy  %d chunks: %d whole, %d degraded (%d critical), %d away, %d lost; %d blocks missing%n",
-        r.chunks(), r.whole(), r.degraded(), r.critical(), r.away(), r.lost(), r.missingBlocks());
+        "redundancy  %d chunks: %d whole, %d degraded (%d critical), %d away, %d lost%s; %d blocks missing%n",
+        r.chunks(),
+        r.whole(),
+        r.degraded(),
+        r.critical(),
+        r.away(),
+        r.lost(),
+        unexamined > 0 ? ", " + unexamined + " not examined yet" : "",
+        r.missingBlocks());
     r.lostFiles().forEach(f -> out.println("  lost: " + Terminal.harmless(f)));
     if (r.lost() > 0 && r.lostFiles().size() >= 100) {
       out.println("  'ashlar fsck' lists all lost files");

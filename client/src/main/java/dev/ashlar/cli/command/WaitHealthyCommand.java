@@ -10,6 +10,8 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.PendingWork;
+import dev.ashlar.cli.internal.SpaceOutlook;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -23,18 +25,21 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar wait-healthy}: waits until every chunk has full redundancy. */
 public final class WaitHealthyCommand extends DescribedCommand {
+  /** Without --timeout, the longest wait without progress. */
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
   private static final Duration MASTER_DEADLINE = Duration.ofSeconds(5);
   private static final long POLL_MS = 250;
 
   public WaitHealthyCommand() {
     super(
-        "wait-healthy [--timeout 120s] [--data-only]",
+        "wait-healthy [--timeout TIME] [--data-only] [--ignore-moves]",
         "wait until the data and the masters have full redundancy",
         """
-        Exits with 0 once every chunk has all its blocks in service, no rebuild is pending, every server that is up
-        has sent a heartbeat since the command started, and every master has caught up. Exits with 1 on timeout.
-        Only redundancy is checked: 'ashlar health' also reports full disks and more.
+        Exits with 0 once nothing is left to do: every chunk has all its blocks in service under its own policy, no
+        rebuild, drain or rebalancing is pending, every server that is up has sent a heartbeat since the command
+        started, and every master has caught up. Exits with 1 after --timeout, or without it, after two minutes
+        without progress. Only redundancy is checked: 'ashlar health' also reports full disks and more.
         """,
         "ashlar wait-healthy --timeout 10m && echo fully redundant");
   }
@@ -43,8 +48,8 @@ public final class WaitHealthyCommand extends DescribedCommand {
   public Options options() {
     return Connection.options()
         .addOption(
-            CommandOptions.value(
-                "timeout", "TIME", "maximum wait, such as 500ms, 90s or 2m (default 120s)"))
+            CommandOptions.value("timeout", "TIME", "maximum wait, such as 500ms, 90s or 2m"))
+        .addOption(CommandOptions.flag("ignore-moves", "do not wait for drains and rebalancing"))
         .addOption(CommandOptions.flag("data-only", "do not wait for masters that are down"));
   }
 
@@ -59,8 +64,12 @@ public final class WaitHealthyCommand extends DescribedCommand {
         FollowerLag masters = in.has("data-only") ? null : new FollowerLag(in)) {
       long deadline = start + timeout.toNanos();
       Bar bar = new Bar(in.terminal());
+      PendingWork work = new PendingWork(!in.has("ignore-moves"), System::nanoTime);
       while (true) {
-        String missing = poll(connection, masters, start);
+        String missing = poll(connection, masters, start, work);
+        if (work.hasAdvanced() && !in.has("timeout")) {
+          deadline = System.nanoTime() + timeout.toNanos();
+        }
         if (missing.isEmpty()) {
           bar.erase();
           return ExitCode.GOOD;
@@ -68,7 +77,10 @@ public final class WaitHealthyCommand extends DescribedCommand {
         if (deadline - System.nanoTime() <= 0) {
           bar.erase();
           throw new FailedException(
-              "Not healthy after " + Durations.human(timeout) + ": " + missing);
+              "Not healthy after "
+                  + Durations.human(timeout)
+                  + (in.has("timeout") ? ": " : " without progress: ")
+                  + missing);
         }
         bar.show(missing);
         TimeUnit.MILLISECONDS.sleep(
@@ -77,12 +89,17 @@ public final class WaitHealthyCommand extends DescribedCommand {
     }
   }
 
-  private static String poll(Connection connection, @Nullable FollowerLag masters, long start)
+  private static String poll(
+      Connection connection, @Nullable FollowerLag masters, long start, PendingWork work)
       throws IOException {
     long elapsedMs = (System.nanoTime() - start) / 1_000_000; // taken before the request
     try {
       ClusterStatus status = connection.fs().admin().status();
       String missing = missing(status, elapsedMs);
+      work.observe(status);
+      if (missing.isEmpty()) {
+        missing = work.describe(SpaceOutlook.backlog(connection.fs().admin()));
+      }
       List<String> behind =
           masters == null || !missing.isEmpty() ? List.of() : masters.behind(status);
       return behind.isEmpty()

@@ -115,6 +115,9 @@ class NarrowWritesTest {
       assertThrows(AshlarException.class, () -> compactor.restorePolicies(() -> true));
 
       cluster.start();
+      InProcessCluster.await(
+          "wait-healthy to name the narrow data",
+          () -> cluster.run("wait-healthy", "--timeout=1s").err().contains("to re-encode"));
       assertTrue(compactor.restorePolicies(() -> true) > 0);
       for (Map.Entry<String, byte[]> file : files.entrySet()) {
         FixtureFiles.expect(fs, file.getKey(), file.getValue());
@@ -122,6 +125,55 @@ class NarrowWritesTest {
       InProcessCluster.await(
           "all narrow data to be re-encoded",
           () -> healthCodes(fs).equals(List.of("MASTERS_NOT_REDUNDANT")));
+      cluster.run("wait-healthy").mustSucceed();
+    }
+  }
+
+  @Test
+  void lastSpaceGetsOneParityBlockForStreamsPacksAndCompaction() throws Exception {
+    String lean = "rs-3-1-64k-8128k";
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.layout(2, "rs-4-2");
+      cluster.diskBytes(100 * MIB);
+      cluster.start();
+      byte[] filler = FixtureFiles.bytes(0, 4 * MIB);
+      int files = 0;
+      for (long left = fs.statfs().usableFreeBytes() / 100 * 78; left > 0; left -= filler.length) {
+        FixtureFiles.put(fs, "old" + files++, filler, "");
+      }
+      cluster.run("server", "maintenance", "server-3").mustSucceed();
+      cluster.stopServer(3);
+      while (chunks(fs, lean) == 0) {
+        FixtureFiles.put(fs, "new" + files++, FixtureFiles.bytes(files, MIB), "");
+      }
+
+      byte[] small = FixtureFiles.bytes(1, 500);
+      FileBatch batch = new FileBatch(fs, Attr.ROOT, 0644);
+      batch.add("packed", small);
+      assertNull(batch.commit().getFirst().refusal());
+      long wide = chunks(fs, "rs-4-2");
+      FileHandle handle = fs.open(fs.lookup(Attr.ROOT, "old0").inode(), OpenMode.WRITE);
+      fs.punchHole(handle, MIB, 3 * MIB);
+      fs.release(handle);
+      Compactor compactor = new Compactor(fs, Duration.ZERO);
+      InProcessCluster.await(
+          "the mostly dead chunk to be reclaimed",
+          () -> {
+            compactor.round(() -> true);
+            return chunks(fs, "rs-4-2") < wide;
+          });
+
+      cluster.start();
+      cluster.run("server", "resume", "server-3").mustSucceed();
+      InProcessCluster.await(
+          "all narrow data to be re-encoded",
+          () -> {
+            var _ = compactor.restorePolicies(() -> true);
+            return !healthCodes(fs).contains("DATA_NARROW");
+          });
+      FixtureFiles.expect(fs, "packed", small);
+      FixtureFiles.expect(fs, "old0", Arrays.copyOf(Arrays.copyOf(filler, MIB), 4 * MIB));
     }
   }
 

@@ -1,0 +1,54 @@
+package dev.ashlar.cli.internal;
+
+import dev.ashlar.protocol.internal.Absorption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** Describes which losses a cluster can absorb. */
+public final class AbsorptionText {
+  private static final int MAX_NAMES = 6;
+
+  private AbsorptionText() {}
+
+  /** One line for the disks and one for the hosts, or more if their answers differ. */
+  public static List<String> summary(List<Absorption> losses) {
+    Map<Boolean, List<Absorption>> byKind =
+        losses.stream().collect(Collectors.partitioningBy(loss -> loss.disk().isEmpty()));
+    return List.of(false, true).stream()
+        .flatMap(
+            hosts -> lines(hosts ? "host" : "disk", byKind.getOrDefault(hosts, List.of())).stream())
+        .toList();
+  }
+
+  private static List<String> lines(String kind, List<Absorption> losses) {
+    Map<String, List<String>> namesByAnswer = new TreeMap<>();
+    for (Absorption loss : losses) {
+      namesByAnswer
+          .computeIfAbsent(answer(loss), _ -> new ArrayList<>())
+          .add(loss.disk().isEmpty() ? loss.server() : loss.disk());
+    }
+    return namesByAnswer.entrySet().stream()
+        .map(same ->
+            (namesByAnswer.size() == 1 ? "any " + kind : kind + " " + names(same.getValue()))
+                + ": "
+                + same.getKey())
+        .toList();
+  }
+
+  private static String names(List<String> all) {
+    String first = all.stream().limit(MAX_NAMES).collect(Collectors.joining(", "));
+    return all.size() > MAX_NAMES ? first + " or " + (all.size() - MAX_NAMES) + " others" : first;
+  }
+
+  public static String answer(Absorption loss) {
+    return switch (loss.outcome()) {
+      case ABSORBED ->
+          loss.keepsHostTolerance() ? "yes" : "yes, but some data would then depend on one host";
+      case TOO_LITTLE_SPACE -> "no, part of the rebuild would wait for space";
+      case TOO_FEW_DISKS -> "no, too few disks would be left for the rebuild";
+    };
+  }
+}
