@@ -46,7 +46,7 @@ public record WriteChecks(Topology topology, ClusterView view) {
     return Problem.error(
         "CLUSTER_FULL",
         "Writes fail: too few disks have free space for policy " + policy,
-        restoreHardware(policy)
+        DiskAdvice.restore(topology, view, policy.ssd())
             .map(remedy -> remedy + ". Or delete files")
             .orElse(StatusChecks.addCapacity(policy.ssd())));
   }
@@ -70,15 +70,7 @@ public record WriteChecks(Topology topology, ClusterView view) {
         "Too few disks are in service and have free space for policy %s. New data gets a narrower code, with %s and %s"
             .formatted(
                 policy, Plural.of(code.k(), "data block"), Plural.of(code.m(), "parity block")),
-        restoreHardware(policy)
+        DiskAdvice.restore(topology, view, policy.ssd())
             .orElse("Wait for rebalancing to relieve the full disks, or add disks to their hosts"));
-  }
-
-  private Optional<String> restoreHardware(Policy policy) {
-    ClientShare share = new Placement(topology, view).of(policy).share();
-    List<Long> missing = share.missingDisks().stream().map(DiskRow::id).toList();
-    return missing.isEmpty()
-        ? Optional.empty()
-        : Optional.of(DiskAdvice.replace(topology, view, missing));
   }
 }

@@ -250,7 +250,7 @@ public final class Leader {
         new LifecycleService(metadata, liveness, healing, admission, clusterClock::agreedMs);
     health.register(lifecycle::healthReasons);
     health.register(_ -> healing.healthReasons());
-    health.register(topology -> metadata.read(t -> Narrowing.healthReasons(topology, t)));
+    health.register(topology -> metadata.read(t -> Narrowing.healthReasons(topology, liveness, t)));
     history =
         new HistoryService(metadata, liveness, clusterClock::agreedMs, () -> healing.status(0));
     health.register(history::healthReasons);

@@ -1,5 +1,7 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.placement.DiskAdvice;
+import dev.ashlar.protocol.internal.ByteSize;
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.blocks.HealingService;
@@ -220,8 +222,8 @@ public final class LifecycleService {
             reasons.add(
                 Problem.warn(
                         "DRAIN_BLOCKED",
-                        "Disk " + topology.diskName(disk) + " cannot be drained: " + reason,
-                        "Add disks, or end the drain with 'ashlar server resume' or 'ashlar disk resume'")
+                        "Disk " + topology.diskName(disk) + " cannot be drained: " + reason + ". It still holds " + ByteSize.of(liveness.disk(disk).usedBytes()),
+   DiskAdvice.replace(topology, liveness, List.of(disk)) + ", or end the drain with 'ashlar server resume' or 'ashlar disk resume'")
                     .about(DiskName.id(disk))));
     return reasons;
   }

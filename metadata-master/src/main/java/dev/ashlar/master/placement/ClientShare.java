@@ -105,7 +105,7 @@ public final class ClientShare {
   }
 
   /** The disks that are out of service and have not been replaced in their place. */
-  public List<DiskRow> missingDisks() {
+  List<DiskRow> missingDisks() {
     return nominal.missing();
   }
 

@@ -1,5 +1,8 @@
 package dev.ashlar.master.placement;
 
+import java.util.LinkedHashMap;
+import java.util.Comparator;
+import java.util.Optional;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.internal.ByteSize;
 import java.util.Collection;
@@ -32,6 +35,34 @@ public final class DiskAdvice {
         : Character.toUpperCase(steps.charAt(0)) + steps.substring(1);
   }
 
+  /** The advice for the hardware that a device class lacks, if it lacks any. */
+  public static Optional<String> restore(Topology topology, ClusterView view, boolean ssd) {
+    ClientShare share = new ClientShare(topology, ssd, view);
+    return share.lacksHardware()
+        ? Optional.of(replace(topology, view, share.missingDisks().stream().map(DiskRow::id).toList()))
+        : Optional.empty();
+  }
+
+  /** One more disk for the host and device class with the least free space for its size. */
+  public static String relieveFullestHost(Topology topology, ClusterView view) {
+    List<Long> largestDisk =
+        topology.disks().values().stream()
+            .filter(disk -> view.disk(disk.id()).health().inService())
+            .collect(Collectors.groupingBy(disk -> List.of(disk.server(), disk.ssd()), LinkedHashMap::new, Collectors.toList()))
+            .values()
+            .stream()
+            .min(Comparator.comparingDouble(disks -> freeFraction(disks, view)))
+            .flatMap(disks -> disks.stream().max(Comparator.comparingLong(DiskRow::capacityBytes)))
+            .map(disk -> List.of(disk.id()))
+            .orElse(List.of());
+    return replace(topology, view, largestDisk);
+  }
+
+  private static double freeFraction(List<DiskRow> disks, ClusterView view) {
+    long free = disks.stream().mapToLong(disk -> view.disk(disk.id()).freeBytes()).sum();
+    return (double) free / Math.max(1, disks.stream().mapToLong(DiskRow::capacityBytes).sum());
+  }
+
   private static String step(
       Topology topology, ClusterView view, String host, List<DiskRow> disks) {
     String wanted = describe(disks);
@@ -39,7 +70,7 @@ public final class DiskAdvice {
     if (all.stream().noneMatch(Health::readable) && all.stream().anyMatch(Health::isSilent)) {
       return "bring back " + host + ", or add a host with " + wanted;
     }
-    return topology.lifecycle().server(host).removed()
+    return topology.lifecycle().server(host).removed() || topology.lifecycle().serverDraining(host)
         ? "add a host with " + wanted
         : "add " + wanted + " to " + host;
   }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.placement;
 
+import dev.ashlar.protocol.internal.ByteSize;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Policies;
@@ -111,8 +112,7 @@ public final class Narrowing {
   /** Whether re-encoding must wait, because the free space is down to the clients' share. */
   public static boolean reencodingWaits(Topology topology, ClusterView view) {
     Placement placement = new Placement(topology, view);
-    List<Boolean> classes =
-        groups(topology).map(group -> Policies.of(group.policy()).ssd()).distinct().toList();
+    List<Boolean> classes = classes(topology);
     return !classes.isEmpty()
         && classes.stream().allMatch(ssd -> placement.ofClass(ssd).share().spareBytes() <= 0);
   }
@@ -151,6 +151,11 @@ public final class Narrowing {
                     >= total * (disk.capacityBytes() / capacity));
   }
 
+  /** For each device class that has narrow data, whether it is that of the SSDs. */
+  private static List<Boolean> classes(Topology topology) {
+    return groups(topology).map(group -> Policies.of(group.policy()).ssd()).distinct().toList();
+  }
+
   private static Stream<GroupRow> groups(Topology topology) {
     return topology.groups().values().stream()
         .filter(group -> NarrowPolicy.isNarrow(Policies.of(group.policy())))
@@ -165,8 +170,9 @@ public final class Narrowing {
         && choose(ofClass, policy).isPresent();
   }
 
-  public static List<Problem> healthReasons(Topology topology, Tables t) {
+  public static List<Problem> healthReasons(Topology topology, ClusterView view, Tables t) {
     long chunks = chunks(topology, t);
+    long bytes = groups(topology).mapToLong(group -> topology.countsOf(group).bytes()).sum();
     return chunks == 0
         ? List.of()
         : List.of(
@@ -174,7 +180,10 @@ public final class Narrowing {
                 "DATA_NARROW",
                 "A narrower code than the policy is used for "
                     + Plural.of(chunks, "chunk")
-                    + ", written while disks were absent or full",
-                "Bring the missing servers back or add disks; the chunks are then re-encoded"));
+                    + " (" + ByteSize.of(bytes) + "), written while disks were absent or full",
+                classes(topology).stream().flatMap(ssd -> DiskAdvice.restore(topology, view, ssd).stream())
+   .findFirst()
+   .map(advice -> advice + "; the chunks are then re-encoded")
+   .orElse("Run 'ashlar wait-healthy' to follow their re-encoding. If it does not advance, see 'ashlar jobs'")));
   }
 }

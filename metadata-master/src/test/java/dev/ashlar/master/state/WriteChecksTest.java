@@ -4,6 +4,8 @@ import static dev.ashlar.master.state.PlannedCluster.GIB;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.placement.DiskAdvice;
+import java.util.Optional;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.placement.Health;
@@ -45,6 +47,22 @@ final class WriteChecksTest {
     c.setHost("h1", Health.FULL);
     assertEquals(0, c.topology().space(c.view()).usableFreeBytes());
     assertEquals(List.of("CLUSTER_FULL"), codes(c));
+  }
+
+  @Test
+  void adviceNamesTheHostThatLacksSpace() throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("mirror-3", 2, 2);
+    c.addDisks("small", "", 1, GIB);
+    c.settle();
+    c.write(20);
+    assertEquals(
+        "Add a disk of at least 1.0 GiB to small",
+        DiskAdvice.relieveFullestHost(c.topology(), c.view()));
+    assertEquals(Optional.empty(), DiskAdvice.restore(c.topology(), c.view(), false));
+    c.setHost("h2", Health.LOST);
+    assertEquals(
+        Optional.of("Add 2 disks of at least 4.0 GiB to h2"),
+        DiskAdvice.restore(c.topology(), c.view(), false));
   }
 
   @Test

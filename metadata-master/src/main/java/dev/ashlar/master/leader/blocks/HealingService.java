@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.blocks;
 
+import dev.ashlar.master.placement.DiskAdvice;
 import dev.ashlar.master.healing.HealingLog;
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
@@ -395,7 +396,7 @@ public final class HealingService {
               "SPREAD_BLOCKED",
               uneven
                   + " placement groups cannot be spread evenly over hosts and domains for lack of free space",
-              "Add disks to the fullest hosts or delete files"));
+              DiskAdvice.relieveFullestHost(metadata.topology(), liveness) + ", or delete files"));
     }
     return reasons;
   }
