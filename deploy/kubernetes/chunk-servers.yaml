@@ -42,7 +42,7 @@ spec:
   replicas: 3
   podManagementPolicy: Parallel
   updateStrategy:
-    type: OnDelete  # restart one pod at a time, with 'ashlar wait-healthy' in between
+    type: OnDelete  # restart one pod at a time, with 'ashlar wait-healthy --ignore-moves' in between
   selector:
     matchLabels: {app: ashlar, role: chunk-server}
   template:

@@ -142,7 +142,7 @@ spec:
   replicas: {{ .replicas }}
   podManagementPolicy: Parallel
   updateStrategy:
-    type: OnDelete  # restart one pod at a time, with 'ashlar wait-healthy' in between
+    type: OnDelete  # restart one pod at a time, with 'ashlar wait-healthy --ignore-moves' in between
   selector:
     matchLabels: {{ $selector }}
   template:

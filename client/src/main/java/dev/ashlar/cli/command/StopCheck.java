@@ -116,7 +116,7 @@ final class StopCheck {
         throw new FailedException(
             "The host cannot stop now: "
                 + String.join("; ", obstacles)
-                + ". See 'ashlar health', and wait with 'ashlar wait-healthy'");
+                + ". See 'ashlar health', and wait with 'ashlar wait-healthy --ignore-moves'");
       }
       in.terminal()
           .out()

@@ -14,20 +14,29 @@ public final class PendingWork {
   private final Countdown narrow = new Countdown();
   private final Countdown moves = new Countdown();
   private long fewestNotWhole = Long.MAX_VALUE;
+  private long fewestNarrow = Long.MAX_VALUE;
   private long rebuiltBlocks = -1;
   private boolean advanced;
 
-  /** An amount of work that may also grow. */
+  /** Estimates the end of some work from its rate since the first poll. */
   private final class Countdown {
     private long left;
     private long done;
+    private long lastTotal = -1;
     private long startNs;
 
-    void update(long now) {
-      startNs = left == 0 && done == 0 ? clockNs.getAsLong() : startNs;
-      advanced |= now < left;
-      done += Math.max(0, left - now);
-      left = now;
+    /**
+     * @param total a figure that grows with each step of the work
+     */
+    void update(long nowLeft, long total) {
+      if (lastTotal < 0) {
+        startNs = clockNs.getAsLong();
+      } else if (total > lastTotal) {
+        advanced = true;
+        done += total - lastTotal;
+      }
+      lastTotal = total;
+      left = nowLeft;
     }
 
     String estimate() {
@@ -56,8 +65,12 @@ public final class PendingWork {
 
   /** The work that is left besides rebuilds; empty if there is none. */
   public String describe(MonitorReply.Backlog backlog) {
-    narrow.update(backlog.narrowChunks());
-    moves.update(backlog.blocksToMove());
+    // Clients add and delete narrow chunks too, so only a new minimum is progress.
+    fewestNarrow = Math.min(fewestNarrow, backlog.narrowChunks());
+    narrow.update(backlog.narrowChunks(), Long.MAX_VALUE - fewestNarrow);
+    if (includeMoves) {
+      moves.update(backlog.blocksToMove(), backlog.movedBlocks());
+    }
     if (backlog.narrowChunks() > 0) {
       return Plural.of(backlog.narrowChunks(), "chunk")
           + " with a narrower code to re-encode"

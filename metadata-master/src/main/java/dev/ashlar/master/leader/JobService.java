@@ -38,7 +38,8 @@ public record JobService(Metadata metadata, Leader leader) {
     return new MonitorReply.Backlog(
         metadata.read(t -> Narrowing.chunks(topology, t)),
         Narrowing.reencodingWaits(topology, view),
-        leader.healing().blocksToMove(topology, view));
+        leader.healing().blocksToMove(topology, view),
+        leader.healing().movedBlocks());
   }
 
   public MasterReply.Done report(MonitorRequest.ReportJob job, @Nullable Caller restricted) {

@@ -69,11 +69,12 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
    * @param narrowChunks those to be re-encoded
    * @param reencodingWaits whether re-encoding would take the clients' share of the free space
    * @param blocksToMove for drains and rebalancing, as far as they are planned
+   * @param movedBlocks those that this leader has moved so far
    */
   @Tag(6103)
-  record Backlog(long narrowChunks, boolean reencodingWaits, long blocksToMove)
+  record Backlog(long narrowChunks, boolean reencodingWaits, long blocksToMove, long movedBlocks)
       implements MonitorReply {
-    public static final Backlog NONE = new Backlog(0, false, 0);
+    public static final Backlog NONE = new Backlog(0, false, 0, 0);
   }
 
   /** The client addresses of the members. */

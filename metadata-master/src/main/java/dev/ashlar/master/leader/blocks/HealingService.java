@@ -1,6 +1,5 @@
 package dev.ashlar.master.leader.blocks;
 
-import dev.ashlar.master.placement.DiskAdvice;
 import dev.ashlar.master.healing.HealingLog;
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
@@ -11,6 +10,7 @@ import dev.ashlar.master.leader.content.TokenIssuer;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.DiskAdvice;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.MovePlanner;
 import dev.ashlar.master.placement.PlacementSettings;
@@ -375,6 +375,10 @@ public final class HealingService {
 
   public Movement movement() {
     return movement;
+  }
+
+  public long movedBlocks() {
+    return movedBlocks.get();
   }
 
   /** See {@link MovePlanner#blocksToMove}. */
