@@ -48,6 +48,7 @@ public final class AbsorptionText {
       case ABSORBED ->
           loss.keepsHostTolerance() ? "yes" : "yes, but some data would then depend on one host";
       case TOO_LITTLE_SPACE -> "no, part of the rebuild would wait for space";
+      case DATA_UNREADABLE -> "no, data would be unreadable";
       case TOO_FEW_DISKS -> "no, too few disks would be left for the rebuild";
     };
   }

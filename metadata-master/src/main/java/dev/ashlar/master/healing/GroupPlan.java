@@ -179,7 +179,7 @@ final class GroupPlan {
           && !health.replacementHasMostBlocks(slot)
           && placement.replacement(row, slot).isPresent();
     }
-    return replacementUnfit(slot) && diskWithSpace(slot).isPresent();
+    return replacementUnfit(slot) && placement.diskToStartAgain(row, slot).isPresent();
   }
 
   /**
@@ -215,8 +215,8 @@ final class GroupPlan {
             .filter(other -> health.replacing(other) && !replacementComplete(other))
             .anyMatch(other ->
                 replacementUnfit(other)
-                    ? replaced[other] < replaced[slot] && diskWithSpace(other).isPresent()
-                    : scan.progressing(other));
+                    ? replaced[other] < replaced[slot] && hasBetterReplacement(other)
+                    : scan.progressing(other) || scan.tally().deferred.containsKey(other));
   }
 
   private OptionalLong diskWithSpace(int slot) {

@@ -1,12 +1,10 @@
 package dev.ashlar.master.health;
 
-import dev.ashlar.master.placement.ClientShare;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.DiskAdvice;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.placement.Writability;
-import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import java.util.List;

@@ -1,7 +1,5 @@
 package dev.ashlar.master.leader;
 
-import dev.ashlar.master.placement.DiskAdvice;
-import dev.ashlar.protocol.internal.ByteSize;
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.blocks.HealingService;
@@ -11,6 +9,7 @@ import dev.ashlar.master.lifecycle.DrainProgress;
 import dev.ashlar.master.lifecycle.InventoryBuilder;
 import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.DiskAdvice;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.LogCommand;
@@ -18,6 +17,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.ByteSize;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
 import dev.ashlar.protocol.message.Inventory;
@@ -222,8 +222,14 @@ public final class LifecycleService {
             reasons.add(
                 Problem.warn(
                         "DRAIN_BLOCKED",
-                        "Disk " + topology.diskName(disk) + " cannot be drained: " + reason + ". It still holds " + ByteSize.of(liveness.disk(disk).usedBytes()),
-   DiskAdvice.replace(topology, liveness, List.of(disk)) + ", or end the drain with 'ashlar server resume' or 'ashlar disk resume'")
+                        "Disk "
+                            + topology.diskName(disk)
+                            + " cannot be drained: "
+                            + reason
+                            + ". It still holds "
+                            + ByteSize.of(liveness.disk(disk).usedBytes()),
+                        DiskAdvice.replace(topology, liveness, List.of(disk))
+                            + ", or end the drain with 'ashlar server resume' or 'ashlar disk resume'")
                     .about(DiskName.id(disk))));
     return reasons;
   }

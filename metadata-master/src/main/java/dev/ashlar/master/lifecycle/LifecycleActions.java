@@ -2,7 +2,9 @@ package dev.ashlar.master.lifecycle;
 
 import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.DiskAdvice;
 import dev.ashlar.master.placement.MovePlanner;
+import dev.ashlar.master.placement.NominalCapacity;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.Lifecycle;
 import dev.ashlar.master.state.Lifecycle.DiskMode;
@@ -37,6 +39,11 @@ import java.util.stream.Stream;
 public final class LifecycleActions {
   /** A drain that nobody has asked for must leave room for new data and for rebuilds. */
   private static final double MAX_FILL_BY_EVACUATION = 0.85;
+
+  /** A drain that would leave the cluster fuller than this needs --force. */
+  private static final int MAX_PERCENT_AFTER_DRAIN = 95;
+
+  private static final int NEARLY_FULL_PERCENT = 80;
 
   private static final Duration MAX_MAINTENANCE = Duration.ofDays(30);
 
@@ -130,7 +137,7 @@ public final class LifecycleActions {
     return decision(
         new ServerModeRow(name, false, 0, true, server.startedMs()),
         disks.stream().map(d -> new DiskModeRow(d, DiskMode.REMOVED, 0)).toList(),
-        message + lossNotes(disks));
+        message + lossNotes(disks) + fillNote(disks));
   }
 
   public Decision drainDisk(String text) throws AshlarException {
@@ -184,7 +191,11 @@ public final class LifecycleActions {
     checkRemoval("disk", DiskName.id(disk.id()), Set.of(disk.id()));
     return decision(
         new DiskModeRow(disk.id(), DiskMode.REMOVED, 0),
-        "Disk " + name(disk) + " is removed" + lossNotes(Set.of(disk.id())));
+        "Disk "
+            + name(disk)
+            + " is removed"
+            + lossNotes(Set.of(disk.id()))
+            + fillNote(Set.of(disk.id())));
   }
 
   public Decision resumeDisk(String text) throws AshlarException {
@@ -289,6 +300,23 @@ public final class LifecycleActions {
           "Add disks first, or resume those that are in maintenance. A default policy that 'init' chose widens with each disk, unless you fix it with 'ashlar policy default POLICY'");
       return "\nWarning: the drain cannot finish yet: " + forecast.obstacle();
     }
+    if (NominalCapacity.percentFullWithout(topology, view, disks) > MAX_PERCENT_AFTER_DRAIN) {
+      refuse(
+          "drain " + subject,
+          "the cluster would be full without it",
+          DiskAdvice.replace(topology, view, disks) + " first, or delete files");
+    }
+    return fillNote(disks) + spreadNote(forecast);
+  }
+
+  private String fillNote(Set<Long> leaving) {
+    long percent = NominalCapacity.percentFullWithout(topology, view, leaving);
+    return percent < NEARLY_FULL_PERCENT
+        ? ""
+        : "\nWarning: the remaining disks will be " + Math.min(100, percent) + "% full";
+  }
+
+  private static String spreadNote(MovePlanner.DrainForecast forecast) {
     return forecast.lessEvenGroups() == 0
         ? ""
         : "\nWarning: "

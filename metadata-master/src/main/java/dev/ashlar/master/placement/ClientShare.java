@@ -1,12 +1,10 @@
 package dev.ashlar.master.placement;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
-import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.util.List;
-import java.util.Map;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -48,7 +46,7 @@ public final class ClientShare {
   ClientShare(Topology allClasses, boolean ssd, ClusterView anyView) {
     topology = allClasses.ofClass(ssd);
     view = anyView.reported();
-    main = mainPolicy(topology, ssd);
+    main = NominalCapacity.mainPolicy(topology, ssd);
     capacity = new Capacity(topology, view);
     nominal = new NominalCapacity(allClasses, ssd, view);
     figures = nominal.figures(main, capacity);
@@ -67,18 +65,6 @@ public final class ClientShare {
             ? MAX_FLOOR
             : Math.clamp(
                 (double) freeBeyondMargin() / Math.max(1, figures.bytes()) / 3, 0, MAX_FLOOR);
-  }
-
-  /** The default policy; on SSDs, the policy with the most data. */
-  private static Policy mainPolicy(Topology topology, boolean ssd) {
-    String fallback = topology.cluster().policy();
-    return Policies.of(
-        !ssd && !fallback.isEmpty()
-            ? fallback
-            : topology.bytesByPolicy().entrySet().stream()
-                .max(Map.Entry.comparingByValue())
-                .map(Map.Entry::getKey)
-                .orElse("mirror-2"));
   }
 
   private StripedSpace striped(LongUnaryOperator freeOnDisk) {

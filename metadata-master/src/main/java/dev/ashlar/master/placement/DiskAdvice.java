@@ -1,14 +1,14 @@
 package dev.ashlar.master.placement;
 
-import java.util.LinkedHashMap;
-import java.util.Comparator;
-import java.util.Optional;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.protocol.internal.ByteSize;
 import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
@@ -39,7 +39,8 @@ public final class DiskAdvice {
   public static Optional<String> restore(Topology topology, ClusterView view, boolean ssd) {
     ClientShare share = new ClientShare(topology, ssd, view);
     return share.lacksHardware()
-        ? Optional.of(replace(topology, view, share.missingDisks().stream().map(DiskRow::id).toList()))
+        ? Optional.of(
+            replace(topology, view, share.missingDisks().stream().map(DiskRow::id).toList()))
         : Optional.empty();
   }
 
@@ -48,7 +49,11 @@ public final class DiskAdvice {
     List<Long> largestDisk =
         topology.disks().values().stream()
             .filter(disk -> view.disk(disk.id()).health().inService())
-            .collect(Collectors.groupingBy(disk -> List.of(disk.server(), disk.ssd()), LinkedHashMap::new, Collectors.toList()))
+            .collect(
+                Collectors.groupingBy(
+                    disk -> List.of(disk.server(), disk.ssd()),
+                    LinkedHashMap::new,
+                    Collectors.toList()))
             .values()
             .stream()
             .min(Comparator.comparingDouble(disks -> freeFraction(disks, view)))

@@ -21,6 +21,8 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.LongPredicate;
+import java.util.stream.IntStream;
 
 /**
  * Plans the whole rebuild after an assumed loss, as healing would, to tell whether the cluster
@@ -115,6 +117,9 @@ public record LossRehearsal(Topology topology, ClusterView view) {
 
   private static Result rebuild(Placement placement) {
     Topology topology = placement.topology();
+    if (!topology.groups().values().stream().allMatch(group -> isReadable(placement, group))) {
+      return new Result(Outcome.DATA_UNREADABLE, false);
+    }
     boolean placed = true;
     boolean tolerant = true;
     int inService = placement.inService().size();
@@ -148,5 +153,19 @@ public record LossRehearsal(Topology topology, ClusterView view) {
             && (loads.eligible().stream().allMatch(disk -> disk.incoming == 0)
                 || placement.share().spareBytesAfter(disk -> loads.get(disk).incoming) >= 0);
     return new Result(fits ? Outcome.ABSORBED : Outcome.TOO_LITTLE_SPACE, fits && tolerant);
+  }
+
+  private static boolean isReadable(Placement placement, GroupRow group) {
+    GroupCounts counts = placement.topology().countsOf(group);
+    LongPredicate readable = disk -> disk != 0 && placement.view().disk(disk).health().readable();
+    long slots =
+        IntStream.range(0, group.members().length)
+            .filter(i ->
+                counts.stored()[i] == 0
+                    || readable.test(group.members()[i])
+                    || (readable.test(group.replacements()[i])
+                        && counts.replaced()[i] == counts.stored()[i]))
+            .count();
+    return slots >= Policies.of(group.policy()).k();
   }
 }

@@ -1,6 +1,5 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.protocol.internal.ByteSize;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Policies;
@@ -11,6 +10,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.ByteSize;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -180,10 +180,14 @@ public final class Narrowing {
                 "DATA_NARROW",
                 "A narrower code than the policy is used for "
                     + Plural.of(chunks, "chunk")
-                    + " (" + ByteSize.of(bytes) + "), written while disks were absent or full",
-                classes(topology).stream().flatMap(ssd -> DiskAdvice.restore(topology, view, ssd).stream())
-   .findFirst()
-   .map(advice -> advice + "; the chunks are then re-encoded")
-   .orElse("Run 'ashlar wait-healthy' to follow their re-encoding. If it does not advance, see 'ashlar jobs'")));
+                    + " ("
+                    + ByteSize.of(bytes)
+                    + "), written while disks were absent or full",
+                classes(topology).stream()
+                    .flatMap(ssd -> DiskAdvice.restore(topology, view, ssd).stream())
+                    .findFirst()
+                    .map(advice -> advice + "; the chunks are then re-encoded")
+                    .orElse(
+                        "Run 'ashlar wait-healthy' to follow their re-encoding. If it does not advance, see 'ashlar jobs'")));
   }
 }

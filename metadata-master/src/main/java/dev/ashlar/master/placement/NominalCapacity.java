@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import java.util.Arrays;
@@ -45,6 +46,13 @@ public final class NominalCapacity {
   }
 
   NominalCapacity(Topology allClasses, boolean ssd, ClusterView view) {
+    this(allClasses, ssd, view, Set.of());
+  }
+
+  /**
+   * @param leaving disks that are assumed to have left for good
+   */
+  private NominalCapacity(Topology allClasses, boolean ssd, ClusterView view, Set<Long> leaving) {
     topology = allClasses.ofClass(ssd);
     this.view = view;
     Set<Long> named = new HashSet<>();
@@ -60,14 +68,57 @@ public final class NominalCapacity {
             .collect(Collectors.toSet());
     disks =
         topology.disks().values().stream()
-            .filter(disk -> !topology.lifecycle().drainedByOperator(disk.id()))
+            .filter(disk -> !leaving.contains(disk.id()))
+            .filter(disk ->
+                !topology.lifecycle().drainedByOperator(disk.id())
+                    || (named.contains(disk.id()) && !view.disk(disk.id()).health().readable()))
             .filter(disk -> !topology.lifecycle().removed(disk.id()) || named.contains(disk.id()))
             .filter(disk -> isServing(disk) || !servedPaths.contains(location(disk)))
             .toList();
     servingCapacity =
         disks.stream().filter(this::isServing).mapToLong(DiskRow::capacityBytes).sum();
     registeredCapacity = disks.stream().mapToLong(DiskRow::capacityBytes).sum();
-    peakCapacity = Math.clamp(topology.peak().bytes(ssd), servingCapacity, registeredCapacity);
+    long peak = topology.peak().bytes(ssd);
+    if (topology.level() >= FeatureLevel.CLIENT_SHARE
+        && topology.peak().equals(PeakCapacity.UNKNOWN)) {
+      // Before the first record, a failed disk without data may have been replaced long ago.
+      peak =
+          disks.stream()
+              .filter(
+                  disk -> named.contains(disk.id()) || view.disk(disk.id()).health() != Health.LOST)
+              .mapToLong(DiskRow::capacityBytes)
+              .sum();
+    }
+    peakCapacity = Math.clamp(peak, servingCapacity, registeredCapacity);
+  }
+
+  /** How full the classes of these disks would be without them, in percent; may exceed 100. */
+  public static long percentFullWithout(Topology topology, ClusterView view, Set<Long> disks) {
+    long percent = 0;
+    for (boolean ssd : disks.stream().map(topology::isSsd).distinct().toList()) {
+      Topology ofClass = topology.ofClass(ssd);
+      Figures figures =
+          new NominalCapacity(topology, ssd, view, disks)
+              .figures(mainPolicy(ofClass, ssd), new Capacity(ofClass, view));
+      boolean hasData = ofClass.counts().values().stream().anyMatch(counts -> counts.chunks() > 0);
+      percent =
+          Math.max(
+              percent,
+              hasData ? (long) (100.0 * figures.dataBytes / Math.max(1, figures.bytes)) : 0);
+    }
+    return percent;
+  }
+
+  /** The default policy; on SSDs, the policy with the most data. */
+  static Policy mainPolicy(Topology topology, boolean ssd) {
+    String fallback = topology.cluster().policy();
+    return Policies.of(
+        !ssd && !fallback.isEmpty()
+            ? fallback
+            : topology.bytesByPolicy().entrySet().stream()
+                .max(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey)
+                .orElse("mirror-2"));
   }
 
   /** The peak capacity that the leader should record now. */
@@ -127,11 +178,13 @@ public final class NominalCapacity {
                 .usableFree(main, disks.stream().map(DiskRow::id).toList()));
     long missing = (long) (ownPart * (peakCapacity - servingCapacity));
     long data = dataBytes(main);
+    long bytes = disks.size() < main.width() ? peak : Math.min(fillable, peak);
+    boolean draining = topology.disks().keySet().stream().anyMatch(topology.lifecycle()::draining);
     return new Figures(
-        disks.size() < main.width() ? peak : Math.min(fillable, peak),
+        bytes,
         Math.max(data, used), // the counters lack uncommitted chunks and the overhead of blocks
         missing,
-        data > servingSize + missing);
+        data > servingSize + missing || (draining && data > bytes));
   }
 
   private long dataBytes(Policy main) {

@@ -461,9 +461,20 @@ public final class Placement {
     return disk == null ? OptionalLong.empty() : OptionalLong.of(disk.id);
   }
 
+  /**
+   * The same as {@link #diskWithSpace} for a slot that has a replacement. Its rebuilt blocks are
+   * given up only if the clients' share leaves room to rebuild them again.
+   */
+  public OptionalLong diskToStartAgain(GroupRow group, int index) {
+    Slot slot = Slot.of(group, topology.countsOf(group), index);
+    return topology.countsOf(group).replaced()[index] == 0
+        ? diskWithSpace(group, index)
+        : best(group, index, disk -> loads().affords(slot, disk));
+  }
+
   /** Whether a disk with room for a slot would spread the group better than its replacement. */
   public boolean hasBetterSpread(GroupRow group, int index) {
-    OptionalLong other = diskWithSpace(group, index);
+    OptionalLong other = diskToStartAgain(group, index);
     return other.isPresent()
         && crowdingChange(group, index, other.getAsLong()) < crowdingChange(group, index);
   }

@@ -1,22 +1,29 @@
 package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.Stall;
 import dev.ashlar.master.health.AbsorptionCheck;
 import dev.ashlar.master.health.Problem;
+import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.LossRehearsal;
 import dev.ashlar.master.placement.MovePlanner;
+import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.Absorption;
 import java.util.Comparator;
@@ -312,5 +319,77 @@ final class ClientShareTest {
         "020608",
         HexFormat.of()
             .formatHex(c.world.<byte[]>tables(t -> t.bytes(Keys.Table.PEAK_CAPACITY.key()))));
+  }
+
+  @Test
+  void drainThatWouldFillAHostIsRefusedAndLeavesAFloorIfForced() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "444 444 444");
+    PlannedClient client = filled(c, 74);
+    String disk = DiskName.id(victims(c, "disk").getFirst().id());
+    AshlarException refusal =
+        assertThrows(AshlarException.class, () -> actions(c, false).drainDisk(disk));
+    assertTrue(refusal.getMessage().contains("would be full"), refusal::getMessage);
+    c.world.apply(actions(c, true).drainDisk(disk).command());
+    c.settle();
+    assertTrue(
+        client.df().usableFreeBytes() > client.df().usableBytes() / 50, client.df()::toString);
+  }
+
+  private static LifecycleActions actions(PlannedCluster c, boolean force) {
+    return new LifecycleActions(new Tables(c.world.store.read()), c.view(), force);
+  }
+
+  @Test
+  void diskOnTheWrongHostTakesNoSpaceAndRemovalWarns() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "2222 2222 2222");
+    PlannedClient client = filled(c, 70);
+    long third = client.df().usableFreeBytes() / 3;
+    long dead = victims(c, "disk").getFirst().id();
+    c.health.put(dead, Health.LOST);
+    c.settle();
+    String removal = actions(c, false).removeDisk(DiskName.id(dead)).message();
+    assertTrue(removal.matches("(?s).*will be 9\\d% full.*"), removal);
+    c.addDisks("h2", "", 1, 2 * UNIT);
+    c.settle();
+    assertTrue(client.df().usableFreeBytes() >= third);
+    client.add(third);
+  }
+
+  @Test
+  void rebuiltBlocksStayWhileTheClientsUseTheirShare() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "444 444 444");
+    PlannedClient client = filled(c, 80);
+    victims(c, "disk").forEach(disk -> c.health.put(disk.id(), Health.LOST));
+    assertTrue(c.settle().totals().missingBlocks() > 0);
+    while (client.df().usableFreeBytes() > 4 * c.world.policy.chunkBytes()) {
+      client.add(c.world.policy.chunkBytes());
+      assertEquals(
+          List.of(),
+          c.step().commands().stream()
+              .filter(LogCommand.DropReplacement.class::isInstance)
+              .toList());
+    }
+  }
+
+  @Test
+  void lossThatMakesDataUnreadableIsNeverAbsorbed() throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", "222222 222222");
+    filled(c, 10);
+    assertEquals(
+        List.of(Absorption.Outcome.DATA_UNREADABLE, Absorption.Outcome.DATA_UNREADABLE),
+        new LossRehearsal(c.topology(), c.view())
+            .ofEachServer().stream().map(Absorption::outcome).toList());
+  }
+
+  @Test
+  void diskThatFailedLongBeforeTheUpgradeIsNotMissing() throws AshlarException {
+    PlannedCluster c = new PlannedCluster("rs-4-2", FeatureLevel.CLIENT_SHARE - 1).withHosts(3, 3);
+    c.write(10);
+    victims(c, "disk").forEach(disk -> c.health.put(disk.id(), Health.LOST));
+    c.addDisks("h1", "", 1, 4 * PlannedCluster.GIB);
+    c.settle();
+    c.world.raiseLevel(FeatureLevel.CLIENT_SHARE);
+    c.settle();
+    assertFalse(new Placement(c.topology(), c.view()).share().lacksHardware());
   }
 }

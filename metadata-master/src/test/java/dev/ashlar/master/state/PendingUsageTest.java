@@ -360,7 +360,14 @@ class PendingUsageTest {
     accepted(
         w.ask(
             new ExtentCommand.CloneRange(
-                clone.attr().inode(), clone.epoch(), 0, inode(upload, "p1"), ExtentCommand.LATEST, 0, 128 * CHUNK, false)));
+                clone.attr().inode(),
+                clone.epoch(),
+                0,
+                inode(upload, "p1"),
+                ExtentCommand.LATEST,
+                0,
+                128 * CHUNK,
+                false)));
     SpaceHolders holders = w.tables(t -> SpaceHolders.of(t, w.topology()));
     assertEquals(new SpaceHolders(0, 0, 0, 128 * CHUNK, 0, 0, 0, 0), holders);
   }

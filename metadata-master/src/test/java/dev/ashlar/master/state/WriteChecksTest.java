@@ -4,15 +4,15 @@ import static dev.ashlar.master.state.PlannedCluster.GIB;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.master.placement.DiskAdvice;
-import java.util.Optional;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.WriteChecks;
+import dev.ashlar.master.placement.DiskAdvice;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Health reports what a writer would be answered. */

@@ -18,7 +18,9 @@ public record Absorption(
     /** Part of the rebuild would wait for a new disk. */
     TOO_LITTLE_SPACE,
     /** A policy would have more blocks than there are disks, however empty they are. */
-    TOO_FEW_DISKS
+    TOO_FEW_DISKS,
+    /** Some data would have too few blocks left to be read. */
+    DATA_UNREADABLE
   }
 
   public Absorption about(String otherServer, String otherDisk) {

@@ -64,6 +64,7 @@ function outcome(risk) {
 }
 
 function absorbs({ outcome, keepsHostTolerance }) {
+  if (outcome === 'DATA_UNREADABLE') return 'The cluster could not absorb the loss: data would be unreadable.';
   if (outcome === 'TOO_FEW_DISKS') return 'The cluster could not absorb the loss: too few disks would be left for the rebuild.';
   if (outcome !== 'ABSORBED') return 'The cluster could not absorb the loss: part of the rebuild would wait for space.';
   return keepsHostTolerance ? 'The cluster would absorb the loss: every block would be rebuilt.'
