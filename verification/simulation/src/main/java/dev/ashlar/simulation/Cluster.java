@@ -73,10 +73,12 @@ final class Cluster {
   private final BackupWorkload backups = new BackupWorkload();
   private final ClientConfig clientConfig;
   private final Random random;
+  private final boolean used;
 
   Cluster(Plan plan, Scheduler scheduler, Model model, Workload.Counts counts) {
     this.scheduler = scheduler;
     random = new Random(plan.seed());
+    used = plan.hardware().used();
     network = new SimNetwork(scheduler, new Random(random.nextLong()), this::arrived);
     List<String> names = new ArrayList<>();
     for (int i = 1; i <= plan.masters(); i++) {
@@ -350,7 +352,7 @@ final class Cluster {
         scheduler.after(f.forNs(), () -> server.portClosed(false));
       }
       case ADD_HOST -> ((ServerMachine) m).install();
-      case ADD_DISK -> ((ServerMachine) m).addDisk(f.forNs() / 4);
+      case ADD_DISK -> ((ServerMachine) m).addDisk(f.forNs() / 4, /* likeLast= */ used);
       case DRAIN -> {} // the Operator sends the request
       case MAINTENANCE ->
           scheduler.after(Duration.ofSeconds(7).toNanos(), () -> m.crash(true, f.forNs()));

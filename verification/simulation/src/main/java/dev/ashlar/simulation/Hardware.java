@@ -1,5 +1,6 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.master.placement.Placement;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -11,11 +12,20 @@ import java.util.stream.Stream;
  * The storage hosts of a simulated cluster.
  *
  * @param hosts in machine order; a spare host, if any, is the last
+ * @param used whether the run starts with a {@linkplain UsedStart used cluster}, whose hard disks
+ *     are small enough to be filled
  */
-record Hardware(List<Host> hosts) {
+record Hardware(List<Host> hosts, boolean used) {
   private static final int MAX_UNEVEN_HOSTS = 5;
   private static final List<Long> CAPACITIES =
       List.of(128L << 20, 256L << 20, 256L << 20, 1L << 30);
+
+  /** The hard disks of a used cluster hold this much in all, besides their reserves. */
+  private static final long USED_CLUSTER_BYTES = 216L << 20;
+
+  Hardware(List<Host> hosts) {
+    this(hosts, false);
+  }
 
   /**
    * @param capacities of its disks, in bytes
@@ -49,6 +59,29 @@ record Hardware(List<Host> hosts) {
     return new Hardware(List.copyOf(hosts));
   }
 
+  /**
+   * Draws the hardware of a used cluster: three hosts with two, three or four disks each, or five
+   * hosts with two. The disks differ by up to a factor of two.
+   */
+  static Hardware drawUsed(Random random) {
+    int layout = random.nextInt(4);
+    int count = layout == 3 ? 5 : 3;
+    int disks = layout == 3 ? 2 : 2 + layout;
+    long average = USED_CLUSTER_BYTES / count / disks;
+    int total = count + random.nextInt(2);
+    List<Host> hosts = new ArrayList<>();
+    for (int i = 0; i < total; i++) {
+      String name = "s" + (i + 1);
+      List<Long> capacities =
+          Stream.generate(() ->
+                  Placement.MIN_FREE_BYTES + random.nextLong(average * 2 / 3, average * 4 / 3))
+              .limit(disks)
+              .toList();
+      hosts.add(new Host(name, name, capacities, 0, i == count));
+    }
+    return new Hardware(List.copyOf(hosts), true);
+  }
+
   /** Adds SSDs to the initial hosts, in turn from a random one on, or each to a random host. */
   Hardware withSsds(int count, Random random) {
     List<Host> next = new ArrayList<>(hosts);
@@ -61,7 +94,7 @@ record Hardware(List<Host> hosts) {
           Stream.concat(Stream.of(drawCapacity(random)), host.capacities().stream()).toList();
       next.set(at, new Host(host.name(), host.domain(), capacities, host.ssds() + 1, false));
     }
-    return new Hardware(List.copyOf(next));
+    return new Hardware(List.copyOf(next), used);
   }
 
   static long drawCapacity(Random random) {
@@ -80,6 +113,6 @@ record Hardware(List<Host> hosts) {
         .map(host ->
             (host.spare() ? "(%s)" : "%s")
                 .formatted(host.capacities().size() - host.ssds() + "s".repeat(host.ssds())))
-        .collect(Collectors.joining("+"));
+        .collect(Collectors.joining("+", "", used ? " used" : ""));
   }
 }

@@ -17,6 +17,10 @@ final class Operator {
   private final Scheduler scheduler;
   private final AuditClient auditor;
   private final List<Policy> policies;
+
+  /** A used cluster may have no room for a drain, which is then refused or stalls. */
+  private final boolean drainsMustFinish;
+
   private @Nullable Action action;
   private boolean acknowledged;
 
@@ -31,6 +35,7 @@ final class Operator {
     this.scheduler = scheduler;
     this.auditor = auditor;
     policies = plan.policies();
+    drainsMustFinish = !plan.hardware().used();
   }
 
   /** Plans the round's action if the fault calls for one. A drain leaves enough disks in use. */
@@ -87,7 +92,7 @@ final class Operator {
     }
     for (ServerMachine.DiskSlot slot : drained) {
       BlockStore store = slot.store();
-      if (store == null || store.report().blocks() > 0) {
+      if (drainsMustFinish && (store == null || store.report().blocks() > 0)) {
         return "drained disk " + DiskName.id(slot.disk().disk()) + " still holds blocks";
       }
     }

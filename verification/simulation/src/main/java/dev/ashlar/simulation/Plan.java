@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -57,13 +58,32 @@ record Plan(
 
   private static final List<DiskDrill.Condition> DRILLS = List.of(DiskDrill.Condition.values());
 
+  /** The first policy of a used cluster holds its bulk, and so has large chunks. */
+  private static final List<List<String>> USED_POLICIES =
+      List.of(
+          List.of("rs-4-2-16k", "rs-4-2-16k-32k"),
+          List.of("rs-4-2-16k", "mirror-3-16k-32k"),
+          List.of("rs-2-1-16k", "rs-2-1-16k-32k"),
+          List.of("rs-3-2-16k", "mirror-2-16k-32k"));
+
+  /** Six of eleven seeds start used. No other choice by the seed has this modulus. */
+  private static final Set<Long> USED_REMAINDERS = Set.of(0L, 3L, 5L, 6L, 8L, 10L);
+
   static Plan of(long seed, int rounds) {
+    return of(seed, rounds, USED_REMAINDERS.contains(seed % 11));
+  }
+
+  /**
+   * @param used whether the run starts with a used cluster instead of an empty one
+   */
+  static Plan of(long seed, int rounds, boolean used) {
     Random random = new Random(seed * 0x9E3779B97F4A7C15L + 17);
+    List<List<String>> choices = used ? USED_POLICIES : POLICIES;
     List<Policy> policies =
-        POLICIES.get(random.nextInt(POLICIES.size())).stream().map(Policy::parse).toList();
+        choices.get(random.nextInt(choices.size())).stream().map(Policy::parse).toList();
     int width = policies.stream().mapToInt(Policy::width).max().orElse(1);
     int masters = random.nextInt(5) == 0 ? 5 : 3;
-    Hardware hardware = Hardware.draw(width, random);
+    Hardware hardware = used ? Hardware.drawUsed(random) : Hardware.draw(width, random);
     if (hasSsds(seed)) { // SSDs for journals, and in half of these runs for the second policy too
       boolean storesData = random.nextBoolean();
       policies = List.of(policies.getFirst(), policies.getLast().withSsd(storesData));

@@ -128,10 +128,15 @@ final class ServerMachine extends Machine {
     }
   }
 
-  /** Restarts the server with one more disk. */
-  void addDisk(long downNs) {
+  /**
+   * Restarts the server with one more disk.
+   *
+   * @param likeLast whether the disk has the capacity of the host's last one, or a random one
+   */
+  void addDisk(long downNs, boolean likeLast) {
     crash(false, downNs);
-    slots.add(new DiskSlot(Hardware.drawCapacity(random())));
+    slots.add(
+        new DiskSlot(likeLast ? host.capacities().getLast() : Hardware.drawCapacity(random())));
     config = configForDisks.apply(slots.size());
   }
 

@@ -42,6 +42,7 @@ final class Simulation {
   private final Workload checks;
   private final HealthAudit health;
   private final Operator operator;
+  private final UsedStart used;
 
   /**
    * @param violation the failure, or null if the run passed
@@ -81,6 +82,7 @@ final class Simulation {
     auditor = new AuditClient(cluster, scheduler);
     health = new HealthAudit(cluster, scheduler, auditor, plan);
     operator = new Operator(cluster, scheduler, auditor, plan);
+    used = new UsedStart(cluster, scheduler, auditor, plan);
     checks =
         new Workload(
             "audit", model, plan.policies(), new Random(plan.seed()), new Workload.Counts());
@@ -128,8 +130,13 @@ final class Simulation {
       }
     }
     UpgradeScenario upgrade = new UpgradeScenario(plan, cluster, scheduler);
+    cluster.loads().forEach(l -> l.setPaused(plan.hardware().used()));
     cluster.start();
     await("a leader", 120 * S, () -> cluster.leader() != null);
+    if (plan.hardware().used()) {
+      used.prepare();
+      cluster.loads().forEach(l -> l.setPaused(false));
+    }
     await(
         "shared files",
         300 * S,
@@ -140,6 +147,10 @@ final class Simulation {
     for (int round = 0; round < plan.rounds(); round++) {
       round(round);
       upgrade.requireMigrated();
+    }
+    if (plan.hardware().used()) {
+      pauseClients();
+      used.checkPromise();
     }
     for (DiskDrill.Condition condition : plan.drills()) {
       pauseClients();
@@ -197,6 +208,9 @@ final class Simulation {
     }
     awaitHealed(replace);
     require("read all files", checks::readAll);
+    if (plan.hardware().used()) {
+      used.verifyAndMakeRoom();
+    }
     require("read the snapshots", cluster.snapshots()::verifyAll);
     cluster
         .objectLoads()

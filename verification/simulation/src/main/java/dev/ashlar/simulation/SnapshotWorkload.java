@@ -10,6 +10,7 @@ import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import dev.ashlar.volume.internal.used.UsedData;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -177,6 +178,7 @@ final class SnapshotWorkload {
       checkListing(taken, listing, reader);
       List<Map.Entry<String, Attr>> files = new ArrayList<>(listing.entrySet());
       files.removeIf(file -> file.getValue().isDirectory() || file.getKey().startsWith(VOLUMES));
+      files.removeIf(file -> file.getKey().startsWith(UsedData.ROOT + "/")); // too much to remember
       Collections.shuffle(files, world.random());
       for (Map.Entry<String, Attr> file : files.subList(0, Math.min(limit, files.size()))) {
         checkContent(taken, file.getKey(), read(fs, file.getValue()), reader);

@@ -16,7 +16,8 @@ import java.util.SplittableRandom;
 import java.util.function.Predicate;
 
 /**
- * Starts every third seed at feature level 1, and raises the level amid the first round's faults.
+ * Starts every third seed at feature level 1, and raises the level amid the first round's faults. A
+ * used cluster starts at the latest level, because its content needs that.
  */
 final class UpgradeScenario {
   private static final long RETRY_NS = 1_000_000_000L;
@@ -31,7 +32,7 @@ final class UpgradeScenario {
     this.cluster = cluster;
     this.scheduler = scheduler;
     for (Machine machine : cluster.machines()) {
-      if (seed % 3 == 0 && machine instanceof MasterMachine master) {
+      if (seed % 3 == 0 && !plan.hardware().used() && machine instanceof MasterMachine master) {
         LogApplier real = master.disk().applier;
         master.disk().applier =
             (txn, timeNs, command) -> real.apply(txn, timeNs, atLevel1(command));

@@ -1,8 +1,10 @@
 package dev.ashlar.volume.internal.used;
 
+import dev.ashlar.cli.internal.SpaceOutlook;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Absorption;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -11,6 +13,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.RiskPage;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -43,6 +46,8 @@ public final class SpacePromise {
   private final AshlarFileSystem fs;
   private final ClusterWaits waits;
   private final MasterReply.Space before;
+  private boolean absorbs;
+  private boolean keepsHostTolerance;
 
   /** Brings the cluster to the limit of the promise, and notes its free space. */
   public SpacePromise(UsedData data) throws AshlarException {
@@ -59,6 +64,14 @@ public final class SpacePromise {
     require(UsedData.percentFull(before) <= MAX_PERCENT, "The cluster is too full for the check");
   }
 
+  /** Notes health's forecast for the loss of these disks. Call it just before they fail. */
+  public void expectLoss(long... disks) throws AshlarException {
+    Absorption forecast = SpaceOutlook.absorptions(fs.admin(), disks).getFirst();
+    absorbs = forecast.outcome() == Absorption.Outcome.ABSORBED;
+    keepsHostTolerance =
+        absorbs && forecast.keepsHostTolerance() && fs.admin().health().tolerance().hosts() > 0;
+  }
+
   /** Call it once the masters have declared the disk or the host lost. */
   public void checkDuringFailure() throws AshlarException {
     awaitQuiet();
@@ -66,9 +79,30 @@ public final class SpacePromise {
     require(
         status.redundancy().missingBlocks() == 0 || reports("REBUILD_STALLED"),
         "Blocks are missing and nothing is rebuilt, but health does not say so");
+    require(
+        !absorbs || status.redundancy().missingBlocks() == 0,
+        "Health said that the loss would be absorbed, but blocks stay missing");
+    require(
+        !keepsHostTolerance || survivesEachHost(status),
+        "Health said that the rebuilt data would survive the loss of a host, but it does not");
     checkAdditions();
     checkOverwrites();
     data.verify();
+  }
+
+  /** Health's own figure also depends on the masters, one of which may be on the lost host. */
+  private boolean survivesEachHost(ClusterStatus status) throws AshlarException {
+    for (ClusterStatus.Server server : status.servers()) {
+      long[] disks =
+          status.disks().stream()
+              .filter(disk -> disk.server().equals(server.name()))
+              .mapToLong(ClusterStatus.Disk::id)
+              .toArray();
+      if (!fs.admin().risk(disks, RiskPage.Cursor.START).files().isEmpty()) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Adds files until one is refused, and compares the amount with the promise, df and health. */
