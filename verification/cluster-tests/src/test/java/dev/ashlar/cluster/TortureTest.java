@@ -23,23 +23,32 @@ class TortureTest {
 
   @Test
   void oneRoundOfTolerableFaultsLosesNothing() throws IOException {
-    torture(0, "--tolerable");
+    torture(seed() | 1, 0, "--tolerable");
+  }
+
+  /** An even seed starts with a used cluster. */
+  @Test
+  void failureLeavesTheClientsOfAUsedClusterTheirSpace() throws IOException {
+    torture(seed() & ~1, 0, "--tolerable");
   }
 
   @Test
   void ailingDisksAreNamedAndDelayNoOperation() throws IOException {
     assumeTrue(FaultFs.unavailableReason().isEmpty(), "needs FUSE");
-    torture(0, "--ailments", "all");
+    torture(seed(), 0, "--ailments", "all");
   }
 
   /** Runs for {@code -Dashlar.rounds=N} minutes. */
   @Test
   void longRunLosesNothingAndReportsFaultsBeyondTheTolerance() throws IOException {
-    torture(Integer.getInteger("ashlar.rounds", 8));
+    torture(seed(), Integer.getInteger("ashlar.rounds", 8));
   }
 
-  private static void torture(int minutes, String... more) throws IOException {
-    int seed = Seed.random().nextInt(SEEDS);
+  private static int seed() {
+    return Seed.random().nextInt(SEEDS);
+  }
+
+  private static void torture(int seed, int minutes, String... more) throws IOException {
     List<String> arguments = new ArrayList<>(List.of("torture", "--minutes", "" + minutes));
     arguments.addAll(List.of("--seed", "" + seed, "--port", "" + LocalCluster.freePorts()));
     arguments.addAll(List.of(more));

@@ -1,5 +1,6 @@
 package dev.ashlar.torture;
 
+import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -27,6 +28,8 @@ final class FaultRounds {
   private static final int FAULT_FREE_MS = 3000;
   private static final long MIN_OPERATIONS_AFTER_FAULTS = 20;
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
+  private static final Duration HEALING_TIMEOUT = Duration.ofMinutes(5);
+  private static final int FULL_PERCENT = 90;
 
   private final TortureCluster cluster;
   private final Plan plan;
@@ -69,6 +72,9 @@ final class FaultRounds {
     injector.heal(damaged);
     log("faults cleared");
     awaitProgress();
+    if (cluster.hasCapacityLimits()) {
+      healAndGrow();
+    }
     health.awaitFullRedundancy(workload::requireNoViolation);
     log("whole");
     health.awaitClean(workload::requireNoViolation);
@@ -80,6 +86,23 @@ final class FaultRounds {
       m.requireNoLoggedErrors();
     }
     log("every block verified; " + workload.answered() + " operations so far");
+  }
+
+  /**
+   * Lets a used cluster heal on its small disks, unless the workload fills them first. Then gives
+   * it larger ones, because the workload's data grows without a limit.
+   */
+  private void healAndGrow() throws IOException {
+    Await.until(
+        "the used cluster is whole, or full",
+        HEALING_TIMEOUT,
+        () -> {
+          workload.requireNoViolation();
+          return health.isFullyRedundant()
+              || UsedData.percentFull(workload.adminClient().statfs()) > FULL_PERCENT;
+        });
+    log("the disks grow");
+    cluster.liftCapacityLimits();
   }
 
   /** Selects the servers that may be damaged: up to the tolerated chunk servers, and one master. */

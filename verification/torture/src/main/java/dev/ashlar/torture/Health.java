@@ -78,6 +78,13 @@ final class Health {
         });
   }
 
+  /** Whether all disks are up and every chunk has all its blocks, by the last heartbeats. */
+  boolean isFullyRedundant() throws Exception {
+    ClusterStatus status = status();
+    return WaitHealthyCommand.missing(status, Long.MAX_VALUE).isEmpty()
+        && notServing(status).isEmpty();
+  }
+
   private String notServing(ClusterStatus status) {
     long up = status.disks().stream().filter(d -> d.state().equals("up")).count();
     return up >= disks ? "" : up + " of " + disks + " disks are up: " + status.disks();

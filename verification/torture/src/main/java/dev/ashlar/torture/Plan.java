@@ -14,6 +14,7 @@ import java.util.SplittableRandom;
  * @param withTwoDisks how many chunk servers have two disks rather than one
  * @param ailments whether the run tests {@link DiskAilment}s, with an SSD in each chunk server and
  *     the default timeouts
+ * @param used whether the run starts with a used cluster, which has small and unequal disks
  */
 record Plan(
     long seed,
@@ -23,14 +24,19 @@ record Plan(
     String replacedPolicy,
     int tolerated,
     int withTwoDisks,
-    boolean ailments) {
+    boolean ailments,
+    boolean used) {
+  private static final long USED_SERVER_BYTES = 128L << 20;
+  private static final long DISK_RESERVE_BYTES = 16L << 20;
+
   static Plan of(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
     String code =
         List.of("rs-3-2", "rs-4-2", "rs-2-1", "xor-2-1", "mirror-3").get(random.nextInt(5));
     String small = code + "-16k-128k";
     String policy = random.nextBoolean() ? code : small;
-    return new Plan(seed, 3, 7, policy, small, Policy.parse(code).m(), random.nextInt(5), false);
+    return new Plan(
+        seed, 3, 7, policy, small, Policy.parse(code).m(), random.nextInt(5), false, seed % 2 == 0);
   }
 
   /** A small cluster, in which every disk matters. The replaced files are on its SSDs. */
@@ -38,7 +44,13 @@ record Plan(
     SplittableRandom random = new SplittableRandom(seed);
     String policy = List.of("rs-2-1", "rs-4-2", "mirror-3").get(random.nextInt(3));
     int servers = 3 + random.nextInt(2);
-    return new Plan(seed, 3, servers, policy, "mirror-2-16k-128k@ssd", 1, servers, true);
+    return new Plan(seed, 3, servers, policy, "mirror-2-16k-128k@ssd", 1, servers, true, false);
+  }
+
+  /** The capacity of a disk in a used cluster. Servers and disks are numbered from 0. */
+  long usedDiskBytes(int server, int disk) {
+    long average = USED_SERVER_BYTES / (server < withTwoDisks ? 2 : 1);
+    return DISK_RESERVE_BYTES + average / 100 * (80 + 20 * ((seed + server + disk) % 3));
   }
 
   /** The chunk size of the replaced files. */

@@ -4,7 +4,9 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.torture.faultfs.FaultFs;
+import dev.ashlar.volume.internal.used.UsedData;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -161,7 +163,11 @@ public final class Torture {
     int disks = TortureCluster.disks(cluster.servers());
     // The workload's clients have short deadlines, which the servers' start must not use up.
     try (AshlarFileSystem files = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
-      new Health(files, terminal, disks).awaitFullRedundancy(() -> {});
+      Health health = new Health(files, terminal, disks);
+      health.awaitFullRedundancy(() -> {});
+      if (plan.used()) {
+        new UsedStart(cluster, files, health, random, out).run(plan.seed());
+      }
     }
     try (Workload workload = new Workload(cluster.address(), plan, random)) {
       Health health = new Health(workload.adminClient(), terminal, disks);
@@ -194,6 +200,11 @@ public final class Torture {
       rounds.run();
     } while (System.nanoTime() - startNs < time.toNanos());
     stopAndVerify(workload, health);
+    if (plan.used()) {
+      UsedData data = UsedData.open(workload.adminClient(), RealWorld.INSTANCE);
+      data.verify();
+      data.remove(); // the final phase knows only the workload's files
+    }
     if (exceedTolerance) {
       BeyondTolerance end = new BeyondTolerance(cluster, plan, workload, health, random, out);
       end.stopTooMany();

@@ -27,12 +27,14 @@ final class TortureCluster implements AutoCloseable {
   private final List<String> masterNames = new ArrayList<>();
 
   private int mastersSoFar;
+  private boolean capacityLimits;
 
   private TortureCluster(Path dir, Network network, ServerCommandFactory program, Plan plan) {
     this.dir = dir;
     this.network = network;
     this.program = program;
     this.plan = plan;
+    capacityLimits = plan.used();
     for (int i = 0; i < plan.masters(); i++) {
       masterNames.add(newMaster());
     }
@@ -148,10 +150,31 @@ final class TortureCluster implements AutoCloseable {
                 plan.ailments() ? "2m" : "8s",
                 "--scrub-period", // damage in unread data must be found within the round
                 "30s"));
-    disks.forEach(d ->
-        arguments.addAll(
-            List.of(d.name().endsWith(SSD_SUFFIX) ? "--ssd" : "--disk", d.data().toString())));
+    for (Disk disk : disks) {
+      String capacity =
+          capacityLimits
+              ? "=" + plan.usedDiskBytes(index - plan.masters(), disks.indexOf(disk))
+              : "";
+      arguments.add(disk.name().endsWith(SSD_SUFFIX) ? "--ssd" : "--disk");
+      arguments.add(disk.data() + capacity);
+    }
     return arguments;
+  }
+
+  /** Whether the disks still have the small capacities of a used cluster. */
+  boolean hasCapacityLimits() {
+    return capacityLimits;
+  }
+
+  /** Restarts the chunk servers with disks that are as large as their file system. */
+  void liftCapacityLimits() throws IOException {
+    capacityLimits = false;
+    for (ServerProcess server : servers()) {
+      List<String> flags = serverFlags(server.index, server.disks());
+      server.replaceWith(server.name(), command(server.name(), server.index, flags));
+      server.stop();
+      server.start();
+    }
   }
 
   /** Client addresses of all masters. */

@@ -36,6 +36,8 @@ public final class TortureCommand extends DescribedCommand {
         punch holes, clone, rename, delete and read, and check every result against a model.
         Faults include killed and paused processes, power cuts, I/O errors, flipped bits, full and destroyed
         disks, and network partitions. After each round the faults are cleared and the cluster must recover.
+        With an even seed, the cluster is 75 % full from the start. It first loses a disk or a server, which must
+        leave the clients a third of the free space. Its disks grow after the first round.
         The final phase destroys more disks than the policy tolerates and checks that the loss is reported.
 
         With --ailments, a smaller cluster with SSDs gets one kind of ailing disk at a time instead. No operation
