@@ -35,7 +35,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.LongConsumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -186,7 +185,7 @@ class DiskSetTest {
                 "open",
                 arguments -> {
                   DiskHome home = DiskHome.of(((DiskDir) arguments[0]).path());
-                  ((LongConsumer) arguments[1]).accept(home.disk());
+                  ((OpeningListener) arguments[1]).identified(home.disk());
                   await(recovered);
                   return DiskStore.open(home, DiskOptions.DEFAULTS, real.world());
                 }));
