@@ -23,13 +23,11 @@ import java.util.stream.Collectors;
  */
 final class Capacity {
   private final Topology topology;
-  private final ClusterView view;
   private final Map<Long, DiskView> inService = new LinkedHashMap<>();
   private final Map<Long, List<DiskView>> fileSystems;
 
   Capacity(Topology topology, ClusterView view) {
     this.topology = topology;
-    this.view = view;
     for (long id : topology.disks().keySet()) {
       DiskView disk = view.disk(id);
       if (disk.health().inService()) {

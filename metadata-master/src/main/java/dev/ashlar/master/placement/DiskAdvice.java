@@ -22,7 +22,7 @@ public final class DiskAdvice {
   public static String replace(Topology topology, ClusterView view, Collection<Long> disks) {
     Map<String, List<DiskRow>> byHost =
         disks.stream()
-            .map(topology.disks()::get)
+            .map(disk -> topology.disks().get(disk))
             .filter(Objects::nonNull)
             .collect(Collectors.groupingBy(DiskRow::server, TreeMap::new, Collectors.toList()));
     String steps =
