@@ -88,6 +88,7 @@ public final class SpacePromise {
     checkAdditions();
     checkOverwrites();
     data.verify();
+    awaitQuiet(); // until the replaced blocks are deleted
   }
 
   /** Health's own figure also depends on the masters, one of which may be on the lost host. */
