@@ -39,14 +39,14 @@ public final class AbsorptionText {
   }
 
   private static String names(List<String> all) {
-    String first = all.stream().limit(MAX_NAMES).collect(Collectors.joining(", "));
+    String first = all.stream().limit(MAX_NAMES).collect(Collectors.joining(" or "));
     return all.size() > MAX_NAMES ? first + " or " + (all.size() - MAX_NAMES) + " others" : first;
   }
 
   public static String answer(Absorption loss) {
     return switch (loss.outcome()) {
       case ABSORBED ->
-          loss.keepsHostTolerance() ? "yes" : "yes, but some data would then depend on one host";
+          loss.keepsHostTolerance() ? "yes" : "yes, but some data may then depend on one host";
       case TOO_LITTLE_SPACE -> "no, part of the rebuild would wait for space";
       case DATA_UNREADABLE -> "no, data would be unreadable";
       case TOO_FEW_DISKS -> "no, too few disks would be left for the rebuild";

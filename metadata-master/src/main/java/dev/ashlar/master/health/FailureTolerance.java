@@ -175,7 +175,7 @@ public final class FailureTolerance {
     return warn(
         code,
         "The loss of %s %s would make data unreadable".formatted(kind, names),
-        ("Let rebuilding and rebalancing finish. If this remains, add %ss or use a policy with "
+        ("Replace failed disks, and let rebuilding and rebalancing finish. If this remains, add %ss or use a policy with "
                 + "more parity. 'ashlar risk --lose %s=%s' lists the files, and 'ashlar acknowledge %s' accepts the risk")
             .formatted(kind, kind, units.first(), code));
   }

@@ -122,7 +122,9 @@ public record LossRehearsal(Topology topology, ClusterView view) {
     }
     boolean placed = true;
     boolean tolerant = true;
+    boolean needsEveryHost = false;
     int inService = placement.inService().size();
+    long hosts = placement.inService().stream().map(topology::host).distinct().count();
     for (GroupRow group : topology.groups().values()) {
       if (!topology.inUse(group)) {
         continue;
@@ -136,6 +138,7 @@ public record LossRehearsal(Topology topology, ClusterView view) {
         if (inService < policy.width()) {
           return new Result(Outcome.TOO_FEW_DISKS, false);
         }
+        needsEveryHost |= hosts * policy.m() <= policy.width();
         OptionalLong disk = placement.replacement(rebuilt, i);
         placed &= disk.isPresent();
         if (disk.isPresent()) {
@@ -152,7 +155,15 @@ public record LossRehearsal(Topology topology, ClusterView view) {
                 .allMatch(disk -> disk.incoming == 0 || disk.free >= Placement.MIN_FREE_BYTES)
             && (loads.eligible().stream().allMatch(disk -> disk.incoming == 0)
                 || placement.share().spareBytesAfter(disk -> loads.get(disk).incoming) >= 0);
-    return new Result(fits ? Outcome.ABSORBED : Outcome.TOO_LITTLE_SPACE, fits && tolerant);
+    // A disk that reaches its floor after all would pass a slot to another host.
+    boolean ample =
+        loads.eligible().stream()
+            .allMatch(disk ->
+                disk.incoming == 0
+                    || disk.free >= Placement.MIN_FREE_BYTES + Slot.margin(disk.incoming));
+    return new Result(
+        fits ? Outcome.ABSORBED : Outcome.TOO_LITTLE_SPACE,
+        fits && tolerant && (ample || !needsEveryHost));
   }
 
   private static boolean isReadable(Placement placement, GroupRow group) {

@@ -29,7 +29,12 @@ record Slot(GroupRow group, int index, long blocks, long bytes) {
 
   /** Free space that a disk needs to take the slot and stay writable. */
   long spaceNeeded() {
-    long data = blocks == 0 ? 0 : bytes + bytes / 20 + blocks * OVERHEAD_PER_BLOCK + PREALLOCATION;
+    long data = blocks == 0 ? 0 : bytes + margin(bytes) + blocks * OVERHEAD_PER_BLOCK;
     return data + Placement.MIN_FREE_BYTES;
+  }
+
+  /** How much more than its estimated size some data may take on a disk. */
+  static long margin(long bytes) {
+    return bytes / 20 + PREALLOCATION;
   }
 }

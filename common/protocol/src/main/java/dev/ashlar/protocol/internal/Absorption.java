@@ -6,8 +6,8 @@ package dev.ashlar.protocol.internal;
  *
  * @param server the lost chunk server, or that of the lost disk; empty for any other selection
  * @param disk the hexadecimal id of the lost disk; empty if more than a disk is lost
- * @param keepsHostTolerance whether the rebuilt data would survive the loss of a host, if it does
- *     now
+ * @param keepsHostTolerance whether the rebuilt data would be sure to survive the loss of a host,
+ *     if it does now
  * @param writable whether clients could write right after the loss
  */
 public record Absorption(
