@@ -6,6 +6,7 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.config.Addresses;
 import dev.ashlar.cli.internal.config.Setting;
+import dev.ashlar.cli.internal.process.GarbageLimit;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.linux.Encryption;
 import dev.ashlar.master.leader.liveness.Timing;
@@ -31,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar master}: runs one metadata master in the foreground. */
 public final class MasterCommand extends DescribedCommand {
+  /** Cached rows and log entries outlive the young generation, and would fill the whole heap. */
+  private static final long GARBAGE_BYTES = 96L << 20;
+
   public static final String BACKUP_EVERY = "backup-every";
 
   private static final int MAX_SNAPSHOT_ENTRIES = 1_000_000_000;
@@ -157,7 +161,10 @@ public final class MasterCommand extends DescribedCommand {
         description,
         http,
         config.credentials(),
-        monitor -> serve(start.start(), description, monitor));
+        monitor -> {
+          GarbageLimit.start(GARBAGE_BYTES);
+          return serve(start.start(), description, monitor);
+        });
   }
 
   /** Starts a master whose arguments have been checked. */

@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.function.LongSupplier;
 
 /**
- * Keeps a gateway's garbage proportional to its {@code --memory}. The serial collector grows the
- * heap to its maximum before a full collection, which is also what frees dropped direct buffers. A
- * smaller maximum would do the same, but would turn a peak into a crash.
+ * Limits the garbage of a master, or that of a gateway to its {@code --memory}. The serial
+ * collector grows the heap to its maximum before a full collection, which is also what frees
+ * dropped direct buffers. A smaller maximum would do the same, but would turn a peak into a crash.
  */
 public final class GarbageLimit {
   private static final Duration POLL = Duration.ofMillis(100);
