@@ -9,6 +9,8 @@ import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.linux.MountEntry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +23,7 @@ import java.util.logging.Logger;
 import java.util.stream.Stream;
 
 /** A local multi-process cluster for benchmarks, controlled through {@code bin/ashlar}. */
-sealed class BenchCluster extends Testbed permits HostCluster {
+sealed class BenchCluster extends Testbed permits HostCluster, ReferenceCluster {
   private static final double MIB = 1 << 20;
 
   /** The maximum number of ports that a cluster uses. */
@@ -218,6 +220,17 @@ sealed class BenchCluster extends Testbed permits HostCluster {
     return dir.resolve("mount").toAbsolutePath();
   }
 
+  boolean isMounted() throws IOException {
+    return MountEntry.all().stream()
+        .anyMatch(mount -> mount.point().equals(mountPoint().toString()));
+  }
+
+  static int freePort() throws IOException {
+    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      return free.getLocalPort();
+    }
+  }
+
   Path mappings() {
     return dir.resolve("m").toAbsolutePath();
   }
@@ -246,8 +259,7 @@ sealed class BenchCluster extends Testbed permits HostCluster {
     for (String volume : mapped) {
       run("volume", "unmap", "--force", volume);
     }
-    if (MountEntry.all().stream()
-        .anyMatch(mount -> mount.point().equals(mountPoint().toString()))) {
+    if (isMounted()) {
       run("umount", "--force", mountPoint().toString());
     }
     down();

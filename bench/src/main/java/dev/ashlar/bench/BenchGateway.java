@@ -1,8 +1,6 @@
 package dev.ashlar.bench;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,9 +21,7 @@ final class BenchGateway implements AutoCloseable {
   BenchGateway(Settings settings, BenchCluster cluster) throws IOException, InterruptedException {
     this.settings = settings;
     this.cluster = cluster;
-    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      port = free.getLocalPort();
-    }
+    port = BenchCluster.freePort();
     Path log = settings.dir().resolve("nbd.log");
     process =
         new ProcessBuilder(

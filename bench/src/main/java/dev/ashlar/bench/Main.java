@@ -59,6 +59,8 @@ public final class Main {
              ashlar bench hard-disk-aging          measure reads on them before and after --writes random writes, and after idling
              ashlar bench slow-network [OPTIONS]   measure a remote client and a rebuild on limited links; needs root and fio
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
+             ashlar bench scale --fraction F       measure that fraction of the reference cluster and a tenth of it, and extrapolate;
+                                                   exits with 1 if a cost outgrows its data, or a process its memory
              ashlar bench snapshots [OPTIONS]      measure snapshots of a million files, work below them, and send
              ashlar bench reencode [OPTIONS]       measure re-encoding after an outage, and mkdir beside it
              ashlar bench s3 [OPTIONS]             measure the S3 gateway, and with --peer another server beside it
@@ -82,7 +84,7 @@ public final class Main {
                          snapshots, and keys of the s3 listing: default 1000000; mappings: volumes, default 30;
                          sync: default 100000; compare: default 1000
         --threads N      threads of the parallel cases, default 8; for s3 32
-        --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s
+        --repeat N       runs of the large cases, default 3; metrics: scrape intervals of 15 s; scale --fraction: failovers
         --seconds N      duration of a timed workload, default 10; for volume 12; for compare 8; scale: idle time, default 60
         --writes N       volume: scattered writes to a thin 1 TiB volume, default 1000000; hard-disk-aging: 370000;
                          compare: 20000
@@ -100,6 +102,8 @@ public final class Main {
         --link MBIT      slow-network: rate of each link in Mbit/s, default 1000
         --queue MS       slow-network: delay at which a link drops packets, default 50
         --update         compare: rewrite the tables in the manual, and redraw their chart
+        --fraction F     scale: from 0.0001 to 1 of 20 million files and 30 volumes with 66 snapshots each, in 2.7 million
+                         chunks on 3 hosts with 4 disks and an SSD; 1 needs about 350 GB
         --no-fsck        scale: do not measure fsck
         --json           one object per line
 
@@ -129,8 +133,22 @@ public final class Main {
     Options options = new Options();
     for (String name :
         List.of(
-            "size", "files", "threads", "repeat", "masters", "servers", "policy", "port", "dir",
-            "seconds", "writes", "tree", "peer", "link", "queue")) {
+            "size",
+            "files",
+            "threads",
+            "repeat",
+            "masters",
+            "servers",
+            "policy",
+            "port",
+            "dir",
+            "seconds",
+            "writes",
+            "tree",
+            "peer",
+            "link",
+            "queue",
+            "fraction")) {
       options.addOption(null, name, true, "");
     }
     return options
@@ -164,6 +182,7 @@ public final class Main {
     boolean ssd;
     ShapedNetwork network;
     S3Connection.Endpoint peer;
+    ReferenceSize reference;
     try {
       CommandLine line = new DefaultParser().parse(options(), arguments);
       json = line.hasOption("json");
@@ -173,6 +192,7 @@ public final class Main {
           new ShapedNetwork(
               number(line, "link", ShapedNetwork.DEFAULT_MEGABITS),
               number(line, "queue", ShapedNetwork.DEFAULT_QUEUE_MS));
+      reference = line.hasOption("fraction") ? referenceSize(line) : null;
       if (line.getArgList().equals(List.of("planner"))) {
         return planner(line);
       }
@@ -271,12 +291,34 @@ public final class Main {
       System.err.println("ashlar bench: " + e.getMessage() + " (see 'ashlar bench --help')");
       return 2;
     }
+    Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
     try {
-      return run(settings, cases, json, fsck, ssd, network, peer);
+      if (reference != null) {
+        ReferenceCase.run(settings, reference, fsck, out);
+        return 0;
+      }
+      return run(settings, cases, out, fsck, ssd, network, peer);
     } catch (IOException e) {
       System.err.println("ashlar bench: " + e.getMessage());
       return 1;
     }
+  }
+
+  private static ReferenceSize referenceSize(CommandLine line) throws ParseException {
+    if (!line.getArgList().equals(List.of(SCALE))) {
+      throw new ParseException("--fraction is an option of the case 'scale' alone");
+    }
+    for (String option : List.of("files", "servers", "policy")) {
+      if (line.hasOption(option)) {
+        throw new ParseException("--fraction determines --" + option + ": omit one of them");
+      }
+    }
+    String text = line.getOptionValue("fraction");
+    double fraction = text.matches("\\d*\\.?\\d+") ? Double.parseDouble(text) : 0;
+    if (fraction < ReferenceSize.MIN_FRACTION || fraction > 1) {
+      throw new ParseException("--fraction takes a number from 0.0001 to 1, not '" + text + "'");
+    }
+    return new ReferenceSize(fraction);
   }
 
   private static Path clusterDirectory(CommandLine line) throws IOException, ParseException {
@@ -342,13 +384,12 @@ public final class Main {
   private static int run(
       Settings settings,
       List<String> cases,
-      boolean json,
+      Consumer<Result> out,
       boolean fsck,
       boolean ssd,
       ShapedNetwork network,
       S3Connection.@Nullable Endpoint peer)
       throws IOException, InterruptedException {
-    Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
     if (cases.contains(MetricsCase.NAME)) {
       new MetricsCase(settings).run(out);
       return 0;

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +21,7 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * Grows one cluster to a tenth of the files and then to all of them, and measures it at both sizes.
+ * {@link ReferenceCase} uses the same steps.
  */
 @NullMarked
 final class ScaleCase {
@@ -30,9 +32,10 @@ final class ScaleCase {
 
   private static final Pattern SNAPSHOT_LINE =
       Pattern.compile("wrote a snapshot at index (\\d+), (\\d+) KiB");
+  private static final int UNPACKED_FILES = 99;
   private static final int LOOKUPS = 10_000;
   private static final int VERIFIED_FILES = 100;
-  private static final Duration FSCK_TIMEOUT = Duration.ofHours(2);
+  private static final Duration COMMAND_TIMEOUT = Duration.ofHours(2);
   private static final Duration MEMORY_POLL = Duration.ofMillis(20);
 
   private final Settings settings;
@@ -47,16 +50,14 @@ final class ScaleCase {
   }
 
   void run(boolean withFsck) throws IOException, InterruptedException {
-    ClientConfig config = ClientConfig.of(cluster.address());
-    try (AshlarFileSystem fs =
-        AshlarFileSystem.connect(config.withPacking(0, config.packFiles()))) {
-      ScaleTree tree = new ScaleTree(fs);
+    try (AshlarFileSystem fs = connect(cluster)) {
+      ScaleTree tree = new ScaleTree(fs, "/scale", UNPACKED_FILES);
       for (int files :
           new TreeSet<>(List.of(Math.ceilDiv(settings.files(), 10), settings.files()))) {
         load(tree, files);
         size(fs.admin().status(), files);
         if (withFsck) {
-          fsck(files);
+          out.accept(command(files, "fsck", "fsck"));
         }
         idle(files);
         lookups(tree);
@@ -65,22 +66,32 @@ final class ScaleCase {
           out.accept(
               new MasterRestarts(settings, cluster, fs).measure(stop, result(files, stop.label())));
         }
-        for (int i = 0; i < VERIFIED_FILES; i++) {
-          tree.verify(random.nextInt(files));
-        }
+        verify(tree);
       }
     }
   }
 
-  private static Result result(int files, String name) {
+  /** Returns a client that does not pack small files by itself. */
+  static AshlarFileSystem connect(BenchCluster cluster) throws IOException {
+    ClientConfig config = ClientConfig.of(cluster.address());
+    return AshlarFileSystem.connect(config.withPacking(0, config.packFiles()));
+  }
+
+  void verify(ScaleTree tree) throws IOException {
+    for (int i = 0; i < VERIFIED_FILES; i++) {
+      tree.verify(random.nextInt(tree.files()));
+    }
+  }
+
+  static Result result(int files, String name) {
     return Result.of("scale " + files + " " + name);
   }
 
-  private static double secondsSince(long startNs) {
+  static double secondsSince(long startNs) {
     return (System.nanoTime() - startNs) / 1e9;
   }
 
-  private void load(ScaleTree tree, int files) throws IOException {
+  void load(ScaleTree tree, int files) throws IOException {
     int added = files - tree.files();
     ResourceUsage before = cluster.usage();
     Set<Long> copiesBefore = snapshotBytes().keySet();
@@ -118,16 +129,14 @@ final class ScaleCase {
     return sizes;
   }
 
-  private void size(ClusterStatus status, int files) throws IOException {
+  void size(ClusterStatus status, int files) throws IOException {
     if (status.files() != files) {
       throw new IOException("The cluster has " + status.files() + " files instead of " + files);
     }
-    Path leader = settings.dir().resolve("masters").resolve(status.leader());
+    Path leader = leaderDirectory(status);
     out.accept(
         result(files, "size")
-            .with(
-                "chunks",
-                (double) status.groups().stream().mapToLong(ClusterStatus.Group::chunks).sum())
+            .with("chunks", chunks(status))
             .with("store-bytes/file", bytesBelow(leader.resolve("live")) / files)
             .with("raft-bytes/file", bytesBelow(leader.resolve("raft")) / files)
             .with(
@@ -135,14 +144,22 @@ final class ScaleCase {
                 ResourceUsage.anonymousMib(cluster.process(status.leader()).pid())));
   }
 
-  private static double bytesBelow(Path directory) throws IOException {
+  Path leaderDirectory(ClusterStatus status) {
+    return settings.dir().resolve("masters").resolve(status.leader());
+  }
+
+  static double chunks(ClusterStatus status) {
+    return (double) status.groups().stream().mapToLong(ClusterStatus.Group::chunks).sum();
+  }
+
+  static double bytesBelow(Path directory) throws IOException {
     try (Stream<Path> paths = Files.walk(directory)) {
       return (double) paths.mapToLong(path -> path.toFile().length()).sum();
     }
   }
 
   /** Linearizable lookups of random files, one at a time, after a warm-up on other files. */
-  private void lookups(ScaleTree tree) throws IOException {
+  void lookups(ScaleTree tree) throws IOException {
     int count = Math.min(LOOKUPS, tree.files());
     Parallel.Operation lookup = _ -> tree.lookup(random.nextInt(tree.files()));
     Parallel.run(1, count, lookup);
@@ -158,35 +175,33 @@ final class ScaleCase {
         result(files, "idle").with("cluster-%-of-a-core", 100 * cpuSeconds / secondsSince(start)));
   }
 
-  /** Runs the command as a user does; it must find the cluster clean. */
-  private void fsck(int files) throws IOException, InterruptedException {
-    Path log = settings.dir().resolve("logs/fsck.log");
+  /** Runs a long command as a user does. It must succeed, so fsck must find the cluster clean. */
+  Result command(int files, String step, String... arguments)
+      throws IOException, InterruptedException {
+    Path log = settings.dir().resolve("logs/" + step + ".log");
+    List<String> command = new ArrayList<>(List.of(settings.program()));
+    command.addAll(List.of(arguments));
     ResourceUsage before = cluster.usage();
     long start = System.nanoTime();
-    Process fsck =
-        new ProcessBuilder(settings.program(), "fsck", "--cluster", cluster.address())
-            .redirectErrorStream(true)
-            .redirectOutput(log.toFile())
-            .start();
+    Process process = cluster.spawn(command, log);
     double peakMib = 0;
-    try {
-      while (!fsck.waitFor(MEMORY_POLL)) {
-        if (System.nanoTime() - start > FSCK_TIMEOUT.toNanos()) {
-          throw new IOException("fsck did not end within " + FSCK_TIMEOUT.toHours() + " hours");
-        }
-        peakMib = Math.max(peakMib, peakMib(fsck));
+    double cpuSeconds = 0;
+    while (!process.waitFor(MEMORY_POLL)) {
+      if (System.nanoTime() - start > COMMAND_TIMEOUT.toNanos()) {
+        throw new IOException(step + " did not end within " + COMMAND_TIMEOUT.toHours() + " hours");
       }
-    } finally {
-      fsck.destroyForcibly();
+      peakMib = Math.max(peakMib, peakMib(process));
+      cpuSeconds =
+          process.info().totalCpuDuration().map(cpu -> cpu.toMillis() / 1e3).orElse(cpuSeconds);
     }
-    if (fsck.exitValue() != 0) {
-      throw new IOException("fsck failed: " + Files.readString(log));
+    if (process.exitValue() != 0) {
+      throw new IOException(step + " failed: " + Files.readString(log));
     }
-    out.accept(
-        result(files, "fsck")
-            .with("s", secondsSince(start))
-            .with("peak-resident-MiB", peakMib)
-            .with("cluster-cpu-s", cluster.usage().since(before).cpuSeconds()));
+    return result(files, step)
+        .with("s", secondsSince(start))
+        .with(ScaleReport.COMMAND_PEAK, peakMib)
+        .with("cluster-cpu-s", cluster.usage().since(before).cpuSeconds())
+        .with("cpu-s", cpuSeconds);
   }
 
   private static double peakMib(Process process) {
@@ -198,15 +213,14 @@ final class ScaleCase {
   }
 
   /** Kills the leader, then starts it again and waits until it takes part in the cluster. */
-  private void failoverAndRestart(AshlarFileSystem fs, int files)
-      throws IOException, InterruptedException {
+  void failoverAndRestart(AshlarFileSystem fs, int files) throws IOException, InterruptedException {
     List<Long> oldPids = cluster.pids();
     if (settings.masters() > 1) {
       new FailoverCase(
               settings,
               cluster,
               r -> out.accept(new Result(result(files, r.name()).name(), r.figures())))
-          .measureOnce(fs, fs.mkdirs("/failover-" + files, 0755).inode());
+          .measureOnce(fs, fs.mkdirs("/failover-" + System.nanoTime(), 0755).inode());
     } else {
       cluster.kill(fs.admin().status().leader()).join();
     }

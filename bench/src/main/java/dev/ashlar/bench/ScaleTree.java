@@ -12,29 +12,35 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.NullMarked;
 
 /**
- * The numbered 100-byte files of {@link ScaleCase}. Each directory has 1,000 files in 100 chunks,
- * which the compactor leaves alone: 99 files have a chunk each, and the rest share one pack.
+ * The numbered 100-byte files of {@link ScaleCase}. Each directory has 1,000 files in chunks that
+ * the compactor leaves alone: some files have a chunk each, and the rest share one pack.
  */
 @NullMarked
 final class ScaleTree {
   private static final int FILE_BYTES = 100;
   private static final int PER_DIRECTORY = 1000;
-  private static final int UNPACKED_FILES = 99;
   private static final int LOADERS = 96;
 
   private final AshlarFileSystem fs;
   private final long root;
+  private final int unpackedFiles;
   private long[] directories = {};
   private int files;
 
-  /** The client must not pack small files by itself. */
-  ScaleTree(AshlarFileSystem fs) throws AshlarException {
+  /**
+   * @param fs must not pack small files by itself
+   * @param unpackedFiles how many files of each directory have a chunk of their own
+   */
+  ScaleTree(AshlarFileSystem fs, String path, int unpackedFiles) throws AshlarException {
     this.fs = fs;
-    root = fs.mkdirs("/scale", 0755).inode();
+    this.unpackedFiles = unpackedFiles;
+    root = fs.mkdirs(path, 0755).inode();
   }
 
   int files() {
@@ -50,11 +56,11 @@ final class ScaleTree {
 
   private void fill(int directory, int target) throws IOException {
     if (directories[directory] == 0) {
-      directories[directory] = fs.mkdir(root, "dir-" + directory, 0755).inode();
+      directories[directory] = fs.mkdir(root, directoryName(directory), 0755).inode();
     }
     int end = (int) Math.min(target, (directory + 1L) * PER_DIRECTORY);
     int file = Math.max(files, directory * PER_DIRECTORY);
-    for (; file < end && file % PER_DIRECTORY < UNPACKED_FILES; file++) {
+    for (; file < end && file % PER_DIRECTORY < unpackedFiles; file++) {
       try (FileWriter writer = fs.stage(directories[directory], name(file), StageOptions.DEFAULT)) {
         writer.write(ByteBuffer.wrap(content(file)));
         writer.commit();
@@ -71,6 +77,18 @@ final class ScaleTree {
       batch.add(name(file), content(file));
     }
     BasicCases.commit(batch);
+  }
+
+  /** The names of at most {@code count} directories, spread over the tree. */
+  List<String> someDirectories(int count) {
+    return IntStream.range(0, count)
+        .mapToObj(i -> directoryName(i * directories.length / count))
+        .distinct()
+        .toList();
+  }
+
+  private static String directoryName(int directory) {
+    return "dir-" + directory;
   }
 
   Attr lookup(int file) throws AshlarException {

@@ -122,6 +122,16 @@ final class BenchTest {
 
   @Test
   @Tag("slow")
+  void aFractionOfTheReferenceClusterIsExtrapolated(@TempDir Path dir) throws Exception {
+    String text = run(dir, 7, List.of("scale", "--fraction=0.0001", "--masters=1", "--seconds=1"));
+    for (String step : List.of("store", "fsck", "backup", "day", "dead-disk", "memory master")) {
+      assertTrue(text.contains("\"growth " + step + " "), text);
+    }
+    assertTrue(text.contains("\"volume-snapshots\":1980,"), text);
+  }
+
+  @Test
+  @Tag("slow")
   void s3CaseReportsEveryJob(@TempDir Path dir) throws Exception {
     String text = measure(dir, "s3");
     for (String job : List.of("PUT 16 KiB", "GET 16 KiB", "MB/s", "listing", "peak-MiB")) {
@@ -190,6 +200,11 @@ final class BenchTest {
     List<String> arguments = new ArrayList<>(List.of(cases));
     arguments.addAll(List.of("--masters", cases.length == 0 ? "3" : "1", "--servers", "4"));
     arguments.addAll(List.of("--policy", "rs-2-1", "--size", "4", "--files", "10"));
+    return run(dir, List.of(cases).contains("sync") ? 2 : 7, arguments);
+  }
+
+  private static String run(Path dir, int minLines, List<String> options) throws Exception {
+    List<String> arguments = new ArrayList<>(options);
     arguments.addAll(List.of("--threads", "2", "--repeat", "1", "--port", "" + Ports.forCluster()));
     arguments.addAll(List.of("--json", "--dir", dir.resolve("cluster").toString()));
     ByteArrayOutputStream said = new ByteArrayOutputStream();
@@ -208,7 +223,7 @@ final class BenchTest {
     String text = said.toString(StandardCharsets.UTF_8);
     assertEquals(0, exit, text);
     List<String> lines = text.lines().toList();
-    assertTrue(lines.size() >= (List.of(cases).contains("sync") ? 2 : 7), text);
+    assertTrue(lines.size() >= minLines, text);
     assertTrue(lines.stream().allMatch(l -> l.startsWith("{\"name\":")), text);
     return text;
   }
