@@ -97,7 +97,7 @@ public final class ClientShare {
 
   /** The free space that background work leaves on a disk, besides the usual minimum. */
   long floorBytes(long disk) {
-    return (long) (floor * size(disk));
+    return (long) (floor * room(disk, size(disk)));
   }
 
   /** The bytes that background work may still put on a disk before it reaches its floor. */

@@ -35,6 +35,6 @@ record Slot(GroupRow group, int index, long blocks, long bytes) {
 
   /** How much more than its estimated size some data may take on a disk. */
   static long margin(long bytes) {
-    return bytes / 20 + PREALLOCATION;
+    return bytes / 20 + Math.min(bytes, PREALLOCATION);
   }
 }
