@@ -47,8 +47,7 @@ public record ChunkHealth(
     long partlyReadable = left < g.policy.k() ? partlyReadable(row, g, stored & ~available) : 0;
     boolean last = left == g.policy.k() && g.policy.m() > 0;
     long needed = 0;
-    long rebuildable = 0;
-    long deferred = 0;
+    long possible = 0;
     long urgent = 0;
     long kept = 0;
     for (int i = 0; i < g.policy.width(); i++) {
@@ -60,12 +59,7 @@ public record ChunkHealth(
       int sources = usableOthers(left, available, i) + Long.bitCount(partlyReadable & ~bit);
       // A readable block on the wrong disk is copied if it cannot be decoded from the others.
       boolean hasSources = Chunks.has(available, i) || sources >= g.policy.k();
-      if (hasSources && canRebuild(row, g, i, last)) {
-        int spares = left - g.policy.k() + Long.bitCount(rebuildable & ~available) + 1;
-        boolean allowed = Chunks.has(available, i) || g.limits().allow(i, spares);
-        rebuildable |= allowed ? bit : 0;
-        deferred |= allowed ? 0 : bit;
-      }
+      possible |= hasSources && canRebuild(row, g, i, last) ? bit : 0;
       urgent |=
           last && !Chunks.has(available, i) && !g.absentForMaintenance(g.group.target(i)) ? bit : 0;
       // Keeping a lost disk preserves nothing. If it returns, see ReportDiff#misplaced.
@@ -75,8 +69,9 @@ public record ChunkHealth(
               && g.replacement(i) != Health.LOST;
       kept |= onlyOnReplacement && usableOthers(left, available, i) < g.policy.k() ? bit : 0;
     }
+    long deferred = g.limits().deferred(possible & ~available, left - g.policy.k());
     return new ChunkHealth(
-        row, stored, available, left, needed, rebuildable, deferred, urgent, kept);
+        row, stored, available, left, needed, possible & ~deferred, deferred, urgent, kept);
   }
 
   /** The spare blocks that the chunk has once the rebuilds of its earlier blocks are done. */

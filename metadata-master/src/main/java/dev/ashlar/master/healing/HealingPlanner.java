@@ -365,7 +365,9 @@ public final class HealingPlanner {
                     .filter(i -> g.replacing(i) || g.member(i) == Health.LOST)
                     .mapToObj(i -> g.group.members()[i]))
             .collect(Collectors.toSet()));
-    degraded.sort(Comparator.comparingInt(g -> g.usable() - g.policy.k()));
+    degraded.sort(
+        Comparator.<GroupHealth, Boolean>comparing(g -> g.bytesFor(1) == 0)
+            .thenComparingInt(g -> g.usable() - g.policy.k()));
     return degraded;
   }
 

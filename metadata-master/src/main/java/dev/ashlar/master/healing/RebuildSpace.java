@@ -4,6 +4,7 @@ import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.placement.ClientShare;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.state.table.Chunks;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,9 +16,12 @@ import java.util.stream.IntStream;
  * a member is not rationed, because the block already had its place there.
  */
 final class RebuildSpace {
+  private static final int UNLIMITED = Integer.MAX_VALUE;
+
   private final Placement placement;
   private final ClientShare share;
-  private final int maxSpares;
+  private final int maxSparesInShare;
+  private final Map<Long, Integer> maxSparesByDisk = new HashMap<>();
   private final Map<Long, Long> takenByDisk = new HashMap<>();
   private long taken;
 
@@ -27,30 +31,47 @@ final class RebuildSpace {
   RebuildSpace(Placement placement, List<GroupHealth> groups) {
     this.placement = placement;
     share = placement.share();
-    maxSpares = share.spareBytes() <= 0 ? 0 : maxSpares(groups, share.spareBytes());
+    List<GroupHealth> rebuilding = groups.stream().filter(GroupHealth::isRebuilding).toList();
+    // A block on a small disk takes up to twice its size from the space that stripes can use.
+    maxSparesInShare = share.spareBytes() <= 0 ? 0 : maxSpares(rebuilding, share.spareBytes() / 2);
+    Map<Long, List<GroupHealth>> byTarget = new HashMap<>();
+    for (GroupHealth g : rebuilding) {
+      unfinishedSlots(g)
+          .forEach(i -> byTarget.computeIfAbsent(g.group.target(i), _ -> new ArrayList<>()).add(g));
+    }
+    byTarget.forEach(
+        (disk, waiting) -> maxSparesByDisk.put(disk, maxSpares(waiting, share.aboveFloor(disk))));
   }
 
-  /** The lowest number of spare blocks that not all chunks can get. */
+  /** The lowest number of spare blocks that not all chunks of these groups can get. */
   private static int maxSpares(List<GroupHealth> groups, long budget) {
-    List<GroupHealth> rebuilding = groups.stream().filter(GroupHealth::isRebuilding).toList();
-    int mostParity = rebuilding.stream().mapToInt(g -> g.policy.m()).max().orElse(0);
+    int mostParity = groups.stream().mapToInt(g -> g.policy.m()).max().orElse(0);
     return IntStream.range(1, mostParity)
-        .filter(spares -> rebuilding.stream().mapToLong(g -> g.bytesFor(spares)).sum() > budget)
+        .filter(spares -> groups.stream().mapToLong(g -> g.bytesFor(spares)).sum() > budget)
         .findFirst()
-        .orElse(Integer.MAX_VALUE);
+        .orElse(UNLIMITED);
+  }
+
+  private static IntStream unfinishedSlots(GroupHealth g) {
+    return IntStream.range(0, g.policy.width())
+        .filter(i ->
+            g.targetIsReplacement(i) && g.replacement(i).readable() && !g.replacementComplete(i));
   }
 
   SlotLimits limits(GroupHealth g, GroupScan scan) {
     long unfit = 0;
-    long rationed = 0;
-    for (int i = 0; i < g.policy.width(); i++) {
-      if (g.targetIsReplacement(i) && g.replacement(i).readable() && !g.replacementComplete(i)) {
-        long disk = g.group.target(i);
-        unfit |= share.aboveFloor(disk) < 0 || isMisplaced(g, scan, i) ? Chunks.bit(i) : 0;
-        rationed |= share.surplusBytes(disk) == 0 ? Chunks.bit(i) : 0;
-      }
+    Map<Integer, Integer> maxSpares = new HashMap<>();
+    for (int i : unfinishedSlots(g).toArray()) {
+      long disk = g.group.target(i);
+      unfit |= share.aboveFloor(disk) < 0 || isMisplaced(g, scan, i) ? Chunks.bit(i) : 0;
+      maxSpares.put(
+          i,
+          Math.min(
+              maxSparesByDisk.getOrDefault(disk, UNLIMITED),
+              share.surplusBytes(disk) == 0 ? maxSparesInShare : UNLIMITED));
     }
-    return new SlotLimits(unfit, maxSpares == Integer.MAX_VALUE ? 0 : rationed, maxSpares);
+    maxSpares.values().removeIf(limit -> limit == UNLIMITED);
+    return new SlotLimits(unfit, maxSpares);
   }
 
   /**

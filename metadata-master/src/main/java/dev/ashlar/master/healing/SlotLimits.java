@@ -1,19 +1,46 @@
 package dev.ashlar.master.healing;
 
 import dev.ashlar.master.state.table.Chunks;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
 
 /**
  * How far the replacement disks of one group may be filled in this round. See {@link RebuildSpace}.
  *
  * @param unfit a bit mask of the slots whose replacement should give way to another disk
- * @param rationed a bit mask of the slots whose replacement would take the clients' share
- * @param maxSpares the spare blocks that a chunk may get through rationed slots
+ * @param maxSpares by slot, the spare blocks that a chunk may get through it; slots without an
+ *     entry have no limit
  */
-record SlotLimits(long unfit, long rationed, int maxSpares) {
-  static final SlotLimits NONE = new SlotLimits(0, 0, Integer.MAX_VALUE);
+record SlotLimits(long unfit, Map<Integer, Integer> maxSpares) {
+  static final SlotLimits NONE = new SlotLimits(0, Map.of());
 
-  /** Whether a slot's replacement may get a block that gives its chunk this many spare blocks. */
-  boolean allow(int index, int spares) {
-    return !Chunks.has(rationed, index) || (maxSpares > 0 && spares <= maxSpares);
+  /**
+   * Returns those of a chunk's missing blocks that must wait. Slots without a limit have space to
+   * spare, so they provide the first spare blocks.
+   *
+   * @param missing a bit mask of the blocks that could be rebuilt
+   * @param spares the spare blocks that the chunk has now
+   */
+  long deferred(long missing, int spares) {
+    if (missing == 0 || maxSpares.isEmpty()) {
+      return 0;
+    }
+    List<Integer> limited =
+        maxSpares.keySet().stream()
+            .filter(slot -> Chunks.has(missing, slot))
+            .sorted(Comparator.<Integer>comparingInt(this::limit).thenComparingInt(slot -> -slot))
+            .toList();
+    long waiting = 0;
+    for (int slot : limited) {
+      if (limit(slot) == 0 || spares + Long.bitCount(missing & ~waiting) > limit(slot)) {
+        waiting |= Chunks.bit(slot);
+      }
+    }
+    return waiting;
+  }
+
+  private int limit(int slot) {
+    return maxSpares.getOrDefault(slot, Integer.MAX_VALUE);
   }
 }

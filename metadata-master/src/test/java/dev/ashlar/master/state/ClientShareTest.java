@@ -182,6 +182,17 @@ final class ClientShareTest {
     assertEquals("Bring back h1, or add a host with 4 disks of at least 1.0 GiB", stall.remedy());
   }
 
+  @ParameterizedTest
+  @CsvSource({"2222 9222 2222, 70", "2222 9922 2222, 78"})
+  void secondSpareBlocksLeaveSmallDisksToTheFirstOnes(String layout, int percent)
+      throws AshlarException {
+    PlannedCluster c = cluster("rs-4-2", layout);
+    filled(c, percent);
+    c.setHost("h1", Health.DOWN);
+
+    assertEquals(0, c.settle().totals().critical());
+  }
+
   @Test
   void secondSpareBlocksComeLastEvenWithAmpleSpace() throws AshlarException {
     PlannedCluster c = cluster("rs-4-2", "2222 2222 2222");
