@@ -17,6 +17,7 @@ import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
@@ -175,6 +176,46 @@ class NarrowWritesTest {
       FixtureFiles.expect(fs, "packed", small);
       FixtureFiles.expect(fs, "old0", Arrays.copyOf(Arrays.copyOf(filler, MIB), 4 * MIB));
     }
+  }
+
+  @Test
+  void compactionKeepsTheSpareBlocksOfOldDataWhenSpaceIsShort() throws Exception {
+    String lean = "rs-4-1-64k-8128k";
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.layout(3, "rs-4-2");
+      cluster.diskBytes(100 * MIB);
+      cluster.start();
+      byte[] old = FixtureFiles.bytes(0, 4 * MIB);
+      FixtureFiles.put(fs, "old", old, "");
+      long dead = fs.admin().status().disks().getFirst().id();
+      cluster.run("disk", "fail", DiskName.id(dead)).mustSucceed();
+      cluster.run("wait-healthy", "--data-only").mustSucceed();
+      for (int files = 0; chunks(fs, lean) == 0; files++) {
+        FixtureFiles.put(fs, "new" + files, FixtureFiles.bytes(files, 2 * MIB), "");
+      }
+
+      FileHandle handle = fs.open(fs.lookup(Attr.ROOT, "old").inode(), OpenMode.WRITE);
+      fs.punchHole(handle, MIB, 3 * MIB);
+      fs.release(handle);
+      long stored = storedBytes(fs);
+      long leanChunks = chunks(fs, lean);
+      Compactor compactor = new Compactor(fs, Duration.ZERO);
+      InProcessCluster.await(
+          "the mostly dead chunk to be reclaimed",
+          () -> {
+            compactor.round(() -> true);
+            return storedBytes(fs) < stored;
+          });
+
+      assertEquals(leanChunks, chunks(fs, lean));
+      FixtureFiles.expect(fs, "old", Arrays.copyOf(Arrays.copyOf(old, MIB), 4 * MIB));
+    }
+  }
+
+  private static long storedBytes(AshlarFileSystem fs) throws AshlarException {
+    var space = fs.statfs();
+    return space.usableBytes() - space.usableFreeBytes();
   }
 
   /** The leader's failure detection is set to take longer than the client's deadline. */

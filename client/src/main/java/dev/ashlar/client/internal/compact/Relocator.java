@@ -32,6 +32,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -171,7 +172,12 @@ final class Relocator {
         Lease scratch = staging.lease()) {
       ChunkAllocator allocator = staging.allocator();
       allocator.useReserve(useReserve);
-      if (!mayNarrow) {
+      if (mayNarrow) {
+        // A short chunk may have spare blocks only because the absent disks held none of its data.
+        allocator.keepParity(
+            mostSpares(_ -> true),
+            mostSpares(c -> c.place().storedLength() >= c.policy().stripeBytes()));
+      } else {
         allocator.requireExactPolicy();
         if (parityToKeep() > 0) {
           requireParity(allocator.reachableBlocks(policy) - policy.k());
@@ -213,6 +219,18 @@ final class Relocator {
         .mapToInt(narrow -> Math.min(narrow.m(), policy.m()))
         .max()
         .orElse(0);
+  }
+
+  /** The most spare blocks that any of these sources has now. Compaction should keep them. */
+  private int mostSpares(Predicate<StoredChunk> sources) {
+    int most =
+        batch.stream()
+            .map(Extent::chunk)
+            .filter(sources)
+            .mapToInt(StoredChunk::spareBlocks)
+            .max()
+            .orElse(0);
+    return Math.min(most, policy.m());
   }
 
   /** The referenced ranges of a chunk, or null if it no longer exists. */

@@ -2,7 +2,9 @@ package dev.ashlar.client.internal.read;
 
 import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply;
 
@@ -18,5 +20,12 @@ public record StoredChunk(Policy policy, ChunkPlace place, boolean shared) {
 
   public long id() {
     return place.chunk();
+  }
+
+  /** How many more blocks could become unreachable without making the chunk unreadable. */
+  public int spareBlocks() {
+    long stored = BlockLayout.storedMask(policy, place.storedLength());
+    long reachable = place.blocks().stream().filter(BlockPlace::reachable).count();
+    return (int) Math.max(0, policy.m() - (Long.bitCount(stored) - reachable));
   }
 }

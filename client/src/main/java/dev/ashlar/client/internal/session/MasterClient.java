@@ -193,6 +193,16 @@ public final class MasterClient implements AutoCloseable {
     }
   }
 
+  /** Like {@link #submit}, for an allocation that gets its own policy whenever that is writable. */
+  public <T extends MasterReply> T submitDecliningNarrowCodes(Command command, Class<T> expected)
+      throws AshlarException {
+    return submit(
+        command,
+        expected,
+        deadline,
+        s -> new MasterRequest.Submit(s.client(), s.seq(), s.ackedBelow(), s.command(), false));
+  }
+
   /** Like {@link #submit}, in a {@link MasterRequest.SubmitForKey}. */
   public <T extends MasterReply> T submitForKey(
       String key, String bucket, Command command, Class<T> expected) throws AshlarException {

@@ -69,6 +69,9 @@ public final class ChunkAllocator implements AutoCloseable {
 
   private boolean useReserve;
   private boolean mayNarrow = true;
+  private int preferredParity;
+  private int requiredParity;
+  private volatile boolean declined;
   private @Nullable Narrowed narrowed;
   private boolean cleaning;
   private boolean closed;
@@ -99,6 +102,17 @@ public final class ChunkAllocator implements AutoCloseable {
   }
 
   /**
+   * Limits the narrower codes that are accepted.
+   *
+   * @param preferred a code with fewer parity blocks is used only if the policy is not writable
+   * @param required a code with fewer parity blocks is never used
+   */
+  public synchronized void keepParity(int preferred, int required) {
+    preferredParity = preferred;
+    requiredParity = required;
+  }
+
+  /**
    * The policy to write with: the wanted one, unless the leader has just offered a narrower one.
    */
   public synchronized Policy effective(Policy wanted) {
@@ -107,9 +121,17 @@ public final class ChunkAllocator implements AutoCloseable {
     return current && narrowed != null && narrowed.wanted.equals(wanted) ? narrowed.used : wanted;
   }
 
-  /** Accepts the narrower policy that a refusal offers, and returns it. */
+  /**
+   * Accepts the narrower policy that a refusal offers, and returns it. The first offer with too
+   * little parity is declined, and the wanted policy is returned for another attempt.
+   */
   synchronized Optional<Policy> narrow(Policy wanted, AshlarException refusal) {
     Optional<Policy> offered = mayNarrow ? NarrowPolicy.offeredBy(refusal) : Optional.empty();
+    if (!declined && offered.isPresent() && offered.get().m() < preferredParity) {
+      declined = true;
+      return Optional.of(wanted);
+    }
+    offered = offered.filter(code -> code.m() >= requiredParity);
     offered.ifPresent(used -> narrowed = new Narrowed(wanted, used, services.world().nanoTime()));
     return offered;
   }
@@ -266,7 +288,11 @@ public final class ChunkAllocator implements AutoCloseable {
             request,
             discardSlots,
             discardSlots.length == 0 ? demand.current() : null);
-    return services.masters().submit(command, MasterReply.Allocated.class).chunks();
+    MasterReply.Allocated reply =
+        declined
+            ? services.masters().submitDecliningNarrowCodes(command, MasterReply.Allocated.class)
+            : services.masters().submit(command, MasterReply.Allocated.class);
+    return reply.chunks();
   }
 
   /** Stops the cleanup. The end of the lease discards all staged chunks. */
