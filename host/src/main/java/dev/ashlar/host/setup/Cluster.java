@@ -55,9 +55,17 @@ final class Cluster implements AutoCloseable {
   private final HostDefaults settings;
   private final Terminal terminal;
   private final Masters masters;
+  private final World world;
 
   Cluster(Host host, HostDefaults settings, Terminal terminal, Duration deadline)
       throws IOException {
+    this(host, settings, terminal, deadline, RealWorld.INSTANCE);
+  }
+
+  /** The world times the waits for services. */
+  Cluster(Host host, HostDefaults settings, Terminal terminal, Duration deadline, World world)
+      throws IOException {
+    this.world = world;
     this.host = host;
     this.settings = settings;
     this.terminal = terminal;
@@ -210,11 +218,11 @@ final class Cluster implements AutoCloseable {
     }
   }
 
-  /** Like {@link #await}, for as long as the masters verify or restore their stores. */
+  /** Like {@link #await}, for as long as the description of the servers' work changes. */
   static boolean awaitStart(
       World world,
       Calls.Call<Boolean, IOException> condition,
-      Supplier<String> mastersWork,
+      Supplier<String> serversWork,
       Consumer<String> progress)
       throws IOException, InterruptedException {
     Deadline deadline = new Deadline(world, START_STALL);
@@ -222,7 +230,7 @@ final class Cluster implements AutoCloseable {
     while (!holds(condition)) {
       if (nextQuestion.expired()) {
         nextQuestion.renew();
-        String work = mastersWork.get();
+        String work = serversWork.get();
         if (deadline.renewIfAdvanced(work)) {
           progress.accept(work);
         }
@@ -240,12 +248,21 @@ final class Cluster implements AutoCloseable {
   /** Gives up early if the service keeps failing. */
   void awaitService(String name, String failure, Calls.Call<Boolean, IOException> condition)
       throws IOException, InterruptedException {
+    awaitService(name, failure, condition, masters::progress);
+  }
+
+  private void awaitService(
+      String name,
+      String failure,
+      Calls.Call<Boolean, IOException> condition,
+      Supplier<String> work)
+      throws IOException, InterruptedException {
     Unit unit = new Unit(host, name);
     long tolerated = unit.restarts() + 1;
     if (!awaitStart(
-        RealWorld.INSTANCE,
+        world,
         () -> condition.run() || unit.restarts() > tolerated || unit.hasFailed(),
-        masters::progress,
+        work,
         new ProgressNotice(terminal))) {
       throw new FailedException(failure + " see 'journalctl -u " + name + "' and 'ashlar doctor'");
     }
@@ -286,7 +303,8 @@ final class Cluster implements AutoCloseable {
             disksOf(server).stream()
                     .filter(isNew.and(disk -> disk.state().matches("up|full")))
                     .count()
-                >= paths.size());
+                >= paths.size(),
+        () -> diskProgress(server));
     warnOfSharedFileSystems(paths);
     String present = status().policy();
     MonitorReply.Ssds ssds = masters.ssds();
@@ -295,6 +313,15 @@ final class Cluster implements AutoCloseable {
         PolicyChoice.after(present, disksPerHost(isHard.and(isNew.negate())), disksPerHost(isHard));
     if (grows && !chosen.equals(present)) {
       run("policy", "default", chosen, "--force");
+    }
+  }
+
+  /** An adopted disk may have to rebuild its index, which takes hours on a large one. */
+  private String diskProgress(String server) {
+    try {
+      return server(server).map(known -> masters.diskProgress(known.address())).orElse("");
+    } catch (IOException e) {
+      return masters.progress(); // the masters may be starting
     }
   }
 

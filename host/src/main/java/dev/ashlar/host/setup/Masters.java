@@ -33,6 +33,9 @@ interface Masters extends AutoCloseable {
   /** Describes the long tasks of the masters, even while they start; empty if there is none. */
   String progress();
 
+  /** Describes the recoveries of a chunk server's disks; empty if it has none or is silent. */
+  String diskProgress(String serverAddress);
+
   void administer(String action, List<String> arguments) throws IOException;
 
   void backUp(Consumer<String> warnings) throws IOException;

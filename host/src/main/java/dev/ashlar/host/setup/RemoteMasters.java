@@ -12,6 +12,7 @@ import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.ProgressMeter;
+import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
+import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -85,6 +87,17 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
   public String progress() {
     try (RpcClient rpc = new RpcClient("progress", Role.MASTER, fs.credentials())) {
       return ProgressMeter.ask(RealWorld.INSTANCE, rpc, addresses);
+    }
+  }
+
+  @Override
+  public String diskProgress(String serverAddress) {
+    try (RpcClient rpc = new RpcClient("progress", Role.CHUNK_SERVER, fs.credentials());
+        RpcReply reply =
+            rpc.call(serverAddress, new ChunkRequest.GetServerState(), Duration.ofSeconds(5))) {
+      return reply.message() instanceof ChunkReply.ServerState state ? state.progress() : "";
+    } catch (AshlarException e) {
+      return ""; // the caller's deadline decides how long the server may be silent
     }
   }
 

@@ -34,6 +34,7 @@ import java.util.function.Consumer;
  * server HOST     active or drained
  * disk HOST PATH  active, draining, drained or removed
  * state PATH      of a disk that is not as its server
+ * progress ADDR   of the disks that the chunk server at this address is opening
  * away            if a silent disk has the last copy of a chunk
  * maintenance HOST, revoked HOST, policy, backup, held
  * </pre>
@@ -199,6 +200,11 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   @Override
   public String progress() {
     return "";
+  }
+
+  @Override
+  public String diskProgress(String serverAddress) {
+    return facts().getOrDefault("progress " + serverAddress, "");
   }
 
   @Override

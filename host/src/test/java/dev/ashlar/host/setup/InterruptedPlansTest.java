@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -16,8 +17,10 @@ import dev.ashlar.cli.command.DiskCommand;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.server.PeerFile;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.security.PemFiles;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +29,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -365,6 +370,46 @@ class InterruptedPlansTest {
     assertEquals(Map.of(), machine.all("foreign-owner"));
     assertEquals(1, machine.all("disk h1").size());
     assertEquals("h1", machine.facts.get("member " + host.master(machine.terminal).name()));
+  }
+
+  /** Admits a disk that opens after 10 minutes, and makes progress until the given minute. */
+  private void admitOpeningDisk(int lastProgress) throws Exception {
+    run("init --address 127.0.0.1 --disk /dev/sdb");
+    List<DiskDir> disks = host.requireServer(machine.terminal).disks();
+    String state = "state " + disks.getFirst().path();
+    machine.facts.put(state, "opening");
+    AtomicLong minutes = new AtomicLong();
+    World minutePerSleep =
+        (World)
+            Proxy.newProxyInstance(
+                World.class.getClassLoader(),
+                new Class<?>[] {World.class},
+                (_, method, _) -> {
+                  if (method.getName().equals("sleep")) {
+                    long indexed = Math.min(minutes.incrementAndGet(), lastProgress);
+                    machine.facts.put(
+                        "progress " + FakeCluster.address("h1", Host.SERVER_PORT),
+                        indexed + " TiB");
+                    machine.facts.put(state, minutes.get() < 10 ? "opening" : "up");
+                  }
+                  return TimeUnit.MINUTES.toNanos(minutes.get());
+                });
+    try (Cluster cluster =
+        new Cluster(
+            host, Cluster.settings(host), machine.terminal, Duration.ZERO, minutePerSleep)) {
+      cluster.admit("h1", disks, false);
+    }
+  }
+
+  @Test
+  void adoptedDiskMayRebuildItsIndexForAnyTime() {
+    assertDoesNotThrow(() -> admitOpeningDisk(10));
+  }
+
+  @Test
+  void adoptedDiskThatStallsIsReported() {
+    FailedException e = assertThrows(FailedException.class, () -> admitOpeningDisk(5));
+    assertTrue(e.getMessage().startsWith("The disks have not entered service"), e.getMessage());
   }
 
   @Test
