@@ -26,21 +26,28 @@ import dev.ashlar.client.StaleReads;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.testing.Seed;
+import io.netty.buffer.Unpooled;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.file.Files;
@@ -455,6 +462,77 @@ class PosixFilesTest {
     clean.close();
     assertEquals("fine", text("clean"));
     assertEquals("successor", text(create(a, "dirty")));
+  }
+
+  /**
+   * Appends to a file whose holder learns of the recall only after this many polls of the waiter,
+   * each of which takes 20 s on the waiter's clock.
+   *
+   * @param compacts whether the holder merges two extents during each poll
+   */
+  private void appendAfterPolls(int polls, boolean compacts) throws Exception {
+    CompletableFuture<Boolean> recalled = new CompletableFuture<>();
+    interceptedA.intercept((request, forward) ->
+        request instanceof PosixRequest.AwaitRecalls
+            ? recalled.thenCompose(_ -> forward.get())
+            : forward.get());
+    Thread caller = Thread.currentThread();
+    AtomicInteger polled = new AtomicInteger();
+    World clock =
+        (World)
+            Proxy.newProxyInstance(
+                World.class.getClassLoader(),
+                new Class<?>[] {World.class},
+                (_, method, arguments) -> {
+                  if (method.getName().equals("nanoTime")
+                      && Thread.currentThread().equals(caller)) {
+                    return System.nanoTime() + TimeUnit.SECONDS.toNanos(20) * polled.get();
+                  }
+                  try {
+                    return method.invoke(RealWorld.INSTANCE, arguments);
+                  } catch (InvocationTargetException e) {
+                    throw e.getCause();
+                  }
+                });
+    try (OpenFile held = create(a, "file");
+        InterceptedClient waiter =
+            new InterceptedClient(ClientConfig.of(cluster.address()), null, clock);
+        PosixFileSystem c = new PosixFileSystem(waiter.files());
+        OpenFile file = c.open(held.inode(), OpenMode.WRITE)) {
+      Attr attr = fs.getattr(held.inode());
+      waiter.intercept((request, forward) -> {
+        if (request instanceof PosixRequest.AwaitLease && !recalled.isDone()) {
+          if (polled.incrementAndGet() == polls) {
+            recalled.complete(true);
+          }
+          return reply(new MasterReply.Opened(attr, 0, List.of()));
+        }
+        long seams = 1000 - (compacts ? polled.get() : 0);
+        return request instanceof ExtentRequest.GetUsage
+            ? reply(new ExtentReply.FileUsage(attr, new ExtentReply.Usage(0, 0, seams, 0), null))
+            : forward.get();
+      });
+      try {
+        file.append(UTF_8.encode("waited"));
+      } finally {
+        recalled.complete(true);
+      }
+    }
+  }
+
+  private static CompletableFuture<RpcReply> reply(MasterReply message) {
+    return CompletableFuture.completedFuture(new RpcReply(message, Unpooled.EMPTY_BUFFER));
+  }
+
+  @Test
+  void writerWaitsWhileTheHolderCompacts() throws Exception {
+    appendAfterPolls(15, true);
+    assertEquals("waited", text("file"));
+  }
+
+  @Test
+  void writerGivesUpOnAHolderWithoutProgress() {
+    fails(ErrorCode.TIMEOUT, () -> appendAfterPolls(15, false));
   }
 
   @Test

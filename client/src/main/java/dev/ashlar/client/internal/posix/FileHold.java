@@ -68,15 +68,17 @@ final class FileHold {
 
   /**
    * Holds the file, and gives up any earlier write lease. With RECALL, waits until the reply has a
-   * lease.
+   * lease. The holder may have to compact the file first, so its progress renews the time limit.
    *
    * @param freeing whether the caller will free space; see {@link PosixCommand.UrgeRecall}
    */
   Opened request(LeaseWish wish, boolean freeing) throws AshlarException {
     Duration limit = services.config().masterDeadline();
     long deadlineNs = services.world().nanoTime() + limit.toNanos();
+    long seams = 0;
     while (true) {
-      Opened opened = lease.call(clientLease -> attempt(clientLease, wish, deadlineNs));
+      long endNs = deadlineNs;
+      Opened opened = lease.call(clientLease -> attempt(clientLease, wish, endNs));
       usedEpoch = Math.max(usedEpoch, opened.epoch());
       if (opened.epoch() != 0 || wish != LeaseWish.RECALL) {
         return opened;
@@ -85,7 +87,11 @@ final class FileHold {
         PosixCommand urge = new PosixCommand.UrgeRecall(hold, inode);
         services.masters().run(urge);
       }
-      if (services.world().nanoTime() - deadlineNs >= 0) {
+      long seamsBefore = seams;
+      seams = seams();
+      if (seams < seamsBefore) {
+        deadlineNs = services.world().nanoTime() + limit.toNanos();
+      } else if (services.world().nanoTime() - deadlineNs >= 0) {
         throw new AshlarException(
             ErrorCode.TIMEOUT,
             "Another client is writing file "
@@ -95,6 +101,12 @@ final class FileHold {
                 + " s: check that client, then retry");
       }
     }
+  }
+
+  /** The count that compaction lowers; 0 for a client that may not read the file. */
+  private long seams() throws AshlarException {
+    return Calls.orElse(
+        () -> services.masters().usage(inode).usage().seams(), 0L, ErrorCode.PERMISSION);
   }
 
   private Opened attempt(long clientLease, LeaseWish wish, long deadlineNs) throws AshlarException {
