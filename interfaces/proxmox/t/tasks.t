@@ -146,6 +146,18 @@ subtest 'a template is read-only, and is replaced while another node has it mapp
     plugin->deactivate_volume(@storage, 'base-500-disk-0');
 };
 
+subtest 'work under the lock of the storage has no time limit' => sub {
+    on 'a';
+    local @PVE::Tools::CALLS = ();
+    alarm 3600;    # Proxmox allows the holder of the lock 60 s
+    my $template = plugin->create_base(@storage, allocate(550));
+    plugin->free_image(@storage, $_) for plugin->clone_image(@reversed, $template, 551), $template;
+    ok alarm 0, "Proxmox's limit applies again afterwards";
+    my @changes = grep { $_->{command} !~ /volume list/ } @PVE::Tools::CALLS;
+    is_deeply [map { $_->{command} =~ /volume (\w+)/ } @changes], [qw(create rename snapshot clone rm rm)], 'the calls';
+    is_deeply [grep { $_->{timeout} || $_->{alarm} } @changes], [], 'none is limited';
+};
+
 subtest 'a disk is exported and imported' => sub {
     on 'a';
     my $disk = plugin->alloc_image(@storage, 600, 'raw', 'vm-600-disk-7', 528);    # the size of an EFI disk

@@ -8,7 +8,7 @@ use autodie qw(open close fork);
 use File::Temp ();
 use POSIX ();
 
-# The options of each call.
+# The options of each call, its `command`, and the seconds until the `alarm` of its caller.
 our @CALLS;
 
 # Added to the commands that have no time limit, to shorten their wait for an absent cluster.
@@ -30,7 +30,9 @@ sub file_set_contents ($path, $content) {
 
 # Returns the exit code. The lines that it passes on are tainted.
 sub run_command ($command, %options) {
-    push @CALLS, \%options;
+    my $alarm = alarm 0;
+    alarm $alarm;
+    push @CALLS, { %options, alarm => $alarm, command => "@$command" };
     $command = [@$command, @IMPATIENCE] if !$options{timeout};
     my %files = map { $_ => File::Temp->new } qw(outfunc errfunc);
     my $pid = fork;

@@ -276,13 +276,14 @@ sub alloc_image ($class, $storeid, $scfg, $vmid, $format, $name, $kib, @) {
     die "Ashlar stores only raw disks, not $format\n" if $format ne 'raw';
     $name = new_name($storeid, $scfg, $vmid, $name);
     # Proxmox computes some sizes by division, so they may have a fraction.
-    run($scfg, ['volume', 'create', volume($scfg, $name), number(POSIX::ceil($kib)) * 1024, policy($scfg)]);
+    my $bytes = number(POSIX::ceil($kib)) * 1024;
+    run($scfg, ['volume', 'create', volume($scfg, $name), $bytes, policy($scfg)], locked => 1);
     return $name;
 }
 
 sub free_image ($class, $storeid, $scfg, $volname, @) {
     unmap_with_snapshots($storeid, $scfg, $volname);
-    run($scfg, ['volume', 'rm', volume($scfg, $volname), '--with-snapshots'], tolerate => 'missing');
+    run($scfg, ['volume', 'rm', volume($scfg, $volname), '--with-snapshots'], tolerate => 'missing', locked => 1);
     return;
 }
 
@@ -296,7 +297,7 @@ sub volume_resize ($class, $scfg, $storeid, $volname, $bytes, $running = 0, $sna
 
 my sub rename_disk ($storeid, $scfg, $volname, $name) {
     unmap_with_snapshots($storeid, $scfg, $volname);
-    run($scfg, ['volume', 'rename', volume($scfg, $volname), volume($scfg, $name)]);
+    run($scfg, ['volume', 'rename', volume($scfg, $volname), volume($scfg, $name)], locked => 1);
     return under_template((__PACKAGE__->parse_volname($volname))[3], $name);
 }
 
@@ -318,10 +319,10 @@ sub clone_image ($class, $scfg, $storeid, $volname, $vmid, $snapshot = undef, @)
     my $origin = volume($scfg, $volname, $snapshot || $TEMPLATE_SNAPSHOT);
     if ($template) {
         die "'$volname' is not a template; clone one of its snapshots\n" if !is_template($volname);
-        run($scfg, ['volume', 'snapshot', 'create', $origin], tolerate => 'exists');
+        run($scfg, ['volume', 'snapshot', 'create', $origin], tolerate => 'exists', locked => 1);
     }
     my $name = new_name($storeid, $scfg, $vmid);
-    run($scfg, ['volume', 'clone', $origin, volume($scfg, $name)]);
+    run($scfg, ['volume', 'clone', $origin, volume($scfg, $name)], locked => 1);
     return under_template($template, $name);
 }
 

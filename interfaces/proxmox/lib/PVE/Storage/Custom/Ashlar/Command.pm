@@ -10,16 +10,18 @@ use PVE::Tools ();
 
 our @EXPORT_OK = qw(attempt decode run);
 
-# The limit of calls that must end soon, because Proxmox aborts whatever holds the lock of a storage for 60 s.
+# The limit of calls whose work does not grow with the data.
 our $DEFAULT_SECONDS = 50;
 
 # Returns the exit code, the output and, after a failure, its `reason` and `message`.
 #
 #   seconds        the time limit, after which it kills the process and dies
 #   unlimited      no time limit, for work that grows with the data; the program fails by itself if it stalls
+#   locked         like `unlimited`, for a call under the lock of the storage. Proxmox's alarm, which aborts the holder
+#                  after 60 s, is suspended. The lock may then expire, which is safe: Ashlar gives no name out twice
 #   input, output  file handles that replace the standard streams
 sub attempt ($scfg, $arguments, %options) {
-    my $seconds = $options{unlimited} ? 0 : $options{seconds} // $DEFAULT_SECONDS;
+    my $seconds = $options{unlimited} || $options{locked} ? 0 : $options{seconds} // $DEFAULT_SECONDS;
     my @command = ('ashlar', @$arguments, '--json');
     for my $setting (qw(cluster credentials)) {
         my $value = $scfg->{"ashlar-$setting"};
@@ -29,6 +31,7 @@ sub attempt ($scfg, $arguments, %options) {
     push @command, '--timeout=' . ($seconds - 1) . 's' if $seconds > 1;
 
     my ($output, @errors) = (q{});
+    my $suspended = $options{locked} ? alarm 0 : 0;
     my $code = PVE::Tools::run_command(
         \@command,
         noerr => 1,
@@ -39,6 +42,7 @@ sub attempt ($scfg, $arguments, %options) {
         ? (output => '>&' . fileno $options{output})
         : (outfunc => sub ($line) { $output .= "$line\n" }),
     );
+    alarm $suspended if $suspended;
     return { code => 0, output => $output } if $code == 0;
 
     my ($report) = grep { ref eq 'HASH' } map { decode($_) } @errors;
