@@ -67,7 +67,11 @@ public final class PeerRpc implements RaftServerRpc {
   /** How long a request waits for the local disk. By then its sender has retried. */
   private static final TimeDuration SYNC_LIMIT = TimeDuration.valueOf(10, TimeUnit.SECONDS);
 
-  /** Allows for the last chunk of a snapshot, which is verified and installed before the reply. */
+  /**
+   * Limits one chunk of a snapshot, and does not depend on the snapshot's size. The follower hashes
+   * each chunk as it arrives. It only renames the files before its last reply, and restores its
+   * store afterwards.
+   */
   private static final Duration SNAPSHOT_TIMEOUT = Duration.ofMinutes(5);
 
   private static final long WATCH_MS = 100;
