@@ -2,6 +2,7 @@ package dev.ashlar.client;
 
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.buffer.BufferPool;
+import dev.ashlar.client.internal.buffer.CacheBudget;
 import dev.ashlar.client.internal.buffer.MemoryBudget;
 import dev.ashlar.client.internal.buffer.WriteBackMemory;
 import dev.ashlar.client.internal.compact.Reencoder;
@@ -20,6 +21,7 @@ import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.Counters;
 import dev.ashlar.client.internal.session.DirectoryCursor;
 import dev.ashlar.client.internal.session.HedgeBudget;
+import dev.ashlar.client.internal.session.Interner;
 import dev.ashlar.client.internal.session.KeepAlive;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.client.internal.session.MasterFeed;
@@ -83,6 +85,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AshlarFileSystem implements AutoCloseable {
   private static final Duration KEEP_ALIVE = Duration.ofSeconds(3);
+  private static final long DEFAULT_EXTENT_CACHE_BYTES = 24L << 20;
 
   private final ClientServices services;
   private final ClientSettings config;
@@ -178,6 +181,8 @@ public final class AshlarFileSystem implements AutoCloseable {
         new BufferPool(config.memoryBytes()),
         new WriteBackMemory(config.memoryBytes()),
         new MemoryBudget(config.memoryBytes()),
+        new CacheBudget(DEFAULT_EXTENT_CACHE_BYTES, world::nanoTime),
+        new Interner(),
         new CodeCache(),
         readHealth,
         new ServerHealth(world::nanoTime),
@@ -818,6 +823,22 @@ public final class AshlarFileSystem implements AutoCloseable {
   /** The counters of this client. */
   public ClientStats stats() {
     return new ClientStats(services.stats());
+  }
+
+  /**
+   * Limits the heap in which all open files together cache the locations of their data. The default
+   * is 24 MiB, and an extent takes about 420 bytes at rs-4-2. A miss costs a request to the leader.
+   */
+  public void setExtentCacheLimit(long bytes) {
+    if (bytes < 0) {
+      throw new IllegalArgumentException("The limit of the extent cache is negative: " + bytes);
+    }
+    services.extentMemory().setLimit(bytes);
+  }
+
+  /** The part of {@link #setExtentCacheLimit that limit} that is in use. */
+  public long extentCacheBytes() {
+    return services.extentMemory().usedBytes();
   }
 
   /** Closes the session. Leases are released, and uncommitted changes are dropped. */

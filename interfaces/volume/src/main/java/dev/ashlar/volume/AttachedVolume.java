@@ -113,6 +113,10 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
     change(() -> volume.resize(size));
   }
 
+  void releaseMemory() throws AshlarException {
+    volume.releaseMemory();
+  }
+
   void skipLogTo(long offset) throws AshlarException {
     change(() -> volume.skipLogTo(offset));
   }

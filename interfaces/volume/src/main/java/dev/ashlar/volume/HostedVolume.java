@@ -136,6 +136,9 @@ final class HostedVolume {
           if (watched.shared != null) {
             watched.shared.poll();
           }
+          if (watched.fixed != null) {
+            watched.fixed.releaseMemory(); // its share shrinks when other volumes are opened
+          }
           if (mode.writes() && watched.registration.wasDetached()) {
             revoked.complete(VolumeHost.DETACHED);
           }

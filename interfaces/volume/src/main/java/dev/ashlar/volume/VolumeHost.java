@@ -1,5 +1,6 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -24,11 +25,15 @@ public final class VolumeHost {
 
   private static final long MIN_VOLUME_MEMORY_BYTES = 1 << 20;
 
+  /** The extent caches take at most this fraction of the memory. */
+  private static final int EXTENT_CACHE_DIVISOR = 6;
+
   final Volumes volumes;
   final boolean writeThrough;
   final AtomicBoolean flushFailed = new AtomicBoolean();
   final AtomicInteger busyVolumes = new AtomicInteger();
   private final World world;
+  private final AshlarFileSystem fs;
   private final long memoryBytes;
   private volatile Attacher attacher;
 
@@ -50,6 +55,7 @@ public final class VolumeHost {
   record Key(long inode, HostedVolume.Mode mode, long attachment, long claim) {}
 
   /**
+   * @param memoryBytes includes the extent cache of the volumes' client, whose limit this sets
    * @param writeThrough whether a change returns only once it is durable
    */
   public VolumeHost(Volumes volumes, long memoryBytes, boolean writeThrough) {
@@ -58,6 +64,8 @@ public final class VolumeHost {
     this.writeThrough = writeThrough;
     attacher = volumes.attacher();
     world = attacher.catalog().world;
+    fs = attacher.catalog().fs;
+    fs.setExtentCacheLimit(memoryBytes / EXTENT_CACHE_DIVISOR);
   }
 
   /**
@@ -193,7 +201,12 @@ public final class VolumeHost {
   }
 
   long memoryShare() {
-    return memoryBytes / Math.max(1, hosted.size());
+    return dividedBytes() / Math.max(1, hosted.size());
+  }
+
+  /** The memory that the extent caches leave to the volumes' buffers and maps. */
+  private long dividedBytes() {
+    return memoryBytes - Math.min(fs.extentCacheBytes(), memoryBytes / EXTENT_CACHE_DIVISOR);
   }
 
   /**
@@ -203,7 +216,7 @@ public final class VolumeHost {
     int sharers = busyVolumes.get();
     return sharers == 0
         ? memoryShare()
-        : memoryShare() / 2 + (busy ? memoryBytes / 2 / sharers : 0);
+        : memoryShare() / 2 + (busy ? dividedBytes() / 2 / sharers : 0);
   }
 
   /** Whether completed writes have been dropped without a flush since the last call. */

@@ -88,7 +88,7 @@ final class Publisher implements AutoCloseable {
     this.allocator = allocator;
     this.pending = pending;
     this.leasedVersion = new AtomicLong(attr.version());
-    this.cache = new ExtentCache(services.world(), this::fetch);
+    this.cache = new ExtentCache(services, this::fetch);
   }
 
   Attr attr() {
@@ -425,6 +425,6 @@ final class Publisher implements AutoCloseable {
   public void close() {
     allocator.close();
     endShared();
-    cache.reset(Long.MAX_VALUE);
+    cache.close();
   }
 }

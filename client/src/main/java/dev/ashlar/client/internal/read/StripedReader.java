@@ -50,7 +50,7 @@ public final class StripedReader implements AutoCloseable {
     this.name = name;
     this.attr = Objects.requireNonNull(first.attr());
     this.pages = pages;
-    this.extents = new ExtentCache(services.world(), this::fetch);
+    this.extents = new ExtentCache(services, this::fetch);
     this.pin = new ExtentRequest.Pin(attr.inode(), attr.version());
     extents.add(first);
     services.keepAlive().pin(pin); // last, or a failure would leave it to be renewed forever
@@ -264,6 +264,7 @@ public final class StripedReader implements AutoCloseable {
         closed = true;
         services.keepAlive().unpin(pin);
         dropStream();
+        extents.close();
       }
     } finally {
       sequential.unlock();

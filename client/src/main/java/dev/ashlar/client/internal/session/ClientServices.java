@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.session;
 
 import dev.ashlar.client.internal.buffer.BufferPool;
+import dev.ashlar.client.internal.buffer.CacheBudget;
 import dev.ashlar.client.internal.buffer.MemoryBudget;
 import dev.ashlar.client.internal.buffer.WriteBackMemory;
 import dev.ashlar.protocol.World;
@@ -13,6 +14,7 @@ import dev.ashlar.protocol.rpc.RpcSender;
  * @param blocks the transport to chunk servers
  * @param pool the memory of writers
  * @param readAhead the memory of readers
+ * @param extentMemory the memory of the extent caches of all open files
  * @param readHealth the latency and failures of servers, as seen by reads
  * @param writeHealth the same as seen by writes
  */
@@ -26,6 +28,8 @@ public record ClientServices(
     BufferPool pool,
     WriteBackMemory writeBack,
     MemoryBudget readAhead,
+    CacheBudget extentMemory,
+    Interner interner,
     CodeCache codes,
     ServerHealth readHealth,
     ServerHealth writeHealth,

@@ -27,8 +27,11 @@ final class Prefetcher {
 
   private static final int MIN_WINDOW_BYTES = 256 << 10;
 
-  /** The windows take at most this fraction of the volume's memory. */
-  private static final int MEMORY_DIVISOR = 4;
+  /**
+   * The windows take at most this share of the volume's memory. A single volume of a default
+   * gateway then gets the largest windows, even if the extent cache is full.
+   */
+  private static final int MEMORY_PERCENT = 30;
 
   /** A read this close to the furthest one belongs to the same run. */
   private static final long NEAR_BYTES = 16 << 20;
@@ -111,7 +114,7 @@ final class Prefetcher {
     if (!extendsRun(offset, length) || planning || isPaused()) {
       return false;
     }
-    long share = config.memoryBytes().getAsLong() / MEMORY_DIVISOR / MAX_WINDOWS;
+    long share = config.memoryBytes().getAsLong() / 100 * MEMORY_PERCENT / MAX_WINDOWS;
     int size = (int) Math.min(MAX_WINDOW_BYTES, share - share % MIN_WINDOW_BYTES);
     if (size != windowBytes) {
       windows.clear();
