@@ -56,6 +56,11 @@ public final class ExtentQueries {
   /** A page of candidates ends once this many references have been read. */
   private static final int SCANNED_REFERENCES = 200_000;
 
+  /**
+   * A scan reads extents in steps, because their blocks may fill the page long before its limit.
+   */
+  private static final int EXTENTS_PER_READ = 250;
+
   private final Tables t;
   private final ExtentView extents;
   private final ClusterView view;
@@ -64,12 +69,16 @@ public final class ExtentQueries {
   /** The files of a pack share one description, which takes several reads and a signature. */
   private final Map<ChunkAt, Chunk> described = new HashMap<>();
 
+  private final Map<Long, GroupRow> groups = new HashMap<>();
+
   private record ChunkAt(long chunk, long fileOffset, boolean includeMissing) {}
 
   public ExtentQueries(Tables t, ClusterView view, Tokens tokens) {
     this.t = t;
     extents = new ExtentView(t);
-    this.view = view;
+    // A page names each disk hundreds of times, and the leader's view takes a lock for each answer.
+    Map<Long, ClusterView.DiskView> disks = new HashMap<>();
+    this.view = disk -> disks.computeIfAbsent(disk, view::disk);
     this.tokens = tokens;
   }
 
@@ -123,7 +132,7 @@ public final class ExtentQueries {
   }
 
   private Chunk describe(ChunkRow row, long fileOffset, boolean includeMissing) {
-    GroupRow group = t.groupOf(row);
+    GroupRow group = groups.computeIfAbsent(row.group(), _ -> t.groupOf(row));
     int index =
         Math.clamp(fileOffset / Policies.of(group.policy()).chunkBytes(), 0, Integer.MAX_VALUE);
     ChunkPlace place =
@@ -235,8 +244,11 @@ public final class ExtentQueries {
       }
       long from = file.inode() == m.inode() ? Math.max(0, m.offset()) : 0;
       ChunkList chunks = new ChunkList(blocksLeft, false);
-      long end =
-          chunks.addAll(extents.page(file.inode(), file.version(), from, file.size(), extentsLeft));
+      long end = from;
+      do {
+        int limit = Math.min(EXTENTS_PER_READ, extentsLeft - chunks.listed.size());
+        end = chunks.addAll(extents.page(file.inode(), file.version(), end, file.size(), limit));
+      } while (end < file.size() && chunks.blocksLeft > 0 && chunks.listed.size() < extentsLeft);
       files.add(new FileContent(file, path(row, directories), from > 0, chunks.chunks));
       if (end < file.size()) {
         return new ContentPage(files, new ScanContent(file.inode(), end, m.limit()));

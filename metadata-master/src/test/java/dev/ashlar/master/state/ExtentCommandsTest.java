@@ -5,6 +5,7 @@ import static dev.ashlar.master.state.ExtentWorld.MIRROR;
 import static dev.ashlar.master.state.ExtentWorld.UNIT;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -34,15 +35,18 @@ import dev.ashlar.protocol.message.ExtentCommand.StageEdits;
 import dev.ashlar.protocol.message.ExtentReply.ChunkCandidate;
 import dev.ashlar.protocol.message.ExtentReply.Cloned;
 import dev.ashlar.protocol.message.ExtentReply.Committed;
+import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentReply.Extent;
 import dev.ashlar.protocol.message.ExtentReply.Relocated;
 import dev.ashlar.protocol.message.ExtentReply.Usage;
 import dev.ashlar.protocol.message.ExtentRequest.ListChunkCandidates;
 import dev.ashlar.protocol.message.ExtentRequest.ListFileCandidates;
 import dev.ashlar.protocol.message.ExtentRequest.Pin;
+import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.Failure;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.MasterRequest;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -109,6 +113,23 @@ final class ExtentCommandsTest {
         Command.Link.NONE,
         false,
         next);
+  }
+
+  @Test
+  void aScanListsEachChunkOfALongFileOnce() {
+    x.upgrade();
+    int count = 600;
+    List<Long> written = new ArrayList<>();
+    for (int i = 0; i < count; i++) {
+      CommittedChunk chunk = x.write(file, MIRROR, 0, x.units(1));
+      written.add(chunk.chunk());
+      List<Edit> edit = List.of(new Edit(2 * i * UNIT, UNIT, 0, 0));
+      x.ask(Committed.class, ExtentWorld.commit(file, 2 * count * UNIT, List.of(chunk), edit));
+    }
+    ContentPage page = x.query(q -> q.scan(ScanContent.all(10)));
+    assertEquals(
+        written, page.files().getFirst().chunks().stream().map(c -> c.place().chunk()).toList());
+    assertNull(page.next());
   }
 
   @Test
