@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 /** {@code ashlar master}: runs one metadata master in the foreground. */
 public final class MasterCommand extends DescribedCommand {
   /** Cached rows and log entries outlive the young generation, and would fill the whole heap. */
-  private static final long GARBAGE_BYTES = 96L << 20;
+  private static final long GARBAGE_BYTES = 64L << 20;
 
   public static final String BACKUP_EVERY = "backup-every";
 

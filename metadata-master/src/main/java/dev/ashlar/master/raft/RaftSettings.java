@@ -9,7 +9,8 @@ import java.time.Duration;
  * @param timeoutMax the longest election timeout
  * @param snapshotThreshold log entries between copies of the store; see {@code SnapshotPolicy}
  * @param logPreserved entries kept in the log, so that a follower can catch up after a short outage
- * @param segmentBytes the size of a log segment
+ * @param segmentBytes the size of a log segment. Ratis keeps the entries of the newest segments on
+ *     the heap, where small entries take up to eleven times their size
  * @param readLease false sends every read through the log, for virtual machines whose clock may
  *     stop during suspension or live migration
  * @param mapSizeBytes the maximum size of the store; it reserves only address space
@@ -51,7 +52,7 @@ public record RaftSettings(
           Duration.ofMillis(1100),
           500_000,
           100_000,
-          32 << 20,
+          8 << 20,
           true,
           1L << 40,
           false);

@@ -10,10 +10,10 @@ import java.util.List;
  */
 record SnapshotPolicy(RaftSettings settings) {
   /** The most closed segments that are kept for followers that fall behind. */
-  private static final int SEGMENTS_KEPT = 3;
+  private static final int SEGMENTS_KEPT = 12;
 
   /** This many log segments justify a copy even if they have few entries. */
-  private static final int SEGMENTS_PER_COPY = 32;
+  private static final int SEGMENTS_PER_COPY = 128;
 
   /** Bytes that may be copied for each byte of log. More would shorten the replay in a repair. */
   private static final int COPIED_PER_LOGGED = 4;

@@ -95,6 +95,25 @@ final class IncrementsTest {
   }
 
   @Test
+  void aLogWithLargerSegmentsContinuesWithSmallerOnes() throws Exception {
+    try (TestGroup g = new TestGroup(dir, 1, TestGroup.SETTINGS)) {
+      for (int i = 0; i < 40; i++) { // its open segment then holds three of the smaller ones
+        g.count(COMMAND);
+      }
+      g.stop("n1");
+      g.start("n1", SETTINGS);
+      for (int i = 0; i < 40; i++) {
+        g.count(COMMAND);
+      }
+      g.stop("n1");
+      LocalFiles.delete(g.dir("n1").resolve("live"));
+      g.start("n1", SETTINGS);
+      assertEquals(81, g.count(COMMAND));
+      assertEquals(List.of(), g.fatal);
+    }
+  }
+
+  @Test
   void aFollowerThatIsFarBehindGetsTheCopyAndTheIncrements() throws Exception {
     try (TestGroup g = new TestGroup(dir, 3, SETTINGS)) {
       String away = g.followerName();

@@ -81,6 +81,20 @@ final class SnapshotManagerTest {
     assertTrue(POLICY.copyDue(500_000, 1, 1L << 40, false));
   }
 
+  /** Ratis caches the open segment and the closed ones that it keeps. */
+  @Test
+  void aLogOfTicksTakesUnderAThirdOfAMastersMemory() {
+    int tickBytesOnDisk = 52;
+    int tickBytesOnHeap = 580;
+    long perSegment = RaftSettings.DEFAULT.segmentBytes() / tickBytesOnDisk;
+    List<Closed> log = List.of(new Closed(perSegment, RaftSettings.DEFAULT.segmentBytes()));
+    long cached = perSegment;
+    while (POLICY.expendable(log, cached) < 0) {
+      cached += 1_000;
+    }
+    assertTrue(cached * tickBytesOnHeap < (512 << 20) / 3, cached + " entries");
+  }
+
   @Test
   void theLogIsBoundedInEntriesAndInBytes() {
     List<Closed> large = new ArrayList<>();
