@@ -23,6 +23,10 @@ final class MemoryWatch implements AutoCloseable {
   private static final Duration INTERVAL = Duration.ofMillis(500);
   private static final Pattern HISTOGRAM_TOTAL = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 
+  /** The serial collector leaves some dead objects in place, and the histogram lists them. */
+  private static final Pattern HISTOGRAM_FILLER =
+      Pattern.compile("(?m)^ *\\d+: +\\d+ +(\\d+) +\\S*jdk\\.internal\\.vm\\.Filler");
+
   private final ReferenceCluster cluster;
   private final Map<ProcessKind, Double> peakMib = new ConcurrentHashMap<>();
   private final ScheduledExecutorService sampler =
@@ -64,7 +68,14 @@ final class MemoryWatch implements AutoCloseable {
         throw new IOException(
             "jcmd cannot read the heap of process " + pid + ": " + Files.readString(histogram));
       }
-      largest = Math.max(largest, Long.parseLong(total.group(1)) / (double) (1 << 20));
+      long deadBytes =
+          HISTOGRAM_FILLER
+              .matcher(Files.readString(histogram))
+              .results()
+              .mapToLong(row -> Long.parseLong(row.group(1)))
+              .sum();
+      largest =
+          Math.max(largest, (Long.parseLong(total.group(1)) - deadBytes) / (double) (1 << 20));
     }
     return largest;
   }

@@ -55,6 +55,7 @@ record ScaleReport(double fraction, Map<String, Result> small, Map<String, Resul
           new Cost("df", "s", 0.05),
           new Cost("df", "request-ms", 1),
           new Cost("fsck", "s", 1),
+          new Cost("fsck", "cluster-cpu-s", 1),
           new Cost("backup", "s", 1),
           new Cost("backup", "MB", 0),
           new Cost("idle", "cluster-%-of-a-core", 2),

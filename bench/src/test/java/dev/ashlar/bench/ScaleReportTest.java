@@ -23,6 +23,18 @@ final class ScaleReportTest {
   }
 
   @Test
+  void theExtrapolationContinuesTheLineAtAnyFraction() {
+    for (double fraction : new double[] {0.025, 0.5, 1}) {
+      Result small = seconds(3 + 10 * fraction);
+      Result large = seconds(3 + 100 * fraction);
+      var _ =
+          new ScaleReport(fraction, Map.of("restart", small), Map.of("restart", large))
+              .print(result -> printed.put(result.name(), result));
+      assertEquals(103, printed.get("growth restart s").figure("reference"), 1e-9);
+    }
+  }
+
+  @Test
   void aCostThatFallsCountsAsConstant() {
     assertEquals(List.of(), check("restart", seconds(5), seconds(4)));
     assertEquals(4, printed.get("growth restart s").figure("reference"));
