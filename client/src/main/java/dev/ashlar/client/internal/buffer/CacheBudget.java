@@ -5,6 +5,7 @@ import java.util.LinkedHashSet;
 import java.util.NavigableSet;
 import java.util.SequencedSet;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.NullMarked;
 
@@ -28,8 +29,8 @@ public final class CacheBudget {
   private final NavigableSet<Account> bySize =
       new TreeSet<>(Comparator.<Account>comparingLong(a -> a.bytes).thenComparingLong(a -> a.id));
 
+  private final AtomicLong usedBytes = new AtomicLong();
   private long limitBytes;
-  private volatile long usedBytes;
   private long nextId;
 
   /**
@@ -63,7 +64,7 @@ public final class CacheBudget {
     public void charge(long change) {
       bySize.remove(this);
       bytes += change;
-      usedBytes += change;
+      usedBytes.addAndGet(change);
       if (bytes > 0) {
         bySize.add(this);
         byUse.add(this);
@@ -112,11 +113,11 @@ public final class CacheBudget {
 
   /** Needs no lock. */
   public long usedBytes() {
-    return usedBytes;
+    return usedBytes.get();
   }
 
   private boolean fits(long wanted) {
-    return usedBytes + wanted <= limitBytes;
+    return usedBytes.get() + wanted <= limitBytes;
   }
 
   private boolean hasIdleAccount() {
