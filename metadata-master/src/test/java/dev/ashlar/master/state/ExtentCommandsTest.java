@@ -123,8 +123,8 @@ final class ExtentCommandsTest {
     for (int i = 0; i < count; i++) {
       CommittedChunk chunk = x.write(file, MIRROR, 0, x.units(1));
       written.add(chunk.chunk());
-      List<Edit> edit = List.of(new Edit(2 * i * UNIT, UNIT, 0, 0));
-      x.ask(Committed.class, ExtentWorld.commit(file, 2 * count * UNIT, List.of(chunk), edit));
+      List<Edit> edit = List.of(new Edit(2L * i * UNIT, UNIT, 0, 0));
+      x.ask(Committed.class, ExtentWorld.commit(file, 2L * count * UNIT, List.of(chunk), edit));
     }
     ContentPage page = x.query(q -> q.scan(ScanContent.all(10)));
     assertEquals(
@@ -285,7 +285,7 @@ final class ExtentCommandsTest {
     x.upgrade();
     List<Edit> edits =
         LongStream.range(0, 2_500)
-            .mapToObj(i -> new Edit(2 * i * UNIT, UNIT, 0, i % 16 * UNIT))
+            .mapToObj(i -> new Edit(2L * i * UNIT, UNIT, 0, i % 16 * UNIT))
             .toList();
     long size = 5_000 * UNIT;
     x.ask(
