@@ -110,9 +110,12 @@ public final class DiskActions {
         retire(plan, cluster, server, replaced, disks.getFirst());
       }
       plan.add(
-          "Wait for the cluster to settle",
+          "Report the space, and what may fail now",
           () -> {
             cluster.describe();
+            in.terminal()
+                .out()
+                .println("Data may still be moving; 'ashlar wait-healthy' follows it to the end.");
             if (replaced != null) {
               host.machine.delete(replacedDisk); // last, because a repeated run needs it
             }
