@@ -111,21 +111,30 @@ final class Capacity {
             .sorted(Comparator.comparingLong(host -> pool(host).takes(Long.MAX_VALUE)))
             .limit(width)
             .toList();
-    long max = 0;
+    long limit = pool(remaining).takes(Long.MAX_VALUE) / width;
+ long max = 0;
+    long takenPerHost = 0;
     for (List<Long> host : fullestHosts) {
       Spread spread = Spread.best(topology, remaining, width);
-      if (!spread.keepsToleranceOf(bestSpread, policy)
-          || pool(remaining).takes(Long.MAX_VALUE) / width <= max) {
+      if (!spread.keepsToleranceOf(bestSpread, policy) || max >= limit) {
         break;
       }
-      max = Math.max(max, bytesPerPosition(remaining, width, spread));
+      // What fits while the fuller hosts take part is written first, and the rest afterwards.
+      long after = takenPerHost == 0 ? 0 : bytesPerPosition(remaining, width, spread, takenPerHost);
+      long alone = bytesPerPosition(remaining, width, spread, 0);
+      takenPerHost = max + after > alone ? takenPerHost + spread.perHost() * after : spread.perHost() * alone;
+      max = Math.min(limit, Math.max(max + after, alone));
       remaining.removeAll(Set.copyOf(host));
     }
     return max * policy.k();
   }
 
-  /** Finds, by bisection, the most bytes that each of {@code width} block positions can grow by. */
-  private long bytesPerPosition(List<Long> targets, int width, Spread spread) {
+  /**
+   * Finds, by bisection, the most bytes that each of {@code width} block positions can grow by.
+   *
+   * @param taken the free bytes of each host that other data gets first
+   */
+  private long bytesPerPosition(List<Long> targets, int width, Spread spread, long taken) {
     Pool all = pool(targets);
     List<List<Pool>> domains =
         partition(targets, topology::domain).stream()
@@ -141,7 +150,7 @@ final class Capacity {
               hosts ->
                   Math.min(
                       spread.perDomain() * bytes,
-                      sum(hosts, host -> Math.min(spread.perHost() * bytes, host.takes(bytes)))));
+                      sum(hosts, host -> Math.min(spread.perHost() * bytes, host.takes(bytes, taken)))));
       if (Math.min(placed, all.takes(bytes)) >= width * bytes) {
         low = bytes;
       } else {
@@ -153,6 +162,10 @@ final class Capacity {
 
   /** Some disks, grouped by file system. */
   private record Pool(Collection<List<DiskView>> fileSystems) {
+    long takes(long limit, long taken) {
+      return taken == 0 ? takes(limit) : Math.clamp(takes(Long.MAX_VALUE) - taken, 0, takes(limit));
+    }
+
     /** The bytes that these disks can store if each stores at most {@code limit}. */
     long takes(long limit) {
       return sum(

@@ -1,5 +1,6 @@
 package dev.ashlar.master.placement;
 
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Policies;
@@ -101,10 +102,14 @@ public final class NominalCapacity {
           new NominalCapacity(topology, ssd, view, disks)
               .figures(mainPolicy(ofClass, ssd), new Capacity(ofClass, view));
       boolean hasData = ofClass.counts().values().stream().anyMatch(counts -> counts.chunks() > 0);
-      percent =
-          Math.max(
-              percent,
-              hasData ? (long) (100.0 * figures.dataBytes / Math.max(1, figures.bytes)) : 0);
+      if (hasData) {
+        // The nominal figure assumes perfect balance, which df does not wait for.
+        MasterReply.Space now = ofClass.space(view, mainPolicy(ofClass, ssd).toString());
+        long shown = 100 - 100 * now.usableFreeBytes() / Math.max(1, now.usableBytes());
+        long nominal = (long) (100.0 * figures.dataBytes / Math.max(1, figures.bytes));
+        boolean inService = disks.stream().anyMatch(disk -> view.disk(disk).health().inService());
+        percent = Math.max(percent, inService ? Math.max(nominal, shown) : nominal);
+      }
     }
     return percent;
   }

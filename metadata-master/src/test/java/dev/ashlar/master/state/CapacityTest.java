@@ -149,7 +149,7 @@ final class CapacityTest {
     c.addDisks("small", "", 1, 50 * MIB);
     c.settle();
     long chunks = c.topology().space(c.view()).usableFreeBytes() / c.world.policy.chunkBytes();
-    assertEquals(62, chunks, "12 disks with 376 MiB, in chunks of 72 MiB");
+    assertEquals(63, chunks, "12 disks with 376 MiB and one with 33, in chunks of 72 MiB");
     AshlarException full =
         assertThrows(
             AshlarException.class,

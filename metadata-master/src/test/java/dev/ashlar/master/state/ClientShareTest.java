@@ -166,6 +166,19 @@ final class ClientShareTest {
     assertEquals(List.of("CLUSTER_FULL"), WriteChecksTest.codes(c));
   }
 
+  @ParameterizedTest
+  @CsvSource({"mirror-3, 22 2 29", "mirror-3, 2 2 88", "rs-4-2, 22 22 22 22 22 1"})
+  void dfOfAnEmptyClusterWithUnequalHostsShowsWhatFits(String policy, String layout)
+      throws AshlarException {
+    PlannedCluster c = cluster(policy, layout);
+    PlannedClient client = new PlannedClient(c, c.world.policy);
+    long shown = client.df().usableFreeBytes();
+
+    long written = client.addAll();
+
+    assertEquals((double) written, (double) shown, 0.1 * (double) written);
+  }
+
   @Test
   void everyChunkGetsOneSpareBlockBeforeAnyGetsASecond() throws AshlarException {
     PlannedCluster c = cluster("rs-4-2", "2222 2222 2222");
