@@ -236,7 +236,7 @@ record StatusPage(
               + Sizes.rate(b.bytesPerSecond())
               + ", "
               + (b.etaMs() < 0
-                  ? "time left unknown"
+                  ? "time left unknown" + (b.runningBlocks() == 0 ? "; see 'ashlar health'" : "")
                   : Durations.human(Duration.ofMillis(b.etaMs())) + " left"));
     }
     if (b.pendingDeletions() > 0) {

@@ -161,6 +161,7 @@ public final class WaitHealthyCommand extends DescribedCommand {
           + " blocks missing ("
           + Sizes.rate(b.bytesPerSecond())
           + (b.etaMs() < 0 ? "" : ", " + Durations.human(Duration.ofMillis(b.etaMs())) + " left")
+          + (b.etaMs() < 0 && b.runningBlocks() == 0 ? "; see 'ashlar health'" : "")
           + ")";
     }
     return "";

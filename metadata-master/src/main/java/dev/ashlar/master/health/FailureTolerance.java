@@ -186,9 +186,7 @@ public final class FailureTolerance {
       return Problem.warn(
           code,
           message,
-          degraded
-              ? "Wait for the rebuild of the missing blocks; 'ashlar status' shows its progress"
-              : lastingRemedy);
+          degraded ? StalledRebuild.WAIT_FOR_BLOCKS : lastingRemedy);
     }
     String names = String.join(", ", absentServers.stream().limit(MAX_NAMED_UNITS).toList());
     return Problem.warn(

@@ -102,7 +102,7 @@ public final class StatusChecks {
                       + (data.critical() == 0
                           ? ""
                           : ", " + Plural.of(data.critical(), "chunk") + " without any redundancy"),
-                  "Bring missing servers back, or wait for the rebuild; 'ashlar status' shows its progress")
+                  StalledRebuild.WAIT_OR_BRING_BACK)
               .counting(Math.min(1, data.critical())));
     }
   }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.health.StalledRebuild;
 import dev.ashlar.master.alert.AcknowledgementExpiry;
 import dev.ashlar.master.health.AbandonedReceives;
 import dev.ashlar.master.health.AbsorptionCheck;
@@ -242,6 +243,7 @@ public final class HealthMonitor {
     reasons.removeIf(problem -> StatusChecks.isAboutRemoved(problem, topology));
     reasons.addAll(new AbsorptionCheck(topology, view).reasons());
     reasons.addAll(tolerance.reasons());
+    StalledRebuild.replaceRemedies(reasons);
     MasterReply.Space space = metadata.read(t -> Topology.load(t).space(view));
     var capacity =
         new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);

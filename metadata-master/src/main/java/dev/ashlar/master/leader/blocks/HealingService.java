@@ -419,7 +419,8 @@ public final class HealingService {
     long running = Math.min(dispatcher.runningRebuilds(), busyRebuilds());
     long perSecond = rate.bytesPerSecond();
     long eta =
-        t.pendingBytes() == 0 ? 0 : perSecond == 0 ? -1 : t.pendingBytes() * 1000 / perSecond;
+        t.pendingBytes() == 0
+ ? 0 : perSecond == 0 || !stalls.isEmpty() ? -1 : t.pendingBytes() * 1000 / perSecond;
     return new ClusterStatus.Rebuild(
         running > 0 || t.pendingBlocks() > 0,
         t.pendingBlocks(),

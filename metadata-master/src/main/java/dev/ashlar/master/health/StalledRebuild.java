@@ -1,0 +1,33 @@
+package dev.ashlar.master.health;
+
+
+import java.util.List;
+
+/** While a rebuild is stalled, its remedy is also that of the problems which wait for it. */
+public final class StalledRebuild {
+  static final String WAIT_FOR_BLOCKS =
+      "Wait for the rebuild of the missing blocks; 'ashlar status' shows its progress";
+  static final String WAIT_OR_BRING_BACK =
+      "Bring missing servers back, or wait for the rebuild; 'ashlar status' shows its progress";
+
+  private StalledRebuild() {}
+
+  public static void replaceRemedies(List<Problem> problems) {
+    problems.stream()
+        .filter(problem -> problem.code().equals("REBUILD_STALLED"))
+        
+        .findFirst()
+        .ifPresent(stall ->
+            problems.replaceAll(p ->
+                waitsForRebuild(p)
+                    ? new Problem(
+                        p.code(), p.subject(), p.severity(), p.message(), stall.remedy(), p.count())
+                    : p));
+  }
+
+  private static boolean waitsForRebuild(Problem problem) {
+    return problem.code().equals("SPREAD_BLOCKED")
+        || problem.remedy().equals(WAIT_FOR_BLOCKS)
+        || problem.remedy().equals(WAIT_OR_BRING_BACK);
+  }
+}
