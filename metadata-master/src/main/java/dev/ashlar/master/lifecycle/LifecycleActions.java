@@ -311,9 +311,12 @@ public final class LifecycleActions {
 
   private String fillNote(Set<Long> leaving) {
     long percent = NominalCapacity.percentFullWithout(topology, view, leaving);
+    if (percent >= 100) {
+      return "\nWarning: the remaining disks cannot hold all data with its full redundancy";
+    }
     return percent < NEARLY_FULL_PERCENT
         ? ""
-        : "\nWarning: the remaining disks will be " + Math.min(100, percent) + "% full";
+        : "\nWarning: the remaining disks will be " + percent + "% full once they have all data";
   }
 
   private static String spreadNote(MovePlanner.DrainForecast forecast) {
