@@ -180,26 +180,39 @@ public final class BackupService {
   private void release(Pin pin) {
     releasedBackupMs = pin.createdNs() / 1_000_000;
     releasedAtMs = world.wallMs();
-    LOG.warn("{}", releaseMessage());
+    LOG.warn("{}", releaseMessage(releasedBackupMs));
     var _ = metadata.propose(new BackupLogCommand.EndPin(pin.backup()));
   }
 
-  private String releaseMessage() {
-    return "The cluster is full, so the metadata backup of "
-        + Instant.ofEpochSecond(releasedBackupMs / 1000)
-        + " no longer keeps the data that was deleted or overwritten since";
+  private static String releaseMessage(long backupMs) {
+    return "The metadata backup of "
+        + Instant.ofEpochSecond(backupMs / 1000)
+        + " no longer keeps the data that was deleted or overwritten since, as when the cluster has been full";
+  }
+
+  /** The time of a backup that has lost its pin and has no successor, or 0. */
+  private long unpinnedBackupMs(RecoveryReply.Protection protection) {
+    if (releasedBackupMs != 0
+        && protection.pins().stream().noneMatch(pin -> pin.createdMs() > releasedAtMs)) {
+      return releasedBackupMs;
+    }
+    // An earlier leader may have released it. The pin of a recent backup has not expired.
+    long newestMs =
+        protection.backups().isEmpty() ? 0 : protection.backups().getFirst().info().timeMs();
+    boolean recent = world.wallMs() - newestMs < RecoveryRequest.PinBackup.DEFAULT.toMillis();
+    return recent && protection.pins().isEmpty() && canPin() ? newestMs : 0;
   }
 
   List<Problem> healthReasons() {
     List<Problem> reasons = new ArrayList<>();
     RecoveryReply.Protection protection = protection();
-    if (releasedBackupMs != 0
-        && protection.pins().stream().noneMatch(pin -> pin.createdMs() > releasedAtMs)) {
+    long unpinnedMs = unpinnedBackupMs(protection);
+    if (unpinnedMs != 0) {
       reasons.add(
           Problem.warn(
               "BACKUP_PIN_RELEASED",
-              releaseMessage(),
-              "Add disks or delete files, then run 'ashlar metadata backup'"));
+              releaseMessage(unpinnedMs),
+              "Add disks or delete files if it still is, then run 'ashlar metadata backup'"));
     }
     long lastMs =
         protection.backups().isEmpty() ? startMs : protection.backups().getFirst().info().timeMs();

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.DiskBackups;
@@ -193,6 +195,23 @@ class DiskRecoveryTest {
         assertTrue(fs.admin().protection().pinnedBytes() > 0);
         assertFalse(cluster.run("health").out().contains("BACKUP_PIN_RELEASED"));
       }
+    }
+  }
+
+  @Test
+  void warningOfAReleasedPinOutlivesTheLeaderUntilTheNextBackup() throws IOException {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      cluster.run("metadata", "backup").mustSucceed();
+      long backup = fs.admin().protection().backups().getFirst().backup();
+      var _ = fs.admin().recovery(new RecoveryRequest.PinBackup(backup, 0), MasterReply.Done.class);
+      cluster.stopMasters();
+      cluster.start();
+
+      assertTrue(cluster.run("health").out().contains("BACKUP_PIN_RELEASED"));
+      cluster.run("metadata", "backup").mustSucceed();
+      assertFalse(cluster.run("health").out().contains("BACKUP_PIN_RELEASED"));
     }
   }
 
