@@ -183,10 +183,7 @@ public final class FailureTolerance {
   /** The remedy for a lasting risk applies only while all blocks are present. */
   private Problem warn(String code, String message, String lastingRemedy) {
     if (absentServers.isEmpty()) {
-      return Problem.warn(
-          code,
-          message,
-          degraded ? StalledRebuild.WAIT_FOR_BLOCKS : lastingRemedy);
+      return Problem.warn(code, message, degraded ? StalledRebuild.WAIT_FOR_BLOCKS : lastingRemedy);
     }
     String names = String.join(", ", absentServers.stream().limit(MAX_NAMED_UNITS).toList());
     return Problem.warn(

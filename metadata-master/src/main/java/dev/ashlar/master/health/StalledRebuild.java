@@ -1,6 +1,5 @@
 package dev.ashlar.master.health;
 
-
 import java.util.List;
 
 /** While a rebuild is stalled, its remedy is also that of the problems which wait for it. */
@@ -15,7 +14,6 @@ public final class StalledRebuild {
   public static void replaceRemedies(List<Problem> problems) {
     problems.stream()
         .filter(problem -> problem.code().equals("REBUILD_STALLED"))
-        
         .findFirst()
         .ifPresent(stall ->
             problems.replaceAll(p ->

@@ -1,6 +1,5 @@
 package dev.ashlar.master.leader;
 
-import dev.ashlar.master.health.StalledRebuild;
 import dev.ashlar.master.alert.AcknowledgementExpiry;
 import dev.ashlar.master.health.AbandonedReceives;
 import dev.ashlar.master.health.AbsorptionCheck;
@@ -17,6 +16,7 @@ import dev.ashlar.master.health.OverdueSchedules;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.health.SingleCopies;
+import dev.ashlar.master.health.StalledRebuild;
 import dev.ashlar.master.health.StatusChecks;
 import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.leader.liveness.LivenessTracker;

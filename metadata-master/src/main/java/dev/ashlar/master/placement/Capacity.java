@@ -112,7 +112,7 @@ final class Capacity {
             .limit(width)
             .toList();
     long limit = pool(remaining).takes(Long.MAX_VALUE) / width;
- long max = 0;
+    long max = 0;
     long takenPerHost = 0;
     for (List<Long> host : fullestHosts) {
       Spread spread = Spread.best(topology, remaining, width);
@@ -122,7 +122,8 @@ final class Capacity {
       // What fits while the fuller hosts take part is written first, and the rest afterwards.
       long after = takenPerHost == 0 ? 0 : bytesPerPosition(remaining, width, spread, takenPerHost);
       long alone = bytesPerPosition(remaining, width, spread, 0);
-      takenPerHost = max + after > alone ? takenPerHost + spread.perHost() * after : spread.perHost() * alone;
+      takenPerHost =
+          max + after > alone ? takenPerHost + spread.perHost() * after : spread.perHost() * alone;
       max = Math.min(limit, Math.max(max + after, alone));
       remaining.removeAll(Set.copyOf(host));
     }
@@ -150,7 +151,9 @@ final class Capacity {
               hosts ->
                   Math.min(
                       spread.perDomain() * bytes,
-                      sum(hosts, host -> Math.min(spread.perHost() * bytes, host.takes(bytes, taken)))));
+                      sum(
+                          hosts,
+                          host -> Math.min(spread.perHost() * bytes, host.takes(bytes, taken)))));
       if (Math.min(placed, all.takes(bytes)) >= width * bytes) {
         low = bytes;
       } else {

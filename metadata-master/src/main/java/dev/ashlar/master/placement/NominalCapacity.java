@@ -1,6 +1,5 @@
 package dev.ashlar.master.placement;
 
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.state.table.PeakCapacity;
 import dev.ashlar.master.state.table.Policies;
@@ -9,6 +8,7 @@ import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.MasterReply;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;

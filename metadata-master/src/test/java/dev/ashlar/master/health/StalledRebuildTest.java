@@ -1,9 +1,10 @@
 package dev.ashlar.master.health;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 
 final class StalledRebuildTest {
   @Test

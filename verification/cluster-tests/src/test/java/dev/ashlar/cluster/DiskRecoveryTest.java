@@ -5,8 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.DiskBackups;
@@ -14,6 +12,8 @@ import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.volume.AttachedVolume;

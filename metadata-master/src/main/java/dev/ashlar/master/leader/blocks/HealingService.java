@@ -420,7 +420,8 @@ public final class HealingService {
     long perSecond = rate.bytesPerSecond();
     long eta =
         t.pendingBytes() == 0
- ? 0 : perSecond == 0 || !stalls.isEmpty() ? -1 : t.pendingBytes() * 1000 / perSecond;
+            ? 0
+            : perSecond == 0 || !stalls.isEmpty() ? -1 : t.pendingBytes() * 1000 / perSecond;
     return new ClusterStatus.Rebuild(
         running > 0 || t.pendingBlocks() > 0,
         t.pendingBlocks(),
