@@ -177,10 +177,7 @@ public final class NominalCapacity {
             .sum();
     long peak = (long) ((double) total * peakCapacity / Math.max(1, registeredCapacity));
     long fillable =
-        raw(
-            main,
-            new Capacity(topology, id -> empty.getOrDefault(id, DiskView.UNKNOWN))
-                .usableFree(main, disks.stream().map(DiskRow::id).toList()));
+        fillable(main, new Capacity(topology, id -> empty.getOrDefault(id, DiskView.UNKNOWN)));
     long missing = (long) (ownPart * (peakCapacity - servingCapacity));
     long data = dataBytes(main);
     long bytes = disks.size() < main.width() ? peak : Math.min(fillable, peak);
@@ -190,6 +187,26 @@ public final class NominalCapacity {
         Math.max(data, used), // the counters lack uncommitted chunks and the overhead of blocks
         missing,
         data > servingSize + missing || (draining && data > bytes));
+  }
+
+  /**
+   * The space that the main policy can fill. With unequal disks it leaves a remainder on the large
+   * ones, which counts as far as the stored data of other policies fits there.
+   */
+  private long fillable(Policy main, Capacity empty) {
+    List<Long> ids = disks.stream().map(DiskRow::id).toList();
+    long own = raw(main, empty.usableFree(main, ids));
+    long others = 0;
+    long remainder = 0;
+    for (Map.Entry<String, Long> stored : topology.bytesByPolicy().entrySet()) {
+      Policy code = Policies.of(stored.getKey());
+      if (!code.equals(main)) {
+        long more = Math.max(0, raw(code, empty.usableFree(code, ids)) - own);
+        others += Math.min(more, raw(code, stored.getValue()));
+        remainder = Math.max(remainder, more);
+      }
+    }
+    return own + Math.min(others, remainder);
   }
 
   private long dataBytes(Policy main) {

@@ -179,6 +179,28 @@ final class ClientShareTest {
     assertEquals((double) written, (double) shown, 0.1 * (double) written);
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "rs-2-2, mirror-2, 5522, disk",
+    "rs-4-2, mirror-2, 52 52 52, disk",
+    "rs-4-2, mirror-3, 52 52 52, disk",
+    "rs-4-2, mirror-2, 52 52 52, host",
+    "rs-4-2, mirror-2, 922 922 22, disk"
+  })
+  void mirrorsInSpaceThatThePolicyCannotUseLeaveTheShareAsItIs(
+      String policy, String mirror, String layout, String failure) throws AshlarException {
+    PlannedCluster c = cluster(policy, layout);
+    new PlannedClient(c, Policy.parse(mirror)).fillTo(30);
+    PlannedClient client = filled(c, 75);
+    long third = client.df().usableFreeBytes() / 3;
+
+    victims(c, failure).forEach(disk -> c.health.put(disk.id(), Health.LOST));
+    c.settle();
+
+    assertTrue(client.df().usableFreeBytes() >= third, client.df() + " shows less than " + third);
+    client.add(third);
+  }
+
   @Test
   void everyChunkGetsOneSpareBlockBeforeAnyGetsASecond() throws AshlarException {
     PlannedCluster c = cluster("rs-4-2", "2222 2222 2222");

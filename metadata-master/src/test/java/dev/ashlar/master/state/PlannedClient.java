@@ -139,7 +139,7 @@ final class PlannedClient {
     for (int i = 0; i < code.width(); i++) {
       skipped |= view.disk(topology.groups().get(group).target(i)).writable() ? 0 : 1L << i;
     }
-    File file = new File("c" + names++, code);
+    File file = new File(policy + "-" + names++, code);
     MasterReply.Opened opened =
         StateFixture.opened(
             world.ask(new Command.Create(Attr.ROOT, file.name, 0644, 0, 0, true, code.toString())));
