@@ -3,7 +3,6 @@ package dev.ashlar.master.server;
 import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.placement.ClusterView;
-import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.query.ObjectQueries;
 import dev.ashlar.master.query.SpaceQueries;
@@ -59,6 +58,7 @@ record QueryDispatcher(IdentityService identities) {
       case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));
       case MasterRequest.BlockDigests d -> leader.reports().compare(d);
       case MasterRequest.BlockReport b -> leader.reports().process(b);
+      case MasterRequest.ExplainBlocks m -> leader.reports().explain(m);
       case MasterRequest.KeepAlive k ->
           new MasterReply.Alive(
               leader.leases().renewHeld(k.client(), k.epochs(), k.pins(), k.agesMs()));
@@ -171,7 +171,7 @@ record QueryDispatcher(IdentityService identities) {
       case MasterRequest.ListPacks m -> chunks.packs(m.after(), m.limit());
       case MasterRequest.GetPack m -> chunks.packFiles(m.inode());
       case MasterRequest.ScanFiles m -> chunks.scanFiles(m, view, tokens);
-      case MasterRequest.ExplainBlocks m -> new BlockQueries(t).explain(m.disk(), m.blocks());
+
       default -> nameQuery(request, q);
     };
   }

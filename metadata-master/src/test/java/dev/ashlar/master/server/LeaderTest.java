@@ -375,6 +375,19 @@ final class LeaderTest {
     await("another comparison", () -> spare.wanted.contains(spare.disk));
   }
 
+  @Test
+  void garbageThatFsckFindsLeadsToAComparison() throws Exception {
+    FakeServer server = servers.getFirst();
+    await("the first comparison", () -> server.wanted.contains(server.disk));
+    answerDigestRequests(server);
+    MasterRequest.BlockEntry stray =
+        new MasterRequest.BlockEntry(new BlockKey(77, 1, 0), 1, 100, 11, 1, true);
+
+    c.call(new MasterRequest.ExplainBlocks(server.disk, List.of(stray)));
+
+    await("another comparison", () -> server.wanted.contains(server.disk));
+  }
+
   private void answerDigestRequests(FakeServer empty) throws AshlarException {
     while (empty.wanted.remove(empty.disk)) {
       c.call(new MasterRequest.BlockDigests(empty.name, empty.disk, List.of()));

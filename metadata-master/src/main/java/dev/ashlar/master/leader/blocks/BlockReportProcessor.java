@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
+import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.BlockDigests;
 import dev.ashlar.protocol.message.MasterRequest.BlockReport;
@@ -158,6 +159,19 @@ public final class BlockReportProcessor {
       comparison.listed(r.disk(), r.group());
     }
     return new MasterReply.Verdict(j.delete());
+  }
+
+  /**
+   * Says what will become of some blocks of a disk. If one is garbage, the disk is compared now, so
+   * that fsck reports only those blocks that a comparison does not remove.
+   */
+  public MasterReply.Explained explain(MasterRequest.ExplainBlocks request) {
+    MasterReply.Explained reply =
+        metadata.read(t -> new BlockQueries(t).explain(request.disk(), request.blocks()));
+    if (reply.fates().contains(MasterReply.BlockFate.GARBAGE)) {
+      liveness.compareSoon(request.disk());
+    }
+    return reply;
   }
 
   private static List<DiskBlock> diskBlocks(BlockReport r, List<BlockKey> blocks) {
