@@ -193,7 +193,7 @@ record StatusPage(
 
   private void redundancy() {
     ClusterStatus.Redundancy r = s.redundancy();
-    long unexamined = r.chunks() - r.whole() - r.degraded() - r.away() - r.lost();
+    long unexamined = unexaminedChunks();
     out.printf(
         "redundancy  %d chunks: %d whole, %d degraded (%d critical), %d away, %d lost%s; %d blocks missing%n",
         r.chunks(),
@@ -210,11 +210,19 @@ record StatusPage(
     }
   }
 
-  private void rebuild() {
+  private long unexaminedChunks() {
+    ClusterStatus.Redundancy r = s.redundancy();
+    return r.chunks() - r.whole() - r.degraded() - r.away() - r.lost();
+  }
+
+  void rebuild() {
     ClusterStatus.Rebuild b = s.rebuild();
     if (!b.active() && b.pendingBlocks() == 0 && b.runningBlocks() == 0) {
       out.println(
-          "rebuild     nothing to do"
+          "rebuild     "
+              + (unexaminedChunks() > 0
+                  ? "not known until all chunks are examined"
+                  : "nothing to do")
               + (b.doneBlocks() == 0
                   ? ""
                   : " ("
