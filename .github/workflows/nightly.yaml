@@ -14,7 +14,7 @@ jobs:
       fail-fast: false
       matrix:
         part: [lint, modules, crashes, xfs, volumes, guests, clusters, torture, csi, bench, packages, hosts, scenarios,
-               remedies, disk-remedies, used, chart, seeds, cluster-seeds, simulation, plants]
+               remedies, disk-remedies, disk-faults, losses, used, chart, seeds, cluster-seeds, simulation, plants]
     uses: ./.github/workflows/debian.yaml
     with:
       command: .ci/long ${{ matrix.part }}
