@@ -507,7 +507,7 @@ class PosixFilesTest {
           }
           return reply(new MasterReply.Opened(attr, 0, List.of()));
         }
-        long seams = 1000 - (compacts ? polled.get() : 0);
+        long seams = 1000L - (compacts ? polled.get() : 0);
         return request instanceof ExtentRequest.GetUsage
             ? reply(new ExtentReply.FileUsage(attr, new ExtentReply.Usage(0, 0, seams, 0), null))
             : forward.get();
