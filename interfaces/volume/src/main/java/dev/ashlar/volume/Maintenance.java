@@ -1,5 +1,7 @@
 package dev.ashlar.volume;
 
+import org.jspecify.annotations.Nullable;
+import java.util.function.Consumer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
@@ -38,6 +40,7 @@ final class Maintenance {
   private final LeasedLog log;
   private final Volume volume;
   private final DefragmentationPass pass;
+  private final CleanerReport report;
   private final LongAdder requests = new LongAdder();
   private final WorkerThread writer;
   private final WorkerThread cleaner;
@@ -55,7 +58,9 @@ final class Maintenance {
       Policy policy,
       LeasedLog log,
       Volume volume,
-      World.Signal batchFull) {
+      World.Signal batchFull,
+      CleanerReport report) {
+    this.report = report;
     pass = new DefragmentationPass(catalog.world::nanoTime, catalog.defragmentation);
     this.catalog = catalog;
     this.name = name;
@@ -72,8 +77,11 @@ final class Maintenance {
 
   void start() throws AshlarException {
     refresh(false);
-    writer.start(() -> repeat("Writing", this::write, writer, INTERVAL_NS));
-    cleaner.start(() -> repeat("Cleaning", this::clean, cleaner, CLEANER_POLL_NS));
+    writer.start(() -> repeat("Writing", this::write, writer, INTERVAL_NS, _ -> {}));
+    cleaner.start(() -> {
+      repeat("Cleaning", this::clean, cleaner, CLEANER_POLL_NS, report::record);
+      report.record(null);
+    });
   }
 
   void noteRequest(int bytes) {
@@ -166,24 +174,39 @@ final class Maintenance {
     lastRefreshNs = world.nanoTime();
   }
 
-  /** Runs a step, which returns whether there may be more to do at once, until the end. */
+  /**
+   * Runs a step, which returns whether there may be more to do at once, until the end. Not even a
+   * bug ends the thread.
+   *
+   * @param outcomes gets the failure of each step, or null for a success
+   */
   private void repeat(
-      String activity, Calls.Call<Boolean, AshlarException> step, WorkerThread worker, long pollNs)
+      String activity,
+      Calls.Call<Boolean, AshlarException> step,
+      WorkerThread worker,
+      long pollNs,
+      Consumer<@Nullable Throwable> outcomes)
       throws InterruptedException {
-    boolean failing = false;
+    Throwable failure = null;
     while (!worker.isStopped() && !log.isFenced()) {
       boolean more = false;
       try {
         more = step.run();
-        failing = false;
+        failure = null;
       } catch (AshlarException e) {
-        if (!failing && !worker.isStopped() && !log.wasPreempted()) {
+        if (failure == null && !worker.isStopped() && !log.wasPreempted()) {
           LOG.warn("{} volume {} failed: {}", activity, name, e.getMessage());
         }
-        failing = true;
+        failure = e;
+      } catch (RuntimeException | VirtualMachineError | LinkageError e) {
+        if (failure == null || failure.getClass() != e.getClass()) {
+          LOG.error("{} volume {} failed, will retry", activity, name, e);
+        }
+        failure = e;
       }
+      outcomes.accept(failure);
       if (!more) {
-        var _ = worker.pause(failing ? INTERVAL_NS : pollNs);
+        var _ = worker.pause(failure == null ? pollNs : INTERVAL_NS);
       }
     }
   }

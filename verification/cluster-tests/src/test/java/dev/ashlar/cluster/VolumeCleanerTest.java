@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class VolumeCleanerTest {
   private volatile long skippedNs;
+  private volatile boolean cleanerHasBug;
   private final AtomicLong cleanerClockReads = new AtomicLong();
   private final World world =
       (World)
@@ -42,8 +43,46 @@ class VolumeCleanerTest {
   private long nanoTime() {
     if (Thread.currentThread().getName().startsWith("volume-cleaner-")) {
       cleanerClockReads.incrementAndGet();
+      if (cleanerHasBug
+          && StackWalker.getInstance()
+              .walk(frames -> frames.anyMatch(frame -> frame.getMethodName().equals("clean")))) {
+        throw new IllegalStateException("planted");
+      }
     }
     return System.nanoTime() + skippedNs;
+  }
+
+  @Test
+  void cleanerSurvivesABugAndHealthReportsItWhileItLasts(@TempDir Path dir) throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty()) {
+      cluster.start();
+      try (AshlarFileSystem fs = cluster.connect()) {
+        Volumes gateway = new Volumes(fs, world, "gateway", Duration.ofMinutes(1));
+        VolumeName name = new VolumeName("v", "");
+        gateway.create(name, 1 << 20, "");
+        try (AttachedVolume volume = gateway.attach(name, () -> 32 << 20)) {
+          cleanerHasBug = true;
+          InProcessCluster.await("the warning", () -> !failingJobs(fs).isEmpty());
+          assertEquals(
+              List.of(
+                  "The volume-cleaner job fails for v: unexpected error: java.lang.IllegalStateException: planted"),
+              failingJobs(fs));
+
+          cleanerHasBug = false;
+          gateway.resize(name, 2 << 20, false); // the cleaner's thread follows that
+
+          assertEquals(2 << 20, volume.size());
+          InProcessCluster.await("the end of the warning", () -> failingJobs(fs).isEmpty());
+        }
+      }
+    }
+  }
+
+  private static List<String> failingJobs(AshlarFileSystem fs) throws AshlarException {
+    return fs.admin().health().reasons().stream()
+        .filter(reason -> reason.code().equals("JOB_FAILING"))
+        .map(reason -> reason.message().split("\\. ", 2)[0])
+        .toList();
   }
 
   @Test
