@@ -248,7 +248,15 @@ record Attacher(
               catalog.world, catalog.gauge.reserveBytes(policy), memoryBytes, batchFull::raise);
       Volume volume =
           format ? Volume.create(log, Volume.MAX_BYTES, config) : Volume.open(log, config);
-      Maintenance maintenance = new Maintenance(catalog, name, policy, log, volume, batchFull, new CleanerReport(catalog, process, name));
+      Maintenance maintenance =
+          new Maintenance(
+              catalog,
+              name,
+              policy,
+              log,
+              volume,
+              batchFull,
+              new CleanerReport(catalog, process, name));
       maintenance.start();
       return new AttachedVolume(
           volume,

@@ -1,18 +1,18 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.linux.ProcFs;
 import dev.ashlar.protocol.AshlarException;
-import java.time.Duration;
-import java.util.concurrent.ExecutionException;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobRunner;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import java.util.Map;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest;
-import org.jspecify.annotations.Nullable;
 import java.nio.file.Path;
-import dev.ashlar.linux.ProcFs;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Tells health that the cleaner of an attached volume keeps failing, and when that has ended. It
@@ -62,8 +62,8 @@ final class CleanerReport {
   private void succeeded() throws AshlarException {
     MonitorRequest.ReportJob recovery = reported ? run(Map.of()) : null;
     failuresInARow = 0;
-      status = null;
-      reported = false;
+    status = null;
+    reported = false;
     if (recovery != null) {
       send(recovery);
     }
@@ -82,7 +82,8 @@ final class CleanerReport {
   private MonitorRequest.ReportJob run(Map<String, Exception> failures) {
     if (status == null) {
       String host = ProcFs.read(Path.of("/proc/sys/kernel/hostname"));
-      status = new JobRunner("volume-cleaner", name + " in " + process + " on " + host, catalog.world);
+      status =
+          new JobRunner("volume-cleaner", name + " in " + process + " on " + host, catalog.world);
     }
     var _ = status.run(new Round(failures));
     return status.report();

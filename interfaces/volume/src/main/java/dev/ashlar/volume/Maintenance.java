@@ -1,7 +1,5 @@
 package dev.ashlar.volume;
 
-import org.jspecify.annotations.Nullable;
-import java.util.function.Consumer;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
@@ -10,6 +8,8 @@ import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.volume.engine.Volume;
 import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

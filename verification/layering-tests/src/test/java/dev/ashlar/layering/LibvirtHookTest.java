@@ -77,8 +77,17 @@ final class LibvirtHookTest {
     start(dir + "/links/vm1", "ASHLAR_MAP_OPTIONS=--credentials '/my keys' --io-timeout 2h\n");
 
     assertEquals(
-        List.of("volume", "map", "vm1", "--movable", "--link", dir + "/links/vm1",
-            "--credentials", "/my keys", "--io-timeout", "2h"),
+        List.of(
+            "volume",
+            "map",
+            "vm1",
+            "--movable",
+            "--link",
+            dir + "/links/vm1",
+            "--credentials",
+            "/my keys",
+            "--io-timeout",
+            "2h"),
         Files.readAllLines(dir.resolve("arguments")));
   }
 
