@@ -333,13 +333,17 @@ final class HostChecks {
     }
   }
 
-  /** Reads a disk's identity past the page cache, in a process that may hang. */
+  /**
+   * Reads a disk's identity past the page cache, in a process that may hang. After a write error,
+   * ext4 may still serve reads and count as writable, and only its options show the failure.
+   */
   private boolean answers(Path disk) throws IOException {
     return host.machine.succeedsWithin(
         TIMEOUT,
         "sh",
         "-c",
-        "[ ! -e \"$0\" ] || { dd if=\"$0\" iflag=nocache count=0 && cat \"$0\"; }",
+        "[ ! -e \"$0\" ] || { dd if=\"$0\" iflag=nocache count=0 && cat \"$0\""
+            + " && ! findmnt --output OPTIONS --target \"$0\" | grep -qwE 'emergency_ro|shutdown'; }",
         disk.resolve(DiskDirectory.IDENTITY).toString());
   }
 
