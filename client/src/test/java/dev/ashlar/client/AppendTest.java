@@ -84,7 +84,7 @@ class AppendTest {
         assertThrows(AshlarException.class, staged::commit);
       }
       assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "g"));
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -132,7 +132,7 @@ class AppendTest {
       assertThrows(OutOfMemoryError.class, () -> fs.release(sealing));
       noMemoryFor.set(message -> false);
       assertArrayEquals(before, FakeCluster.get(fs, inode));
-      assertEquals(0, FakeCluster.heldBytes(fs), "leaked buffers");
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -244,7 +244,7 @@ class AppendTest {
       }
       fs.release(handle);
       assertArrayEquals(model, FakeCluster.get(fs, handle.inode()));
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -293,7 +293,7 @@ class AppendTest {
         assertArrayEquals(model, FakeCluster.get(fs, attr.inode()));
       }
       fs.release(handle);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -357,7 +357,7 @@ class AppendTest {
           Arrays.copyOfRange(now, 100, now.length),
           Arrays.copyOfRange(target.array(), 7, target.position()));
       fs.release(reading);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -409,7 +409,7 @@ class AppendTest {
       reader.join();
       assertArrayEquals(Arrays.copyOf(content, 500), read(fs, handle, 1000));
       fs.release(handle);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 

@@ -181,4 +181,9 @@ public final class FakeCluster implements AutoCloseable {
         + services.writeBack().pool().held()
         + services.readAhead().used();
   }
+
+  /** Requests that a call has given up release their buffers after it has returned. */
+  static void awaitReleasedBuffers(AshlarFileSystem fs) {
+    await("all buffers to be released", () -> heldBytes(fs) == 0);
+  }
 }

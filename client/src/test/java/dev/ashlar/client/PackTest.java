@@ -98,7 +98,7 @@ class PackTest {
             e.getKey());
       }
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 

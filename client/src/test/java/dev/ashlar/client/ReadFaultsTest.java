@@ -88,7 +88,7 @@ class ReadFaultsTest {
               FakeCluster.get(fs, attrs.get(f).inode(), from, to - from),
               what + " from " + from + " to " + to);
         }
-        assertEquals(0, FakeCluster.heldBytes(fs));
+        FakeCluster.awaitReleasedBuffers(fs);
       }
     }
   }
@@ -123,7 +123,7 @@ class ReadFaultsTest {
         cluster.servers.get(i).badSlice(i);
       }
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -147,7 +147,7 @@ class ReadFaultsTest {
       for (int i = 0; i <= POLICY.m(); i++) {
         assertEquals(2, e.getMessage().split("block " + i + " ", -1).length, e.getMessage());
       }
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -309,7 +309,7 @@ class ReadFaultsTest {
           assertEquals(-1, reader.read(content.length, ByteBuffer.allocate(1)));
         }
       }
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 }

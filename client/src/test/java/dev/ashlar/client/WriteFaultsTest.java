@@ -105,7 +105,7 @@ class WriteFaultsTest {
     assertEquals(0, fs.stats().restartedChunks());
     assertEquals(0b11111, cluster.state.present(attr.inode(), 0));
     assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-    FakeCluster.await("all buffers to be released", () -> FakeCluster.heldBytes(fs) == 0);
+    FakeCluster.awaitReleasedBuffers(fs);
   }
 
   @Test
@@ -118,7 +118,7 @@ class WriteFaultsTest {
         Attr attr = FakeCluster.put(fs, "f" + size, content);
         assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
       }
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -160,7 +160,7 @@ class WriteFaultsTest {
         assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
       }
       assertTrue(fs.stats().restartedChunks() > 0);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
     }
   }
@@ -181,7 +181,7 @@ class WriteFaultsTest {
           e.getMessage().contains("it needs " + POLICY.minimumBlocks() + " blocks"),
           e.getMessage());
       assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f"));
-      FakeCluster.await("all buffers to be released", () -> FakeCluster.heldBytes(fs) == 0);
+      FakeCluster.awaitReleasedBuffers(fs);
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
     }
   }
@@ -201,7 +201,7 @@ class WriteFaultsTest {
       assertTrue(e.getMessage().endsWith("is full: delete files or add disks"), e.getMessage());
       assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f"));
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -251,7 +251,7 @@ class WriteFaultsTest {
       Attr attr = FakeCluster.put(fs, "f", content);
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
       assertEquals(times, fs.stats().restartedChunks());
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -276,7 +276,7 @@ class WriteFaultsTest {
             assertThrows(AshlarException.class, () -> FakeCluster.put(fs, "f", content, options));
         assertEquals(ErrorCode.NO_SPACE, e.code(), e.getMessage());
       }
-      FakeCluster.await("all buffers to be released", () -> FakeCluster.heldBytes(fs) == 0);
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -301,7 +301,7 @@ class WriteFaultsTest {
             fs.fsync(handle);
           });
       assertThrows(AshlarException.class, () -> fs.release(handle));
-      FakeCluster.await("all buffers to be released", () -> FakeCluster.heldBytes(fs) == 0);
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -328,7 +328,7 @@ class WriteFaultsTest {
       assertThrows(
           OutOfMemoryError.class,
           () -> FakeCluster.put(fs, "f", FakeCluster.bytes(1, 100 * STRIPE)));
-      FakeCluster.await("all buffers to be released", () -> FakeCluster.heldBytes(fs) == 0);
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -343,7 +343,7 @@ class WriteFaultsTest {
               () -> FakeCluster.put(fs, "f", FakeCluster.bytes(1, 200 * STRIPE)));
       assertEquals(ErrorCode.NO_SPACE, e.code());
       assertTrue(e.getMessage().contains("add disks or delete files"), e.getMessage());
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -386,7 +386,7 @@ class WriteFaultsTest {
       assertThrows(AshlarException.class, writer::commit);
       assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f"));
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -435,7 +435,7 @@ class WriteFaultsTest {
       }
       assertTrue(fs.stats().restartedChunks() > 10, "moved " + fs.stats().restartedChunks());
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -454,7 +454,7 @@ class WriteFaultsTest {
       }
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
       assertTrue(fs.stats().restartedChunks() > 0);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -469,7 +469,7 @@ class WriteFaultsTest {
           ErrorCode.NOT_FOUND,
           assertThrows(AshlarException.class, () -> fs.lookup(Attr.ROOT, "f")).code());
       FakeCluster.await("nothing staged", () -> cluster.state.stagedChunks() == 0);
-      FakeCluster.await("all buffers to be released", () -> FakeCluster.heldBytes(fs) == 0);
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -491,7 +491,7 @@ class WriteFaultsTest {
       }
       assertTrue(peak <= 16 << 20, "held " + peak);
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -522,7 +522,7 @@ class WriteFaultsTest {
         assertTrue(thread.join(Duration.ofSeconds(60)));
       }
       assertTrue(failures.isEmpty(), () -> failures.toString());
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -565,7 +565,7 @@ class WriteFaultsTest {
       for (FutureTask<Attr> put : puts) {
         assertArrayEquals(content, FakeCluster.get(fs, put.get().inode()));
       }
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -584,7 +584,7 @@ class WriteFaultsTest {
       byte[] content = FakeCluster.bytes(1, 3 * policy.stripeBytes() + 12345);
       Attr attr = FakeCluster.put(fs, "f", content);
       assertArrayEquals(content, FakeCluster.get(fs, attr.inode()));
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 
@@ -612,7 +612,7 @@ class WriteFaultsTest {
       cluster.servers.forEach(s -> s.fault(FakeChunkServer.Fault.NONE));
       sync.join();
       fs.release(handle);
-      assertEquals(0, FakeCluster.heldBytes(fs));
+      FakeCluster.awaitReleasedBuffers(fs);
     }
   }
 }
