@@ -168,6 +168,9 @@ public final class FeatureLevel {
   /** The masters record the last backup pin that a full cluster has released. */
   public static final int PIN_RELEASES = 7;
 
+  /** The snapshot of a volume can be a frozen file, and the files of its store are guarded. */
+  public static final int VOLUME_STORES = 7;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 7;
 

@@ -178,10 +178,13 @@ public final class JournalGate {
   }
 
   private List<JournalRow> openJournals(List<Long> inodes) {
-    return journals.read(t ->
-        inodes.stream()
-            .flatMap(inode -> Optional.ofNullable(Journals.openOf(t, inode)).stream())
-            .toList());
+    return journals.read(t -> openJournals(t, inodes));
+  }
+
+  private static List<JournalRow> openJournals(Tables t, List<Long> inodes) {
+    return inodes.stream()
+        .flatMap(inode -> Optional.ofNullable(Journals.openOf(t, inode)).stream())
+        .toList();
   }
 
   /**
@@ -193,7 +196,11 @@ public final class JournalGate {
         switch (wait) {
           case JournalWait.File file -> file.inode();
           case JournalWait.OtherWriter file -> file.inode();
-          case JournalWait.None _, JournalWait.DeletedFiles _, JournalWait.Tree _ -> 0;
+          case JournalWait.None _,
+              JournalWait.DeletedFiles _,
+              JournalWait.Tree _,
+              JournalWait.Files _ ->
+              0;
         };
     JournalRow journal = inode == 0 ? null : journals.read(t -> Journals.openOf(t, inode));
     boolean locks = wait instanceof JournalWait.OtherWriter;
@@ -221,7 +228,13 @@ public final class JournalGate {
       case JournalWait.DeletedFiles _ -> afterFolds(Journals::orphans, reply);
       case JournalWait.Tree tree when reply instanceof Failure e && e.code() == ErrorCode.RETRY ->
           afterFolds(t -> SnapshotFence.obstacles(t, tree.directory()).journals(), reply);
-      case JournalWait.None _, JournalWait.File _, JournalWait.OtherWriter _, JournalWait.Tree _ ->
+      case JournalWait.Files files when reply instanceof Failure e && e.code() == ErrorCode.RETRY ->
+          afterFolds(t -> openJournals(t, files.inodes()), reply);
+      case JournalWait.None _,
+          JournalWait.File _,
+          JournalWait.OtherWriter _,
+          JournalWait.Tree _,
+          JournalWait.Files _ ->
           CompletableFuture.completedFuture(reply);
     };
   }

@@ -3,6 +3,7 @@ package dev.ashlar.master.query;
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -20,8 +21,8 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Finds the chunks with a narrow code that only snapshots have. Re-encoding the live files does not
- * reach them.
+ * Finds the chunks with a narrow code that only snapshots and frozen files have. Re-encoding the
+ * live files does not reach them.
  */
 final class FrozenNarrowChunks {
   private final Tables t;
@@ -43,7 +44,7 @@ final class FrozenNarrowChunks {
     List<ChunkCandidate> found = new ArrayList<>();
     for (ChunkRow row : rows) {
       retention.users(row.group(), row.chunk(), 1).stream()
-          .filter(SnapshotIds::isFrozen)
+          .filter(file -> SnapshotIds.isFrozen(file) || Origin.isFrozen(t, file))
           .forEach(file -> found.add(candidate(row, file)));
     }
     return new ChunkCandidates(found, rows.size() < limit ? 0 : rows.getLast().chunk());
@@ -63,7 +64,9 @@ final class FrozenNarrowChunks {
 
   /** The policy to re-encode a chunk with: the file's, but never less parity for a deleted file. */
   private String targetPolicy(long file, Policy narrow) {
-    InodeRow live = t.inode(SnapshotIds.inode(file));
+    Origin origin =
+        Origin.of(t, SnapshotIds.inode(file), Inodes.existing(t, file).attr().version());
+    InodeRow live = t.inode(origin == null ? SnapshotIds.inode(file) : origin.inode());
     String policy = (live == null ? Inodes.existing(t, file) : live).attr().policy();
     return live != null || Policies.of(policy).m() >= narrow.m()
         ? policy

@@ -1,13 +1,16 @@
 package dev.ashlar.master.query;
 
 import dev.ashlar.master.state.QueryLimits;
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply.Chunk;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentReply.FileContent;
@@ -22,12 +25,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lists the extents that only snapshots still have, each under the newest such snapshot, as the
- * last part of a {@link ScanContent}. Pass 1 covers deleted files, pass 2 overwritten extents. In
- * the cursor, the inode's snapshot slot holds the pass, and the offset is the end of an extent.
+ * last part of a {@link ScanContent}. Pass 1 covers deleted files, pass 2 overwritten extents, and
+ * pass 3 frozen files that were deleted or replaced. In the cursor, the inode's snapshot slot holds
+ * the pass, and the offset is the end of an extent.
  */
 final class SnapshotScan {
   private static final int DELETED_PASS = 1;
   private static final int RETIRED_PASS = 2;
+  private static final int ORIGIN_PASS = 3;
 
   private final Tables t;
   private final Retention retention;
@@ -54,13 +59,13 @@ final class SnapshotScan {
     long first = SnapshotIds.inode(m.inode());
     List<Long> inodes = t.changedInodes(first, m.limit());
     for (long inode : inodes) {
+      long offset = inode == first ? m.offset() : 0;
       long stop =
-          pass == DELETED_PASS && t.inode(inode) != null
-              ? 0
-              : add(
-                  pass == DELETED_PASS ? Table.EXTENTS : Table.RETIRED_EXTENTS,
-                  inode,
-                  inode == first ? m.offset() : 0);
+          switch (pass) {
+            case DELETED_PASS -> t.inode(inode) != null ? 0 : add(Table.EXTENTS, inode, offset);
+            case RETIRED_PASS -> add(Table.RETIRED_EXTENTS, inode, offset);
+            default -> addOrigin(inode, offset);
+          };
       if (stop != 0) {
         return new ContentPage(
             files, new ScanContent(SnapshotIds.of(pass, inode), stop, m.limit()));
@@ -69,7 +74,7 @@ final class SnapshotScan {
     long next =
         inodes.size() == m.limit()
             ? SnapshotIds.of(pass, inodes.getLast() + 1)
-            : pass == DELETED_PASS ? SnapshotIds.of(RETIRED_PASS, 0) : 0;
+            : pass < (Origin.any(t) ? ORIGIN_PASS : RETIRED_PASS) ? SnapshotIds.of(pass + 1, 0) : 0;
     return new ContentPage(files, next == 0 ? null : new ScanContent(next, 0, m.limit()));
   }
 
@@ -104,6 +109,30 @@ final class SnapshotScan {
                 Inodes.path(t, id),
                 true,
                 List.copyOf(chunks.values()))));
+    return stop;
+  }
+
+  /** Like {@link #add}, for the extents that a frozen file shows only in snapshots. */
+  private long addOrigin(long inode, long fromEnd) {
+    long id = retention.frozenUser(inode).orElse(inode);
+    if (id == inode) {
+      return 0;
+    }
+    Attr file = Inodes.existing(t, id).attr();
+    ExtentView.Page page =
+        new ExtentView(t)
+            .page(
+                id, file.version(), Math.max(0, fromEnd - 1), file.size(), ExtentRequest.MAX_LIMIT);
+    long stop = page.end() < file.size() ? page.end() + 1 : 0;
+    Map<Long, Chunk> chunks = new LinkedHashMap<>();
+    for (ExtentRow extent : page.extents()) {
+      if (blocksLeft <= 0 || rowsLeft-- <= 0) {
+        stop = extent.end();
+        break;
+      }
+      chunks.computeIfAbsent(extent.chunk(), _ -> counted(extent));
+    }
+    files.add(new FileContent(file, Inodes.path(t, id), true, List.copyOf(chunks.values())));
     return stop;
   }
 

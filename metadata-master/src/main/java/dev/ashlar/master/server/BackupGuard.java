@@ -123,6 +123,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
       case Command.Detach m -> requireNotStaged(m.log());
       case ExtentCommand.SetFilePolicy m -> requireNotStaged(m.inode());
       case ExtentCommand.Transition m -> requireNotStaged(m.change().inode());
+      case ExtentCommand.ReplaceSnapshot _ -> {} // only a master can send it
       // These need the lease of the file.
       case Command.Allocate _,
           Command.Commit _,
@@ -144,6 +145,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           Command.Stage _,
           ExtentCommand.KeepPart _,
           ExtentCommand.ResumePart _,
+          ExtentCommand.Freeze _,
           Command.HardLink _,
           Command.Unlink _,
           Command.Rmdir _,

@@ -68,6 +68,10 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   @Tag(5500)
   record DropParts(long[] inodes) implements ContentLogCommand {}
 
+  /** Takes the deleted files whose extents these frozen files show out of the queue. */
+  @Tag(6500)
+  record KeepOrigins(long[] frozenFiles) implements ContentLogCommand {}
+
   /** Retires the current extents of deleted files if snapshots need only earlier versions. */
   @Tag(3102)
   record RetireDeleted(long[] inodes) implements ContentLogCommand {}

@@ -50,6 +50,9 @@ public record Footprint(
 
     /** Wait before the sender retries the command, which needs a tree without journals. */
     record Tree(long directory) implements JournalWait {}
+
+    /** Like {@link Tree}, for a command that needs these files without journals. */
+    record Files(List<Long> inodes) implements JournalWait {}
   }
 
   Footprint changing(Long... inodes) {

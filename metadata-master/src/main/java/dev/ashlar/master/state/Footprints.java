@@ -141,6 +141,15 @@ public final class Footprints {
                       : NO_WAIT)
               .logging(ChangeKind.MODIFIED, m.inode())
               .needingSpace(true);
+      case ExtentCommand.Freeze m ->
+          NONE.changing(m.directory())
+              .recalling(targets -> m.sources().forEach(targets.directory(m.directory())::inode))
+              .awaiting(new JournalWait.Files(m.sources()))
+              .needingSpace(true);
+      case ExtentCommand.ReplaceSnapshot m ->
+          NONE.changing(m.inode())
+              .recalling(targets -> List.of(m.inode(), m.source()).forEach(targets::inode))
+              .awaiting(new JournalWait.File(m.source()));
       case ObjectCommand.PutDirectory m ->
           NONE.recalling(targets -> targets.directoryName(m.name())).needingSpace(true);
       case ObjectCommand.Remove m ->

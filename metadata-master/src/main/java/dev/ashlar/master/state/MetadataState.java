@@ -6,6 +6,7 @@ import dev.ashlar.master.state.access.RevocationTable;
 import dev.ashlar.master.state.content.BlockCommands;
 import dev.ashlar.master.state.content.ExtentCommands;
 import dev.ashlar.master.state.content.FileCommits;
+import dev.ashlar.master.state.content.Freezing;
 import dev.ashlar.master.state.content.JournalCommands;
 import dev.ashlar.master.state.content.Parts;
 import dev.ashlar.master.state.content.WriterCommands;
@@ -175,6 +176,8 @@ public final class MetadataState {
           case Command.ReleaseLease m -> writers.release(client, m);
           case Command.BreakLease m -> writers.breakLease(m);
           case Command.Truncate m -> writers.truncate(client, m);
+          case ExtentCommand.Freeze m -> new Freezing(c, names).freeze(m);
+          case ExtentCommand.ReplaceSnapshot m -> new Freezing(c, names).replace(m);
           case ExtentCommand m -> new ExtentCommands(c).apply(client, m);
           case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);
           case Command.Unlink m -> namespace.unlink(m);
@@ -231,6 +234,7 @@ public final class MetadataState {
       }
       case ContentLogCommand.RetainFiles m -> m.files().forEach(new SnapshotCommands(c)::retain);
       case ContentLogCommand.RetireDeleted m -> new Reclamation(c).retire(m.inodes());
+      case ContentLogCommand.KeepOrigins m -> new Reclamation(c).keepOrigins(m.frozenFiles());
       case ContentLogCommand.EndLocks m -> new ProtectionCommands(c).endLocks(m.now(), m.due());
       case ContentLogCommand.DropParts m -> Arrays.stream(m.inodes()).forEach(new Parts(c)::drop);
       case ContentLogCommand.SetMaxLock m -> m.max().store(c);

@@ -2,6 +2,7 @@ package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
@@ -10,6 +11,7 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.PolicyBytes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
@@ -47,8 +49,23 @@ final class ExtentInvariants {
         chunk(f.row(), lengths.get(f.row().row().chunk()));
       }
     }
+    origins(t);
     t.all(FileMap.class, Table.FILE_MAPS.key())
         .forEach(f -> file(t, Keys.number(f.key(), 0), f.row()));
+  }
+
+  private static void origins(Tables t) {
+    List<Found<Origin>> origins = t.all(Origin.class, Table.ORIGINS.key());
+    assertEquals(origins.size(), t.keys(Table.KEPT_VERSIONS.key(), Integer.MAX_VALUE).size());
+    for (Found<Origin> f : origins) {
+      long file = Keys.number(f.key(), 0);
+      Origin origin = f.row();
+      assertNotNull(t.fileMap(file), "origin without a file map");
+      assertNotNull(t.bytes(Table.KEPT_VERSIONS.key(origin.inode(), origin.version(), file)));
+      assertNull(Origin.of(t, origin.inode(), origin.version()), "chain of origins");
+      FileMap map = t.fileMap(origin.inode());
+      assertTrue(map != null && map.readable().contains(origin.version()), "origin is gone");
+    }
   }
 
   private static void chunk(ChunkEntry entry, List<Long> lengths) {
@@ -63,7 +80,15 @@ final class ExtentInvariants {
     boolean retained =
         t.keys(Table.RETAINED_FILES.key(), Integer.MAX_VALUE).stream()
             .anyMatch(key -> Keys.number(key, 1) == inode && Keys.number(key, 2) == 1);
-    assertEquals(file == null, retained || t.bytes(Table.DELETED_FILES.key(inode)) != null);
+    assertEquals(
+        file == null,
+        retained
+            || (file == null && Origin.isKept(t, inode))
+            || t.bytes(Table.DELETED_FILES.key(inode)) != null);
+    if (Origin.isFrozen(t, inode)) {
+      assertEquals(0, t.keys(Table.EXTENTS.key(inode), 1).size(), "frozen file with extents");
+      return; // its totals are those of its origin
+    }
     List<Found<ExtentRow>> extents = t.all(ExtentRow.class, Table.EXTENTS.key(inode));
     Map<String, Long> bytes = new HashMap<>();
     long end = -1;

@@ -131,6 +131,7 @@ public final class RoleTable {
         ExtentCommand.StageEdits.class,
         ExtentCommand.CommitExtents.class,
         ExtentCommand.CloneRange.class,
+        ExtentCommand.Freeze.class,
         ExtentCommand.Relocate.class,
         ExtentCommand.SetFilePolicy.class,
         TreeCommand.CreateSnapshot.class,
@@ -246,6 +247,7 @@ public final class RoleTable {
         ManifestRequest.WriteManifest.class);
     require(
         Privilege.MASTER,
+        ExtentCommand.ReplaceSnapshot.class,
         MasterRequest.Introduce.class,
         MasterRequest.Join.class,
         MonitorRequest.AnnounceMaster.class,

@@ -16,11 +16,33 @@ public final class VolumeFiles {
   /** Begins the names of the extended attributes in which gateways list their clients. */
   public static final String CLIENTS_ATTRIBUTE_PREFIX = "system.volume.clients.";
 
+  /** Separates the volume from the suffix in a reserved name. */
+  public static final String RESERVED_SEPARATOR = "@.";
+
   private VolumeFiles() {}
 
   /** Whether an entry of {@link #DIRECTORY} is a volume, and not a snapshot or a temporary log. */
   public static boolean isLive(String name) {
     return !name.contains("@");
+  }
+
+  /** Whether an entry of {@link #DIRECTORY} names a file of a store: {@code VOLUME@.SUFFIX}. */
+  public static boolean isReserved(String name) {
+    return name.contains(RESERVED_SEPARATOR);
+  }
+
+  public static String reservedName(String volume, String suffix) {
+    return volume + RESERVED_SEPARATOR + suffix;
+  }
+
+  /** The part of a {@linkplain #isReserved reserved} name before its separator. */
+  public static String volumeOf(String reserved) {
+    return reserved.substring(0, reserved.indexOf(RESERVED_SEPARATOR));
+  }
+
+  /** The part of a {@linkplain #isReserved reserved} name after its separator. */
+  public static String suffixOf(String reserved) {
+    return reserved.substring(reserved.indexOf(RESERVED_SEPARATOR) + RESERVED_SEPARATOR.length());
   }
 
   public static String temporaryPrefix(String volume) {

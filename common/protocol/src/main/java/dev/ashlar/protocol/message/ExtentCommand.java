@@ -215,4 +215,35 @@ public sealed interface ExtentCommand extends Command.Extension {
   @Tag(5501)
   record ResumePart(long directory, String name, String source, int uid, boolean fences)
       implements ExtentCommand {}
+
+  /**
+   * Creates frozen files in the directory of the volumes, all or none. Each shows the latest
+   * version of its source without a copy of the extents, and cannot be written. The command waits
+   * until no source has a journal. It needs feature level 7, and is answered by {@link
+   * MasterReply.Entries} in the order of {@code files}.
+   */
+  @Tag(6500)
+  record Freeze(long directory, int uid, int gid, List<File> files) implements ExtentCommand {
+    public static final int MAX_FILES = 64;
+
+    /**
+     * @param source a named file, which may be frozen or in a directory snapshot
+     */
+    public record File(long source, String name) {}
+
+    /** The sources, without those beyond the limit. */
+    public List<Long> sources() {
+      return files.stream().limit(MAX_FILES).map(File::source).toList();
+    }
+  }
+
+  /**
+   * Gives the snapshot of a volume, even a locked one, the content of {@code source} as its next
+   * version, and sets a volume attribute in the same step. It keeps its mtime. Fails with CONFLICT
+   * if it has another version, a writer or a second name. It needs feature level 7 and the master
+   * role, and is answered by {@link MasterReply.AttrReply}.
+   */
+  @Tag(6501)
+  record ReplaceSnapshot(long inode, long expectedVersion, long source, CommitFiles.Xattr xattr)
+      implements ExtentCommand {}
 }

@@ -47,7 +47,7 @@ class RoleTableTest {
       WriteBlock SealBlock Mkdir Create Stage AcquireLease Allocate Commit ReleaseLease Truncate
       Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
       AllocateChunks StageEdits KeepPart ResumePart CommitExtents CommitFiles CloneRange Relocate SetFilePolicy MakeSpecial
-      BreakLease Detach CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
+      Freeze BreakLease Detach CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion
@@ -101,7 +101,7 @@ class RoleTableTest {
             + WRITE
             + SCAN
             + OBJECTS
-            + "Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
+            + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
             + " FoldJournal ListEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
             + " RejoinMaster GetProgress"
             + BACKUP);

@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.ReadableVersions;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.table.UsageLedger;
@@ -26,11 +27,11 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.ToIntFunction;
 import java.util.stream.Gatherers;
-import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds retired extents and deleted files that neither a reader nor a snapshot needs. Each call
+ * Finds retired extents and deleted files that no reader, snapshot or frozen file needs. Each call
  * scans a bounded number of rows and continues where the last one stopped. A file whose remaining
  * extents only snapshots need leaves its queue, until it changes or one of them is deleted. Not
  * thread-safe.
@@ -61,6 +62,12 @@ public final class ReclaimPlanner {
       this.inode = inode;
       this.stamp = stamp;
       cursor = Table.RETIRED_EXTENTS.key(inode);
+    }
+
+    void count(ExtentRow extent, List<Retention.Holder> holders, boolean inFrozenFile) {
+      Optional<Retention.Holder> holder = Retention.newestWith(holders, extent);
+      holder.ifPresent(h -> bytesBySnapshot.merge(h.snapshot().id(), extent.length(), Long::sum));
+      onlyForSnapshots &= holder.isPresent() || inFrozenFile;
     }
   }
 
@@ -98,6 +105,13 @@ public final class ReclaimPlanner {
       return holders;
     }
 
+    /** The frozen files that keep versions of a file, oldest version first. */
+    private List<Origin.Keeper> keepers(long inode) {
+      List<Origin.Keeper> keepers = Origin.keepers(t, inode);
+      t.reads().count(keepers.size());
+      return keepers;
+    }
+
     void planRetired() {
       // REWRITTEN_FILES is incomplete until the first usage count has finished.
       Table queue =
@@ -132,9 +146,13 @@ public final class ReclaimPlanner {
         return 0;
       }
       List<Retention.Holder> holders = holders(file.inode);
+      long[] frozen = keepers(file.inode).stream().mapToLong(Origin.Keeper::version).toArray();
       long[] needed =
-          LongStream.concat(
-                  Arrays.stream(pinned), holders.stream().mapToLong(Retention.Holder::version))
+          Stream.of(
+                  Arrays.stream(pinned),
+                  Arrays.stream(frozen),
+                  holders.stream().mapToLong(Retention.Holder::version))
+              .flatMapToLong(versions -> versions)
               .toArray();
       ReadableVersions keep = new ReadableVersions(map.version(), needed).intersect(map.readable());
       List<Found<ExtentRow>> rows =
@@ -142,12 +160,16 @@ public final class ReclaimPlanner {
       List<ExtentRow> unused = new ArrayList<>();
       for (Found<ExtentRow> found : rows) {
         ExtentRow extent = found.row();
-        Optional<Retention.Holder> holder = Retention.newestWith(holders, extent);
-        holder.ifPresent(
-            h -> file.bytesBySnapshot.merge(h.snapshot().id(), extent.length(), Long::sum));
-        file.onlyForSnapshots &= holder.isPresent();
+        file.count(extent, holders, Arrays.stream(frozen).anyMatch(extent::belongsTo));
         if (!keep.needs(extent)) {
           unused.add(extent);
+        }
+      }
+      Origin origin = Origin.replaced(t, file.inode);
+      if (origin != null) {
+        file.count(origin.life(), holders, false);
+        if (unused.isEmpty() && !keep.needs(origin.life())) { // any batch releases it
+          batches.add(new Reclamation.Batch(file.inode, keep, new long[0], new long[0]));
         }
       }
       for (List<ExtentRow> part :
@@ -162,7 +184,7 @@ public final class ReclaimPlanner {
       if (rows.size() == limit) {
         file.cursor = Keys.next(rows.getLast().key());
         scan = file;
-      } else if (!file.bytesBySnapshot.isEmpty()) {
+      } else if (!file.bytesBySnapshot.isEmpty() || frozen.length > 0) {
         finish(file);
       }
       return rows.size();
@@ -195,6 +217,7 @@ public final class ReclaimPlanner {
       deletedCursor = keys.size() < ROWS_PER_CALL ? all : Keys.next(keys.getLast());
       InodeCommands purge = new InodeCommands(ContentLogCommand.PurgeFiles::new, purges);
       InodeCommands retire = new InodeCommands(ContentLogCommand.RetireDeleted::new, purges);
+      InodeCommands keep = new InodeCommands(ContentLogCommand.KeepOrigins::new, purges);
       long budget = ROWS_PER_CALL;
       maxReads = Long.MAX_VALUE;
       for (byte[] key : keys) {
@@ -208,10 +231,16 @@ public final class ReclaimPlanner {
           FileMap map = Objects.requireNonNull(t.fileMap(inode));
           List<Retention.Holder> holders = holders(inode);
           long rows = Math.clamp(map.totals().extents(), 1, budget);
-          if (holders.isEmpty()) {
+          List<Origin.Keeper> keepers = keepers(inode);
+          long inSnapshot = holders.isEmpty() ? -1 : holders.getFirst().version();
+          long newest = Math.max(inSnapshot, keepers.isEmpty() ? -1 : keepers.getLast().version());
+          if (newest < 0) {
             purge.add(inode, rows);
-          } else if (holders.getFirst().version() < map.version() && map.totals().extents() > 0) {
+          } else if (newest < map.version() && map.totals().extents() > 0) {
             retire.add(inode, rows);
+          } else if (inSnapshot < newest) {
+            rows = 1;
+            keep.add(keepers.getLast().file(), rows);
           } else {
             retained.add(
                 new Retained(
@@ -227,13 +256,14 @@ public final class ReclaimPlanner {
       }
       purge.flush();
       retire.flush();
+      keep.flush();
     }
 
     List<LogCommand> commands() {
       List<LogCommand> commands = new ArrayList<>();
-      split(batches, batch -> batch.ends().length)
+      split(batches, batch -> Math.max(1, batch.ends().length))
           .forEach(part -> commands.add(new ContentLogCommand.ReclaimExtents(part)));
-      split(retained, file -> file.snapshots().length)
+      split(retained, file -> Math.max(1, file.snapshots().length))
           .forEach(part -> commands.add(new ContentLogCommand.RetainFiles(part)));
       commands.addAll(purges);
       return commands;

@@ -203,6 +203,13 @@ public final class CommandGuard {
         readers(m.source()).requireRead(m.source());
         write(m.inode(), Command.Link.NONE);
       }
+      case ExtentCommand.Freeze m -> {
+        m.sources().forEach(source -> readers(source).requireRead(source));
+        m.files().stream()
+            .limit(ExtentCommand.Freeze.MAX_FILES)
+            .forEach(file -> entries.create(m.directory(), file.name(), NodeType.FILE));
+        return newInodes.assignOwner(m);
+      }
       case TreeCommand.CreateSnapshot m -> manageTree(m);
       case TreeCommand.CreateLockedSnapshot m -> manageTree(m);
       case TreeCommand.DeleteSnapshot m -> manageTree(m);
@@ -251,6 +258,7 @@ public final class CommandGuard {
           ObjectCommand.SetLegalHold _,
           ObjectCommand.SetLifecycle _,
           ExtentCommand.Transition _,
+          ExtentCommand.ReplaceSnapshot _,
           ObjectCommand.CreateAccessKey _,
           ObjectCommand.CreateLimitedKey _,
           ObjectCommand.RemoveAccessKey _ ->

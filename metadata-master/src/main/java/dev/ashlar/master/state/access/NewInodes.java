@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 
 /** Makes a caller with a uid the owner of the inodes that it creates, whichever owner it names. */
@@ -45,6 +46,10 @@ record NewInodes(Tables t, Caller caller) {
 
   PosixCommand.RenameWithWhiteout assignOwner(PosixCommand.RenameWithWhiteout m) {
     return new PosixCommand.RenameWithWhiteout(m.rename(), uid(m.uid()), gid(m.gid()));
+  }
+
+  ExtentCommand.Freeze assignOwner(ExtentCommand.Freeze m) {
+    return new ExtentCommand.Freeze(m.directory(), uid(m.uid()), gid(m.gid()), m.files());
   }
 
   static boolean isVolumeDirectory(long parent, String name) {

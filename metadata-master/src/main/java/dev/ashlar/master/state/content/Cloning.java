@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.PendingCharges;
@@ -36,6 +37,20 @@ record Cloning(Changes c, CloneRange m) {
     long version =
         new ExtentView(SnapshotIds.isFrozen(m.source()) ? c.stored() : c)
             .readable(m.source(), m.sourceVersion());
+    Origin origin = Origin.of(c, source(), version);
+    if (origin != null) {
+      CloneRange direct =
+          new CloneRange(
+              m.inode(),
+              m.epoch(),
+              m.offset(),
+              origin.inode(),
+              origin.version(),
+              m.sourceOffset(),
+              m.length(),
+              m.atomic());
+      return new Cloning(c, direct).apply(client);
+    }
     Quotas quotas = new Quotas(c);
     if (!new PendingCharges(c).assemble(file, m.source())) {
       quotas.requireGrowth(

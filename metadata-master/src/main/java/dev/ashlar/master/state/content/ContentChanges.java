@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.Continuation.ContentChange;
 import dev.ashlar.master.state.table.Continuation.Kind;
 import dev.ashlar.master.state.table.ExtentRows.PendingEdits;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
@@ -78,6 +79,26 @@ public final class ContentChanges {
     List<Edit> edits = List.of(new Edit(m.offset(), length, 0, m.sourceOffset()));
     return withoutChunks(
         Kind.CLONE, m.inode(), m.epoch(), edits, Math.max(file.size(), m.offset() + length), 0);
+  }
+
+  static ContentChange of(ExtentCommand.ReplaceSnapshot m, InodeRow file, long size) {
+    return new ContentChange(
+        Kind.REPLACE,
+        m.inode(),
+        m.inode(),
+        0,
+        0,
+        new PendingEdits(List.of(), List.of(new Edit(0, size, 0, 0))),
+        size,
+        0,
+        new CommitFiles.Name(
+            file.parent(),
+            List.of(),
+            0,
+            file.name(),
+            CommitFiles.Condition.ANY,
+            List.of(m.xattr())),
+        false);
   }
 
   static ContentChange of(Journals.JournalRow journal, JournalLogCommand.FoldedContent m) {

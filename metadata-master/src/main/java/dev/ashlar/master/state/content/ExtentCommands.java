@@ -56,8 +56,8 @@ public final class ExtentCommands {
       case SetFilePolicy m -> setPolicy(m, c.nowNs());
       case ExtentCommand.Transition m ->
           setPolicy(m.change(), 0); // the ctime is its age for the lifecycle
-      case CommitExtents _ ->
-          throw new IllegalArgumentException("Old commits are applied elsewhere");
+      case CommitExtents _, ExtentCommand.Freeze _, ExtentCommand.ReplaceSnapshot _ ->
+          throw new IllegalArgumentException("This command is applied elsewhere");
     };
   }
 

@@ -30,6 +30,7 @@ import dev.ashlar.protocol.message.ErrorReply;
 public record LeaseTable(Changes c) {
   void requireFree(long inode) {
     ProtectionGuard.requireUnlocked(c, inode);
+    Freezing.requireWritable(c, inode);
     LeaseRow held = c.lease(inode);
     if (held != null) {
       throw new Refusal(

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.extent.ChunkHolder;
 import dev.ashlar.master.state.extent.ExtentEditor;
 import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.extent.VersionScan;
+import dev.ashlar.master.state.namespace.Attributes;
 import dev.ashlar.master.state.namespace.DirectoryEntries;
 import dev.ashlar.master.state.posix.ChangeLog;
 import dev.ashlar.master.state.table.Changes;
@@ -23,6 +24,7 @@ import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.StagedRow;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.ExtentCommand.Edit;
@@ -100,6 +102,17 @@ public final class StepwiseEdit {
         new Continuation.EditFile(change, source, sourceVersion, Phase.MIGRATE, 0, 0, START));
   }
 
+  /** Replaces a snapshot, within this entry if the budget allows. */
+  static Message replace(Changes c, ContentChange change, long source, long sourceVersion) {
+    c.put(Table.EDITED_FILES.key(change.inode()), new byte[] {1});
+    c.put(Table.PINNED_MAPS.key(source, change.inode()), new byte[0]);
+    Message reply =
+        resume(
+            c,
+            new Continuation.EditFile(change, source, sourceVersion, Phase.MIGRATE, 0, 0, START));
+    return reply != null ? reply : new MasterReply.Done();
+  }
+
   /** Does the next step. Returns the reply after the last, unless it is stored already. */
   public static @Nullable Message resume(Changes c, Continuation.EditFile continuation) {
     return new StepwiseEdit(c, continuation).step();
@@ -140,6 +153,10 @@ public final class StepwiseEdit {
     return change.kind() == Kind.COMMIT
         || change.kind() == Kind.COMMIT_EXTENTS
         || change.kind() == Kind.COMMIT_FILES;
+  }
+
+  private boolean sharesChunks() {
+    return change.kind() == Kind.CLONE || change.kind() == Kind.REPLACE;
   }
 
   private long writer() {
@@ -220,7 +237,7 @@ public final class StepwiseEdit {
   }
 
   private void check(Edit edit) {
-    if (change.kind() != Kind.CLONE) {
+    if (!sharesChunks()) {
       ExtentEdits.requireEdit(edit, slot -> ChunkHolder.length(c, source, slot));
     }
   }
@@ -253,7 +270,7 @@ public final class StepwiseEdit {
         scan.resume(
             cursor,
             extent -> {
-              if (change.kind() == Kind.CLONE) {
+              if (sharesChunks()) {
                 c.chunkChanges().putChunkEntry(c.entryOf(extent).asCloned());
               }
               editor.write(
@@ -275,6 +292,13 @@ public final class StepwiseEdit {
   /** Switches to the new version. If naming the file fails, its content stays unreachable. */
   private Message publish(InodeRow file) {
     Attr attr = ExtentEdits.nextVersion(c, file.attr(), change.size(), change.modifiedNs());
+    if (change.kind() == Kind.REPLACE) {
+      long modifiedNs = file.attr().modifiedNs();
+      attr = Attrs.content(attr, attr.size(), attr.version(), modifiedNs, attr.changedNs());
+      Objects.requireNonNull(change.name())
+          .xattrs()
+          .forEach(xattr -> new Attributes(c).store(inode, xattr.name(), xattr.value()));
+    }
     c.putAttr(file, attr);
     for (ExtentRow first : new ExtentView(c).current(inode, 0, 1, 1)) {
       if (first.born() == attr.version()) {
@@ -282,7 +306,7 @@ public final class StepwiseEdit {
       }
     }
     return switch (change.kind()) {
-      case TRUNCATE -> new MasterReply.AttrReply(attr);
+      case TRUNCATE, REPLACE -> new MasterReply.AttrReply(attr);
       case CLONE -> new ExtentReply.Cloned(attr, change.last().edits().getFirst().length());
       case COMMIT, SMALL_FILE, COMMIT_EXTENTS, COMMIT_FILES, COMMIT_PACK ->
           FileCommits.reply(c, change.kind(), finishCommit(), List.of());

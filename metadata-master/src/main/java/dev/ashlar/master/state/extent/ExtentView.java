@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.ExtentRows.FileMap;
 import dev.ashlar.master.state.table.ExtentRows.MapTotals;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -84,6 +85,17 @@ public record ExtentView(Tables t) {
   /** Up to {@code limit} extents of a {@link #readable} version in a range. */
   public Page page(long id, long version, long from, long to, int limit) {
     long inode = SnapshotIds.inode(id);
+    Origin origin = Origin.of(t, inode, version);
+    if (origin == null) {
+      return ownPage(inode, version, from, to, limit);
+    }
+    requireComplete(origin.inode(), origin.version());
+    Page page = ownPage(origin.inode(), origin.version(), from, to, limit);
+    return new Page(
+        page.extents().stream().map(e -> e.withLife(0, origin.until())).toList(), page.end());
+  }
+
+  private Page ownPage(long inode, long version, long from, long to, int limit) {
     List<ExtentRow> found = new ArrayList<>();
     if (from >= to) {
       return new Page(found, to);
@@ -191,8 +203,9 @@ public record ExtentView(Tables t) {
     for (ExtentRow extent : unmigrated(file.inode(), 0, Long.MAX_VALUE, Integer.MAX_VALUE)) {
       totals = totals.count(t.policyOf(extent.group()), extent.length(), 0, 1);
     }
-    return new Usage(
-        totals.bytes(), totals.extents(), totals.seams(), totals.foreignBytes(file.policy()));
+    // The data of a frozen file has the encoding of its origin, and is not its own to change.
+    long foreign = Origin.isFrozen(t, file.inode()) ? 0 : totals.foreignBytes(file.policy());
+    return new Usage(totals.bytes(), totals.extents(), totals.seams(), foreign);
   }
 
   /** The referenced ranges of a migrated chunk, in order, with overlaps and neighbours joined. */

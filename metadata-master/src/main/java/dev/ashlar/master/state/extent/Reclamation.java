@@ -3,8 +3,10 @@ package dev.ashlar.master.state.extent;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.ExtentRows.FileMap;
+import dev.ashlar.master.state.table.ExtentRows.MapTotals;
 import dev.ashlar.master.state.table.ExtentRows.ReadableVersions;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
@@ -28,6 +30,9 @@ public record Reclamation(Changes c) {
     if (file.size() > 0 || c.fileMap(file.inode()) != null) {
       c.oldRows().migrateSlice(file.inode());
       FileMap map = new ExtentTable(c, file.inode()).map();
+      if (Origin.isFrozen(c, file.inode())) {
+        map = map.withTotals(MapTotals.EMPTY); // it has no extents to retire or purge
+      }
       // The map is ahead of the file while a continuation builds the next version.
       c.fileMaps().put(file.inode(), map.deletedAt(Math.max(file.version(), map.version())));
       if (c.level() >= FeatureLevel.NODE_QUERIES) {
@@ -44,6 +49,10 @@ public record Reclamation(Changes c) {
     }
     ReadableVersions readable = map.readable().intersect(batch.keep);
     c.fileMaps().put(batch.inode, map.withReadable(readable));
+    Origin origin = Origin.replaced(c, batch.inode);
+    if (origin != null && !readable.needs(origin.life())) {
+      Origin.release(c, batch.inode);
+    }
     ExtentTable table = new ExtentTable(c, batch.inode);
     for (int i = 0; i < batch.ends.length; i++) {
       ExtentRow extent = table.find(batch.ends[i], batch.deaths[i]);
@@ -71,9 +80,20 @@ public record Reclamation(Changes c) {
         }
       }
       if (budget > 0) {
+        Origin.release(c, inode);
         c.fileMaps().remove(inode);
         c.delete(Table.TOMBSTONES.key(inode));
         c.delete(Table.DELETED_ATTRS.key(inode));
+      }
+    }
+  }
+
+  /** Stops examining the deleted origins of these frozen files, until one is released. */
+  public void keepOrigins(long[] frozenFiles) {
+    for (long file : frozenFiles) {
+      Origin origin = Origin.of(c, file);
+      if (origin != null) {
+        c.delete(Table.DELETED_FILES.key(origin.inode()));
       }
     }
   }

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
@@ -20,6 +21,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ExtentCommand.Move;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Range;
@@ -215,7 +217,7 @@ public final class Relocation {
         whole = false;
         break;
       }
-      if (appliesTo(file, move) && permitted.test(inode)) {
+      if (appliesTo(inode, file, move) && permitted.test(inode)) {
         overlapping.add(move);
       }
     }
@@ -225,7 +227,9 @@ public final class Relocation {
             ? null
             : Objects.requireNonNull(
                 table.find(Keys.number(reference.key(), 2), Keys.number(reference.key(), 3)));
-    if (extent == null || (c.lacksRole(IdentityRole.MASTER) && isShared(inode, extent))) {
+    if (extent == null
+        || (c.lacksRole(IdentityRole.MASTER) && isShared(inode, extent))
+        || (overlapping.stream().anyMatch(this::lowersParity) && isInFrozenFile(inode, extent))) {
       c.spend(1);
       return true;
     }
@@ -241,7 +245,19 @@ public final class Relocation {
         || c.entryOf(extent).cloned()
         || ProtectionRow.isLockedFile(c, c.inode(inode))
         || ObjectLocks.isLocked(c, inode)
+        || isInFrozenFile(inode, extent)
         || extent.born() <= c.newestFrozenVersion(inode);
+  }
+
+  private boolean isInFrozenFile(long inode, ExtentRow extent) {
+    return !Origin.keepers(c, inode, extent, 1).isEmpty();
+  }
+
+  /** Whether a move lowers the parity for good. A frozen file keeps the parity that it had. */
+  private boolean lowersParity(Move move) {
+    Policy target = Policies.of(c.policyOf(target(move).group()));
+    Policy source = Policies.of(c.policyOf(move.group()));
+    return target.m() < source.m() && !Policies.standsIn(c.level(), target, source);
   }
 
   /** Moves by the end of their source range, without those that another one contains. */
@@ -262,7 +278,7 @@ public final class Relocation {
    * Re-encoding one file must not change the redundancy of its clones. A narrow code is temporary,
    * so it may serve them all.
    */
-  private boolean appliesTo(@Nullable InodeRow file, Move move) {
+  private boolean appliesTo(long inode, @Nullable InodeRow file, Move move) {
     String policy = c.policyOf(target(move).group());
     String source = c.policyOf(move.group());
     if (policy.equals(source)
@@ -275,7 +291,7 @@ public final class Relocation {
     // A snapshot may keep a deleted file for long, so its narrow chunks are re-encoded too.
     return NarrowPolicy.isNarrow(Policies.of(source))
         && Policies.of(policy).m() >= Policies.of(source).m()
-        && SnapshotRow.head(c).count() > 0;
+        && (SnapshotRow.head(c).count() > 0 || Origin.isKept(c, inode));
   }
 
   private void repoint(ExtentTable table, ExtentRow extent, List<Move> moves) {

@@ -39,7 +39,8 @@ public sealed interface Continuation {
     SMALL_FILE,
     FOLD,
     COMMIT_FILES,
-    COMMIT_PACK
+    COMMIT_PACK,
+    REPLACE
   }
 
   /**
@@ -47,6 +48,7 @@ public sealed interface Continuation {
    *
    * @param stagedUnder the inode that the chunks are staged under, with {@code epoch}
    * @param parts the number of rows in PENDING_EDITS that precede {@code last}
+   * @param name for REPLACE, the present name with the attributes to set
    */
   record ContentChange(
       Kind kind,

@@ -68,7 +68,10 @@ public final class FileMapChanges {
     }
     InodeRow file = c.inode(inode);
     boolean candidate =
-        map != null && file != null && map.totals().isCandidate(file.attr().policy());
+        map != null
+            && file != null
+            && map.totals().isCandidate(file.attr().policy())
+            && !Origin.isFrozen(c, inode);
     if (candidate || !created) {
       c.setMember(Table.FILE_CANDIDATES.key(inode), candidate);
     }
@@ -77,7 +80,7 @@ public final class FileMapChanges {
     }
     if (!created && c.has(FeatureLevel.QUOTAS) && UsageLedger.cursor(c) != 0) {
       byte[] key = Table.REWRITTEN_FILES.key(inode);
-      if (c.hasRetiredExtents(inode)) {
+      if (c.hasRetiredExtents(inode) || Origin.replaced(c, inode) != null) {
         txn.put(
             key,
             Encoding.encode(

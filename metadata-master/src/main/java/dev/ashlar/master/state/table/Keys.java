@@ -215,6 +215,10 @@ public final class Keys {
     LOCK_BUCKETS(160),
     /** (bucket) of buckets with lifecycle rules. */
     LIFECYCLES(162),
+    /** (inode) of frozen files, to their {@link Origin}. */
+    ORIGINS(191),
+    /** (inode, version, frozen file): the index of ORIGINS by the file that has the extents. */
+    KEPT_VERSIONS(192),
     /** (inode) of deleted files that still have chunks. */
     ORPHANS(25);
 

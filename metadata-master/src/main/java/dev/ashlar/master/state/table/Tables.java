@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 /** Typed reads of the tables in one transaction. */
 public class Tables {
   private static final int MAX_SEARCHED_REFERRERS = 16;
+  private static final int MAX_SEARCHED_EXTENTS = 256;
   private static final int CHUNK_PAGE = 1_000;
 
   private final ReadTxn txn;
@@ -276,7 +277,44 @@ public class Tables {
         return true;
       }
     }
-    return seen == 0 && filesOfChunk(group, chunk, 2).size() > 1; // level 1 has no references
+    if (seen == 0 && filesOfChunk(group, chunk, 2).size() > 1) {
+      return true; // level 1 has no references
+    }
+    return existing == 1 && Origin.any(this) && isInFrozenFile(chunk);
+  }
+
+  /** Whether an existing frozen file shows bytes of a chunk; true if it is too costly to tell. */
+  private boolean isInFrozenFile(long chunk) {
+    byte[] references = Table.CHUNK_REFERENCES.key(chunk);
+    int files = 0;
+    int extents = 0;
+    for (List<byte[]> next = keys(references, 1); !next.isEmpty(); ) {
+      long inode = Keys.number(next.getFirst(), 1);
+      for (byte[] key :
+          Origin.isKept(this, inode)
+              ? keys(Table.CHUNK_REFERENCES.key(chunk, inode), MAX_SEARCHED_EXTENTS + 1)
+              : List.<byte[]>of()) {
+        if (++extents > MAX_SEARCHED_EXTENTS
+            || Origin.keepers(this, inode, extentOf(key), Origin.MAX_KEEPERS).stream()
+                .anyMatch(k -> inode(k.file()) != null && Origin.isFrozen(this, k.file()))) {
+          return true;
+        }
+      }
+      next =
+          ++files > MAX_SEARCHED_EXTENTS
+              ? List.of()
+              : keysFrom(references, Table.CHUNK_REFERENCES.key(chunk, inode + 1), 1);
+    }
+    return false;
+  }
+
+  private ExtentRow extentOf(byte[] reference) {
+    long inode = Keys.number(reference, 1);
+    long end = Keys.number(reference, 2);
+    long died = Keys.number(reference, 3);
+    byte[] key =
+        died == 0 ? Table.EXTENTS.key(inode, end) : Table.RETIRED_EXTENTS.key(inode, end, died);
+    return Objects.requireNonNull(get(ExtentRow.class, key));
   }
 
   /** The first inode above {@code after} with a current extent in the chunk, or 0. */
@@ -385,6 +423,12 @@ public class Tables {
    */
   public final boolean isBeingEdited(long inode) {
     return bytes(Table.EDITED_FILES.key(inode)) != null;
+  }
+
+  /** Whether the continuation that edits a file replaces a snapshot, which a lock allows. */
+  public final boolean isBeingReplaced(long inode) {
+    byte[] mark = bytes(Table.EDITED_FILES.key(inode));
+    return mark != null && mark.length > 0;
   }
 
   /** Whether a continuation reads an extent map, which is then neither reclaimed nor relocated. */

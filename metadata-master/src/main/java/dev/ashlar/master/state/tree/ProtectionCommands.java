@@ -66,7 +66,7 @@ public record ProtectionCommands(Changes c) {
   private void requireIdle(Target target) {
     long inode = Inodes.entry(c, target.directory(), target.name()).inode();
     if (c.lease(inode) != null
-        || c.isBeingEdited(inode)
+        || (c.isBeingEdited(inode) && !c.isBeingReplaced(inode))
         || Journals.openOf(c, inode) != null
         || Inodes.existing(c, inode).attr().links() > 1) {
       throw new Refusal(

@@ -99,6 +99,7 @@ public final class ProtectionGuard {
     switch (command) {
       // Holding a file without asking for its write lease only keeps it open.
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
+      case ExtentCommand.ReplaceSnapshot _ -> {} // only a master can send it
       // Lifecycle rules may move a locked object. The command itself refuses to lower its parity.
       case ExtentCommand.Transition m when ObjectLocks.isLocked(t, m.change().inode()) -> {}
       case ExtentCommand.SetFilePolicy m

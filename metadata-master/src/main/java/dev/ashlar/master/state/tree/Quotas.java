@@ -98,7 +98,7 @@ public final class Quotas {
     return !t.keys(Table.QUOTAS.key(), 1).isEmpty();
   }
 
-  static boolean isVolumeDirectory(Tables t, long directory) {
+  public static boolean isVolumeDirectory(Tables t, long directory) {
     InodeRow row = t.inode(directory);
     return row != null
         && row.parent() == Attr.ROOT

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Encoding;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.RowHistory;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
@@ -88,7 +89,8 @@ public final class Retention {
    */
   public List<Long> users(long group, long chunk, int limit) {
     Set<Long> users = new LinkedHashSet<>(t.filesOfChunk(group, chunk, limit));
-    if (users.size() < limit && SnapshotRow.head(t).count() > 0) {
+    boolean anyFrozen = users.size() < limit && Origin.any(t);
+    if (anyFrozen || (users.size() < limit && SnapshotRow.head(t).count() > 0)) {
       Map<Long, List<Holder>> holders = new HashMap<>();
       for (byte[] key : t.keys(Table.CHUNK_REFERENCES.key(chunk), Integer.MAX_VALUE)) {
         long inode = Keys.number(key, 1);
@@ -97,8 +99,26 @@ public final class Retention {
           newestWith(holders.computeIfAbsent(inode, this::holders), extent)
               .ifPresent(holder -> users.add(holder.id(inode)));
         }
+        if (anyFrozen && users.size() < limit && Origin.isKept(t, inode)) {
+          ExtentRow extent = Objects.requireNonNull(ExtentTable.referenced(t, key));
+          Origin.keepers(t, inode, extent, Origin.MAX_KEEPERS).stream()
+              .flatMap(keeper -> frozenUser(keeper.file()).stream())
+              .takeWhile(_ -> users.size() < limit)
+              .forEach(users::add);
+        }
       }
     }
     return List.copyOf(users);
+  }
+
+  /** The frozen file if it still shows its origin, and else the newest snapshot of it that does. */
+  public Optional<Long> frozenUser(long file) {
+    Origin origin = Origin.of(t, file);
+    if (origin == null) {
+      return Optional.empty();
+    }
+    return origin.until() == 0 && t.inode(file) != null
+        ? Optional.of(file)
+        : newestWith(holders(file), origin.life()).map(holder -> holder.id(file));
   }
 }

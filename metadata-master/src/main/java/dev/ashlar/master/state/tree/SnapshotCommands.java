@@ -79,7 +79,7 @@ public record SnapshotCommands(Changes c) {
   }
 
   /** Refuses until the first usage count after an upgrade has finished. */
-  static void requireCounted(Tables t) {
+  public static void requireCounted(Tables t) {
     if (UsageLedger.cursor(t) != UsageLedger.COUNTED) {
       throw new Refusal(
           ErrorCode.RETRY, "The masters are still counting the files after an upgrade");

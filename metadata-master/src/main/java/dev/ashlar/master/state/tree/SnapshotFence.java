@@ -17,7 +17,8 @@ import java.util.Objects;
 
 /**
  * Keeps busy writers from starving a snapshot, which needs its tree free of open journals and
- * delegations. While it waits, no new ones are granted in the tree, and writers commit instead.
+ * delegations. While it waits, no new ones are granted in the tree, and writers commit instead. The
+ * fence of a file that is being frozen covers only that file.
  */
 public final class SnapshotFence {
   /** How long a fence lasts. Each retry of the snapshot command renews it. */
@@ -33,7 +34,7 @@ public final class SnapshotFence {
     c.put(Table.SNAPSHOT_FENCES.key(directory), new Row(c.nowNs() + DURATION_NS));
   }
 
-  static void lower(Changes c, long directory) {
+  public static void lower(Changes c, long directory) {
     c.delete(Table.SNAPSHOT_FENCES.key(directory));
   }
 
