@@ -107,6 +107,19 @@ public final class VolumeGuard {
       }
       return;
     }
+    if (VolumeFiles.isReserved(name)) {
+      if (!onlyAttached) {
+        throw refusal(
+            path
+                + " holds the snapshots of volume "
+                + VolumeFiles.volumeOf(name)
+                + " and of its clones; to free its space, remove them with 'ashlar volume rm'");
+      }
+      if (fs.leaseHolder(file.inode()).isPresent()) {
+        throw refusal(path + " is being written by the cluster's maintenance; try again later");
+      }
+      return;
+    }
     if (name.contains("@") && !onlyAttached) {
       throw refusal(path + " is a snapshot; to remove it, use 'ashlar volume rm " + name + "'");
     }
@@ -125,7 +138,13 @@ public final class VolumeGuard {
     }
     List<MasterReply.Entry> next = fs.readdirCommitted(directory, name + "@", 1).entries();
     if (!onlyAttached && !next.isEmpty() && next.getFirst().name().startsWith(name + "@")) {
-      throw refusal(path + " is a volume that has snapshots; use " + commands);
+      boolean store = VolumeFiles.isReserved(next.getFirst().name());
+      throw refusal(
+          path
+              + " is a volume that has snapshots"
+              + (store ? " or is a clone" : "")
+              + "; use "
+              + commands);
     }
   }
 

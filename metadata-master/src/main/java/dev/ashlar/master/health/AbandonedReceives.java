@@ -45,7 +45,10 @@ public final class AbandonedReceives {
             ? List.<byte[]>of()
             : t.keys(Table.ENTRIES.key(volumes.inode()), MAX_SCANNED)) {
       String name = Keys.name(key, 1);
-      EntryRow marker = name.endsWith("@" + ReceiveMarker.NAME) ? t.get(EntryRow.class, key) : null;
+      EntryRow marker =
+          name.endsWith("@" + ReceiveMarker.NAME) && !VolumeFiles.isReserved(name)
+              ? t.get(EntryRow.class, key)
+              : null;
       if (reasons.size() < MAX_REPORTED && marker != null && t.lease(marker.inode()) == null) {
         reasons.add(
             Problem.warn(

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.ExtentRows.ChunkEntry;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Subtree;
 import dev.ashlar.master.state.table.Tables;
@@ -17,15 +18,20 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Finds files that share chunks with a file in a snapshot: {@link TreeRequest.FindClones}. */
 final class CloneSearch {
   /** The most references read for one extent. A page also ends once it has read this many. */
   private static final int MAX_REFERENCES = 20_000;
+
+  /** The most frozen files that are examined for one reference. */
+  private static final int MAX_KEEPERS = 64;
 
   /** The estimated size of a file's attributes in a reply. */
   private static final int ATTR_CHARACTERS = 100;
@@ -57,6 +63,7 @@ final class CloneSearch {
     ExtentView.Page page =
         new ExtentView(t)
             .page(file.inode(), file.version(), request.offset(), file.size(), TreeRequest.PAGE);
+    boolean frozen = Origin.of(t, inode, file.version()) != null || Origin.isKept(t, inode);
     long end = page.end();
     for (ExtentRow extent : page.extents()) {
       if (references > MAX_REFERENCES || characters > TreeQueries.PAGE_CHARACTERS) {
@@ -64,7 +71,7 @@ final class CloneSearch {
         break;
       }
       ChunkEntry chunk = t.chunkEntry(extent.group(), extent.chunk());
-      if (chunk != null && chunk.cloned() && !extent.belongsTo(request.version())) {
+      if (chunk != null && (chunk.cloned() || frozen) && !extent.belongsTo(request.version())) {
         search(extent);
       }
     }
@@ -83,27 +90,32 @@ final class CloneSearch {
       if (otherStart >= end || otherEnd <= start) {
         continue;
       }
-      long other = Keys.number(found.key(), 1);
-      String path = from == null ? null : pathOf(from, found.key());
-      if (from != null && path != null) {
-        earlier.putIfAbsent(other, new TreeReply.Located(path, from.attr(other)));
-        if (otherStart <= start && end <= otherEnd) {
-          return;
+      long owner = Keys.number(found.key(), 1);
+      ExtentRow theirs = Objects.requireNonNull(ExtentTable.referenced(t, found.key()));
+      List<Long> files = new ArrayList<>(List.of(owner));
+      Origin.keepers(t, owner, theirs, MAX_KEEPERS).forEach(keeper -> files.add(keeper.file()));
+      references += files.size() - 1;
+      for (long other : files) {
+        ExtentRow life =
+            other == owner ? theirs : Objects.requireNonNull(Origin.of(t, other)).life();
+        String path = from == null ? null : pathOf(from, other, life);
+        if (from != null && path != null) {
+          earlier.putIfAbsent(other, new TreeReply.Located(path, from.attr(other)));
+          if (otherStart <= start && end <= otherEnd) {
+            return;
+          }
+        } else if (!shared && other != inode) {
+          shared = pathOf(to, other, life) != null;
         }
-      } else if (!shared && other != inode) {
-        shared = pathOf(to, found.key()) != null;
       }
     }
   }
 
-  /** The path of the file behind a chunk reference; null if a stream of this tree omits it. */
-  private @Nullable String pathOf(Subtree tree, byte[] reference) {
-    long file = Keys.number(reference, 1);
+  /** The path of a file whose version in a tree has an extent; null if a stream omits it. */
+  private @Nullable String pathOf(Subtree tree, long file, ExtentRow extent) {
     String path = characters > 2L * TreeQueries.PAGE_CHARACTERS ? null : tree.path(file);
     characters += path == null ? 0 : path.length() + ATTR_CHARACTERS;
-    ExtentRow extent = path == null ? null : ExtentTable.referenced(t, reference);
     return path != null
-            && extent != null
             && extent.belongsTo(tree.attr(file).version())
             && !ClusterDirectories.isUpload(path)
         ? path

@@ -4,11 +4,13 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.BackupPins;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.QuotaUse;
 import dev.ashlar.master.state.tree.Upload;
@@ -17,6 +19,7 @@ import dev.ashlar.protocol.internal.ByteSize;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 
 /**
@@ -27,9 +30,9 @@ import java.util.stream.Stream;
  * clones, then directory snapshots, then files.
  *
  * @param files named files and objects
- * @param volumes the live volumes
+ * @param volumes the live volumes, and the data and indexes of their stores
  * @param volumeSnapshots the snapshots of volumes. Each counts in full although they share data, so
- *     they also take the garbage, up to their summed sizes
+ *     they also take the garbage, up to their summed sizes. Frozen files hold nothing
  * @param unnamed open files without a name
  * @param uploads unfinished S3 uploads
  * @param snapshots directory snapshots without a lock
@@ -98,9 +101,15 @@ public record SpaceHolders(
     long files = stored.take(named - inUploads - inVersions - inVolumes);
     long locked = stored.take(inLocked);
     long snapshots = stored.take(SnapshotRow.head(t).heldBytes() - inLocked);
-    long inLiveVolumes = volumes == null ? 0 : liveVolumeBytes(t, volumes.inode());
+    byte[] all = Table.ENTRIES.key(volumes == null ? 0 : volumes.inode());
+    List<Found<EntryRow>> entries =
+        t.page(EntryRow.class, all, all, EXAMINED_VOLUMES_AND_SNAPSHOTS);
+    long inLiveVolumes =
+        bytes(
+            t, entries, (name, _) -> VolumeFiles.isLive(name) || VolumeFiles.isStoreContent(name));
+    long inFrozen = bytes(t, entries, (_, inode) -> Origin.isFrozen(t, inode));
     long live = stored.take(inLiveVolumes);
-    long volumeSnapshots = stored.take(inVolumes - inLiveVolumes);
+    long volumeSnapshots = stored.take(inVolumes - inLiveVolumes - inFrozen);
     return new SpaceHolders(
         files,
         live,
@@ -154,11 +163,14 @@ public record SpaceHolders(
     return t.rows(EntryRow.class, all, all, EXAMINED_ENTRIES);
   }
 
-  private static long liveVolumeBytes(Tables t, long directory) {
-    byte[] all = Table.ENTRIES.key(directory);
-    return t.page(EntryRow.class, all, all, EXAMINED_VOLUMES_AND_SNAPSHOTS).stream()
-        .filter(entry -> VolumeFiles.isLive(Keys.name(entry.key(), 1)))
-        .map(entry -> t.fileMap(entry.row().inode()))
+  /** The bytes of some files in the directory of the volumes. Hard links count once. */
+  private static long bytes(
+      Tables t, List<Found<EntryRow>> entries, BiPredicate<String, Long> test) {
+    return entries.stream()
+        .filter(entry -> test.test(Keys.name(entry.key(), 1), entry.row().inode()))
+        .map(entry -> entry.row().inode())
+        .distinct()
+        .map(t::fileMap)
         .mapToLong(map -> map == null ? 0 : map.totals().bytes())
         .sum();
   }

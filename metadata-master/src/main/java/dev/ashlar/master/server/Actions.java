@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalRequest;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -109,6 +110,14 @@ record Actions(Metadata metadata) {
           "deleted the old version " + path(m.parent()) + "/" + m.name();
       case Command.Unlink m -> volume("removed", m.parent(), m.name());
       case Command.Rename m -> renameOfVolume(m);
+      case ExtentCommand.Freeze m -> {
+        String text =
+            m.files().stream()
+                .limit(ExtentCommand.Freeze.MAX_FILES)
+                .flatMap(file -> Stream.ofNullable(volume("created", m.directory(), file.name())))
+                .collect(Collectors.joining(", "));
+        yield text.isEmpty() ? null : text;
+      }
       case CommitFiles m when !m.isPack() -> {
         CommitFiles.Name name = m.files().getFirst().name();
         yield name == null ? null : volume("created", name.parent(), name.name());
@@ -142,7 +151,14 @@ record Actions(Metadata metadata) {
             || volumes.inode() != directory
             || name.startsWith(VolumeFiles.TEMPORARY_PREFIX)
         ? null
-        : verb + (name.contains("@") ? " the snapshot " : " the volume ") + name;
+        : verb + " the " + kind(name) + " " + name;
+  }
+
+  private static String kind(String name) {
+    if (VolumeFiles.isReserved(name)) {
+      return "store file";
+    }
+    return VolumeFiles.isLive(name) ? "volume" : "snapshot";
   }
 
   /** For a described command that may come in masses: the format of their count. Else null. */
@@ -151,6 +167,10 @@ record Actions(Metadata metadata) {
       case ObjectCommand.Delete m ->
           "deleted further versions (%d)" + (m.bypassGovernance() ? BYPASSING : "");
       case Command.Unlink m when isOldVersion(m) -> "deleted further versions (%d)";
+      case Command.Unlink m when VolumeFiles.isReserved(m.name()) ->
+          "removed further store files (%d)";
+      case Command.Rename m when VolumeFiles.isReserved(m.name()) ->
+          "renamed further store files (%d)";
       case ObjectCommand.SetLegalHold _ -> "lifted further legal holds (%d)";
       case ObjectCommand.SetRetention _ -> "changed further retentions (%d)" + BYPASSING;
       case Command.SetXattr m when isFile(m.inode()) -> "set further S3 ACLs (%d)";

@@ -31,6 +31,7 @@ import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.ProtectionCommands;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.SnapshotCommands;
+import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Command;
@@ -149,6 +150,7 @@ public final class MetadataState {
   static Message applyClientCommand(Changes c, long client, Command command) {
     Footprint footprint = Footprints.of(command);
     ProtectionGuard.requireAllowed(c, command, footprint.changed());
+    new StoreGuard(c).requireAllowed(command);
     new ArchiveGuard(c).requireAllowed(command, footprint.changed());
     if (ProtectionGuard.isIgnored(c, command)) {
       return new MasterReply.Done();

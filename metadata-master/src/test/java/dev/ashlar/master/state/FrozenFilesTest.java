@@ -10,10 +10,14 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.query.TreeQueries;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.Retention;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
@@ -31,7 +35,9 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeRequest;
 import dev.ashlar.protocol.security.IdentityRole;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -178,6 +184,23 @@ class FrozenFilesTest {
     assertEquals(List.of("/.volumes/.snapshots/s/vm@a"), scannedPaths(chunk));
   }
 
+  @Test
+  void transferClonesAFrozenFileFromItsSourceAndTheReverse() {
+    long log = v.file("vm", 2);
+    long base = v.snapshot("base").root();
+    long frozen = v.freeze(log, "vm@a");
+    long next = v.snapshot("next").root();
+    assertEquals(
+        List.of("/vm"),
+        clones(base, next, frozen).earlier().stream().map(TreeReply.Located::path).toList());
+    assertTrue(clones(0, next, log).shared());
+  }
+
+  private TreeReply.Clones clones(long from, long to, long inode) {
+    var request = new TreeRequest.FindClones(from, to, inode, -1, 0);
+    return (TreeReply.Clones) v.w.tables(t -> new TreeQueries(t, null).answer(request));
+  }
+
   private List<Long> users(ChunkPlace chunk) {
     return v.w.tables(t -> new Retention(t).users(chunk.group(), chunk.chunk(), 9));
   }
@@ -278,6 +301,37 @@ class FrozenFilesTest {
     v.release(lease);
     refused(ErrorCode.INVALID, v.w.ask(v.replacing(stub, file)));
     assertInstanceOf(MasterReply.AttrReply.class, v.w.ask(v.replacing(file, stub)));
+  }
+
+  /** -Dashlar.record=FILE records the log again. */
+  @Test
+  void recordedLogReplays() throws Exception {
+    String file = System.getProperty("ashlar.record");
+    if (file != null) {
+      v = new VolumeWorld(4);
+      long log = v.file("vm", 8);
+      long frozen = v.freeze(log, "vm@a");
+      v.write(log, 0, 2);
+      v.freeze(log, "vm@b");
+      v.freeze(frozen, "vm@c");
+      v.replace(v.cloneOf(frozen, "vm@d"));
+      v.snapshot("s");
+      v.replace(frozen);
+      v.freeze(v.file("gone", 2), "gone@a");
+      List.of("vm", "vm@c", "gone").forEach(v::unlink);
+      v.x.reclaim();
+      v.lock("vm@a");
+      as("", IdentityRole.ADMIN);
+      refused(ErrorCode.PERMISSION, v.w.ask(new Command.Mkdir(v.volumes, "vm@.a", 0, 0, 0)));
+      RecordedLog.write(Path.of(file), new MetadataState(4), v.w.log);
+      return;
+    }
+    try (MemoryStore store = new MemoryStore();
+        WriteTxn txn = store.write()) {
+      RecordedLog.replay("7-frozen", new MetadataState(4), txn);
+      assertEquals(4, new Tables(txn).keys(Table.ORIGINS.key(), 9).size());
+      Invariants.check(txn);
+    }
   }
 
   static IntStream seeds() {

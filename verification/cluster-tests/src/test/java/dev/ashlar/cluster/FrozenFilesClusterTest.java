@@ -8,7 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.client.VolumeGuard;
 import dev.ashlar.client.internal.FrozenFiles;
 import dev.ashlar.client.internal.FrozenFiles.Source;
 import dev.ashlar.protocol.AshlarException;
@@ -16,9 +18,16 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
@@ -37,6 +46,77 @@ class FrozenFilesClusterTest {
   private static void denied(Executable call) {
     AshlarException e = assertThrows(AshlarException.class, call);
     assertEquals(ErrorCode.PERMISSION, e.code(), e.getMessage());
+  }
+
+  private static long putInto(AshlarFileSystem fs, long directory, String name) throws IOException {
+    long inode = FixtureFiles.put(fs, "new", CONTENT, "").inode();
+    fs.rename(Attr.ROOT, "new", directory, name, true, false);
+    return inode;
+  }
+
+  @Test
+  void filesOfOneCommandAreConsistentUnderABusyWriter() throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+        AshlarFileSystem fs = cluster.connect();
+        AshlarFileSystem writer = cluster.connect();
+        ExecutorService threads = Executors.newSingleThreadExecutor()) {
+      cluster.start();
+      long volumes = fs.mkdirs("/.volumes", 0700).inode();
+      FileHandle a = writer.create(volumes, "a", 0600, true, "");
+      FileHandle b = writer.create(volumes, "b", 0600, true, "");
+      AtomicBoolean stop = new AtomicBoolean();
+      AtomicLong synced = new AtomicLong();
+      Future<?> writing =
+          threads.submit(() -> {
+            while (!stop.get()) {
+              for (FileHandle file : List.of(a, b)) {
+                writer.append(file, ByteBuffer.allocate(1));
+                writer.force(file);
+              }
+              synced.incrementAndGet();
+            }
+            return null;
+          });
+      try {
+        for (int i = 0; i < 10; i++) {
+          long wanted = synced.get() + 20;
+          InProcessCluster.await("more fsyncs", () -> synced.get() >= wanted);
+          long before = synced.get();
+          List<Source> sources =
+              List.of(new Source(a.inode(), "a@" + i), new Source(b.inode(), "b@" + i));
+          List<Attr> frozen = new FrozenFiles(fs).freeze(volumes, sources);
+          long lead = frozen.getFirst().size() - frozen.getLast().size();
+          assertTrue(frozen.getLast().size() >= before && (lead == 0 || lead == 1), "" + frozen);
+        }
+      } finally {
+        stop.set(true);
+      }
+      writing.get();
+    }
+  }
+
+  @Test
+  void restoreBringsBackAFrozenFileThatWasReplacedOrRemoved() throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+        AshlarFileSystem fs = cluster.connect()) {
+      cluster.start();
+      long volumes = fs.mkdirs("/.volumes", 0700).inode();
+      long log = putInto(fs, volumes, "vm");
+      FrozenFiles files = new FrozenFiles(fs);
+      Attr first =
+          files
+              .freeze(volumes, List.of(new Source(log, "vm@a"), new Source(log, "vm@b")))
+              .getFirst();
+      fs.unlink(volumes, "vm");
+      fs.snapshots().create(Attr.ROOT, "s");
+      long stub = FixtureFiles.put(fs, "stub", STUB, "").inode();
+      files.replace(first.inode(), first.version(), stub, XATTR, VALUE);
+      fs.unlink(volumes, "vm@b");
+
+      cluster.run("snapshot", "restore", "/@s").mustSucceed();
+      FixtureFiles.expect(fs, ".volumes/vm@a", CONTENT);
+      FixtureFiles.expect(fs, ".volumes/vm@b", CONTENT);
+    }
   }
 
   @Test
@@ -84,11 +164,28 @@ class FrozenFilesClusterTest {
           AshlarFileSystem master = cluster.connect(cluster.credentials("m", IdentityRole.MASTER));
           AshlarFileSystem guest = cluster.connect(cluster.issue(owner))) {
         long volumes = admin.mkdirs("/.volumes", 0700).inode();
-        long log = FixtureFiles.put(guest, ".volumes/vm", CONTENT, "").inode();
+        long log = putInto(admin, volumes, "vm");
+        long data = putInto(master, volumes, "vm@.data-1-1");
         Attr frozen =
             new FrozenFiles(guest).freeze(volumes, List.of(new Source(log, "vm@s"))).getFirst();
         guest.snapshots().lock(volumes, "vm@s", Duration.ofHours(1));
         FixtureFiles.expect(guest, ".volumes/vm@s", CONTENT);
+
+        FixtureFiles.expect(guest, ".volumes/vm@.data-1-1", CONTENT);
+        for (AshlarFileSystem other : List.of(guest, admin)) {
+          denied(() -> other.open(data, OpenMode.WRITE));
+          denied(() -> other.unlink(volumes, "vm@.data-1-1"));
+        }
+        admin.link(data, volumes, "clone@.data-1-1");
+        AshlarException refusal =
+            assertThrows(
+                AshlarException.class,
+                () -> new VolumeGuard(admin).check(volumes, "clone@.data-1-1"));
+        assertTrue(refusal.getMessage().contains("snapshots of volume clone"), refusal::getMessage);
+        admin.unlink(volumes, "clone@.data-1-1");
+        String events = cluster.run("events").mustSucceed().out();
+        assertTrue(events.contains("created the snapshot vm@s"), events);
+        assertTrue(events.contains("removed the store file clone@.data-1-1"), events);
 
         long stub = FixtureFiles.put(admin, "stub", STUB, "").inode();
         for (AshlarFileSystem other : List.of(guest, admin)) {

@@ -35,6 +35,12 @@ public final class VolumeFiles {
     return volume + RESERVED_SEPARATOR + suffix;
   }
 
+  /** Whether a name is that of the data or the index of a store. */
+  public static boolean isStoreContent(String name) {
+    return isReserved(name)
+        && (suffixOf(name).startsWith("data-") || suffixOf(name).startsWith("index-"));
+  }
+
   /** The part of a {@linkplain #isReserved reserved} name before its separator. */
   public static String volumeOf(String reserved) {
     return reserved.substring(0, reserved.indexOf(RESERVED_SEPARATOR));

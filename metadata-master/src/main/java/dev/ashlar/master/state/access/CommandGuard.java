@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
+import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
@@ -169,6 +170,7 @@ public final class CommandGuard {
       }
       case PosixCommand.RenameWithWhiteout m -> {
         entries.rename(m.rename());
+        entries.requireOutsideStores(m.rename().parent(), m.rename().name());
         // Check the parent too: credentials for a volume may create only regular files.
         permissions.require(m.rename().parent(), Mode.WRITE | Mode.SEARCH);
         return newInodes.assignOwner(m);
@@ -233,9 +235,12 @@ public final class CommandGuard {
       case ObjectCommand.MoveVersion m -> {
         allowOnly(caller.uid() == 0, m);
         permissions.require(m.inode(), Mode.WRITE);
+        StoreNames stores = new StoreNames(c);
         // Otherwise the file would leave the caller's path, and its quota.
         if (VersionPlace.find(c, m.inode())
             .filter(at -> permissions.allows(at.bucket(), Mode.WRITE))
+            .filter(at ->
+                at.key().stream().limit(1).noneMatch(name -> stores.isReserved(at.bucket(), name)))
             .isEmpty()) {
           throw new Refusal(ErrorCode.INVALID, "The file is in no bucket of these credentials");
         }

@@ -4,6 +4,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
@@ -18,6 +19,8 @@ import org.jspecify.annotations.Nullable;
 /** The permissions for adding, removing and renaming directory entries. */
 record EntryRules(Tables t, Caller caller, Permissions permissions) {
   private static final int MODIFY = Mode.WRITE | Mode.SEARCH;
+  private static final String STORE_NAMES =
+      "only the file of a store can have a name VOLUME@.SUFFIX, and it must keep its suffix";
 
   /** Returns the inode of a visible name, or null if the name is free. */
   @Nullable InodeRow lookup(long parent, String name) {
@@ -30,6 +33,24 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   void create(long parent, String name, NodeType type) {
     if (lookup(parent, name) == null) {
       modify(parent, name, type);
+      requireOutsideStores(parent, name);
+    }
+  }
+
+  /** Refuses to give a reserved name to anything new. */
+  void requireOutsideStores(long parent, String name) {
+    if (new StoreNames(t).isReserved(parent, name)) {
+      throw permissions.denied(name, STORE_NAMES);
+    }
+  }
+
+  /** A file of a store keeps its suffix under every name, and no other file gets a reserved one. */
+  private void requireSameStore(long inode, long parent, String name) {
+    StoreNames names = new StoreNames(t);
+    if (names.isReserved(parent, name)
+        ? !names.hasSuffix(inode, VolumeFiles.suffixOf(name))
+        : names.mayBeStoreFile(inode)) {
+      throw permissions.denied(name, STORE_NAMES);
     }
   }
 
@@ -37,6 +58,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   void mkdir(long parent, String name) {
     InodeRow directory = permissions.directory(parent);
     String path = permissions.requireLookup(directory, name).path();
+    requireOutsideStores(parent, name);
     boolean ownRoot =
         path.equals(caller.path()) && Mode.of(t, directory.attr()).allows(caller, MODIFY);
     if (!ownRoot && !permissions.scope().isVolumeDirectory(path)) {
@@ -57,6 +79,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   void link(Command.Link link) {
     create(link.parent(), link.name(), NodeType.FILE);
     if (link.replace()) {
+      requireOutsideStores(link.parent(), link.name());
       remove(link.parent(), link.name());
     }
   }
@@ -73,6 +96,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
           throw permissions.denied(VolumeFiles.DIRECTORY, "a commit cannot create this directory");
         }
         requireUnreserved(parent, directory);
+        requireOutsideStores(parent, directory);
         directories.forEachRemaining(missing -> requireUnreserved(0, missing));
         requireUnreserved(0, name.name());
         return;
@@ -93,7 +117,10 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
         || !permissions.allows(m.inode(), Mode.READ | Mode.WRITE)) {
       permissions.requireOwner(source, "link to it");
     }
-    create(m.parent(), m.name(), type);
+    if (lookup(m.parent(), m.name()) == null) {
+      modify(m.parent(), m.name(), type);
+      requireSameStore(m.inode(), m.parent(), m.name());
+    }
     requireOwnerForVolume(source, m.parent(), m.name());
   }
 
@@ -126,6 +153,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   private void move(InodeRow moved, long parent, String name) {
     modify(parent, name, NodeType.of(moved.attr()));
     requireOwnerForVolume(moved, parent, name);
+    requireSameStore(moved.attr().inode(), parent, name);
     if (moved.attr().isDirectory() && moved.parent() != parent) {
       permissions.require(moved.attr().inode(), Mode.WRITE); // its ".." changes
     }

@@ -9,12 +9,15 @@ import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.StoreNames;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
@@ -160,9 +163,25 @@ public final class Permissions {
       return unlinked == null ? ifOpen && isOpen(inode) : test.test(unlinked.location());
     }
     return test.test(locate(Inodes.existing(t, row.parent()), row.name()))
-        || t.keys(Table.LINKS.key(inode), MAX_LINKS).stream()
-            .map(key -> locate(Inodes.existing(t, Keys.number(key, 1)), Keys.name(key, 2)))
-            .anyMatch(test);
+        || anyLink(linkOfVolume(row), test)
+        || anyLink(t.keys(Table.LINKS.key(inode), MAX_LINKS), test);
+  }
+
+  private boolean anyLink(List<byte[]> links, Predicate<Location> test) {
+    return links.stream()
+        .map(key -> locate(Inodes.existing(t, Keys.number(key, 1)), Keys.name(key, 2)))
+        .anyMatch(test);
+  }
+
+  /** Finds the caller's own name among the thousands that the file of a store can have. */
+  private List<byte[]> linkOfVolume(InodeRow row) {
+    String limit = caller.volume();
+    if (limit.isEmpty() || row.attr().links() < 2 || t.level() < FeatureLevel.VOLUME_STORES) {
+      return List.of();
+    }
+    String prefix = limit.endsWith("*") ? VolumeFiles.prefixOf(limit) : limit + "@";
+    return t.keys(
+        Table.LINKS.key(row.attr().inode(), new StoreNames(t).volumeDirectory(), prefix), 1);
   }
 
   private boolean isOpen(long inode) {

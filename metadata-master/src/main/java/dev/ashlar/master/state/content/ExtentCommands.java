@@ -14,6 +14,7 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
@@ -119,6 +120,7 @@ public final class ExtentCommands {
         && Inodes.policy(policy).m() < Inodes.policy(old.policy()).m()) {
       ProtectionGuard.requireLowerParityAllowed(c, m.inode());
       ObjectLocks.requireUnlocked(c, m.inode());
+      new StoreGuard(c).requireWritable(m.inode());
     }
     if (c.lease(m.inode()) != null) {
       c.put(

@@ -17,6 +17,7 @@ import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -103,6 +104,9 @@ public final class FileNamer {
     long directory = parents.existing.attr().inode();
     if (!parents.missing.isEmpty() && c.level() >= FeatureLevel.READ_BUDGET) {
       new TreeGuard(c).requireDepth(directory, parents.missing.size());
+    }
+    if (!parents.missing.isEmpty()) {
+      new StoreGuard(c).requireChangeable(directory, parents.missing.getFirst());
     }
     EntryRow taken = parents.missing.isEmpty() ? c.entry(directory, name.name()) : null;
     if (taken != null) {

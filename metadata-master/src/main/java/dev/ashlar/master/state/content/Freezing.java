@@ -11,7 +11,6 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.SnapshotFence;
@@ -40,15 +39,6 @@ import java.util.Objects;
  */
 public record Freezing(Changes c, DirectoryEntries names) {
   private static final int MODE = 0600;
-
-  /** Refuses to write a frozen file. */
-  static void requireWritable(Tables t, long inode) {
-    if (Origin.isFrozen(t, inode)) {
-      throw new Refusal(
-          ErrorCode.PERMISSION,
-          Inodes.path(t, inode) + ": is a snapshot of a volume and cannot be written: copy it");
-    }
-  }
 
   public Message freeze(Freeze m) {
     c.requireLevel(FeatureLevel.VOLUME_STORES, "Freezing a file");

@@ -106,7 +106,7 @@ public final class Holds {
       leases.end(inode);
     }
     if (wish != LeaseWish.NONE) {
-      Freezing.requireWritable(c, inode);
+      leases.requireWritable(inode);
       requestLease(inode, row(inode, hold), wish);
     }
     return new MasterReply.Opened(file, row(inode, hold).epoch, List.of());

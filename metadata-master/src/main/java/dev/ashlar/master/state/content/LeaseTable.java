@@ -7,6 +7,7 @@ import dev.ashlar.master.state.table.ExtentRows.WriterPolicy;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.LeaseOwner;
 import dev.ashlar.master.state.table.Rows.LeaseRow;
@@ -15,6 +16,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
@@ -30,7 +32,7 @@ import dev.ashlar.protocol.message.ErrorReply;
 public record LeaseTable(Changes c) {
   void requireFree(long inode) {
     ProtectionGuard.requireUnlocked(c, inode);
-    Freezing.requireWritable(c, inode);
+    requireWritable(inode);
     LeaseRow held = c.lease(inode);
     if (held != null) {
       throw new Refusal(
@@ -49,6 +51,16 @@ public record LeaseTable(Changes c) {
           Inodes.path(c, inode)
               + ": the journal of its previous writer is being recovered; see 'ashlar journal list'");
     }
+  }
+
+  /** Refuses a frozen file, and a file of a store that the sender may not change. */
+  void requireWritable(long inode) {
+    if (Origin.isFrozen(c, inode)) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          Inodes.path(c, inode) + ": is a snapshot of a volume and cannot be written: copy it");
+    }
+    new StoreGuard(c).requireWritable(inode);
   }
 
   long open(long inode, long client) {
@@ -77,6 +89,12 @@ public record LeaseTable(Changes c) {
   }
 
   void requireHeld(long inode, long epoch, long client) {
+    requireHolder(inode, epoch, client);
+    new StoreGuard(c).requireWritable(inode);
+  }
+
+  /** Like {@link #requireHeld}, also for a file that the holder may no longer change. */
+  void requireHolder(long inode, long epoch, long client) {
     LeaseRow held = c.lease(inode);
     if (held == null || held.epoch() != epoch || held.client() != client) {
       throw new Refusal(

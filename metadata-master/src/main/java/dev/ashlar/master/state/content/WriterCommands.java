@@ -128,7 +128,8 @@ public final class WriterCommands {
   }
 
   public MasterReply release(long client, Command.ReleaseLease m) {
-    leases.require(m.inode(), m.epoch(), client);
+    leases.requireHolder(m.inode(), m.epoch(), client);
+    leases.requireIdle(m.inode());
     contents.releaseLease(m.inode());
     return new Done();
   }

@@ -17,6 +17,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -28,6 +29,7 @@ import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.security.IdentityRole;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -54,6 +56,7 @@ public final class Relocation {
 
   private final Changes c;
   private final Map<Integer, ChunkRow> targets;
+  private final Map<Long, Boolean> writable = new HashMap<>();
   private long movedBytes;
   private byte[] cursor;
 
@@ -246,6 +249,7 @@ public final class Relocation {
         || ProtectionRow.isLockedFile(c, c.inode(inode))
         || ObjectLocks.isLocked(c, inode)
         || isInFrozenFile(inode, extent)
+        || !writable.computeIfAbsent(inode, new StoreGuard(c)::mayWrite)
         || extent.born() <= c.newestFrozenVersion(inode);
   }
 

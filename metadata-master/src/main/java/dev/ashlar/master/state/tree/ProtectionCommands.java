@@ -156,6 +156,10 @@ public record ProtectionCommands(Changes c) {
           ReceiveMarker.NAME
               + " marks an unfinished transfer, and cannot be locked or held: choose another snapshot");
     }
+    if (new StoreNames(c).isReserved(target.directory(), target.name())) {
+      throw new Refusal(
+          ErrorCode.INVALID, target.name() + " is no snapshot, and cannot be locked or held");
+    }
     ProtectionRow row = ProtectionRow.of(c, target);
     if (target.isOfVolume() && row.equals(ProtectionRow.NONE)) {
       // Volume snapshots are unlimited, so protected ones get the limits of directories.

@@ -230,6 +230,7 @@ public final class ProtectionGuard {
     Target entry = new Target(parent, name);
     if (entry.isOfVolume()) {
       requireRemovable(c, entry);
+      new StoreGuard(c).requireChangeable(parent, name);
     } else if (name.equals(SnapshotIds.DIRECTORY)
         && c.entry(parent, name) == null
         && !(c.level() >= FeatureLevel.BUCKET_HISTORY && LockTable.holdsTree(c, parent))) {

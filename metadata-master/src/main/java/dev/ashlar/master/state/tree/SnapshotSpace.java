@@ -13,12 +13,15 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.VolumeFiles;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * Bounds what limited credentials can lock: the data that only snapshots keep in the tree of a
@@ -53,7 +56,8 @@ public final class SnapshotSpace {
 
   /**
    * Refuses a lock on a volume's snapshot, if its locked snapshots would then have more data than a
-   * limit. An extent that they share counts once, as far as the reads allow.
+   * limit. The files of its store count too. An extent that they share counts once, as far as the
+   * reads allow.
    */
   public void requireVolumeWithin(long directory, String name, long maxBytes) {
     Target target = new Target(directory, name);
@@ -64,15 +68,24 @@ public final class SnapshotSpace {
     t.all(ProtectionRow.class, ProtectionCommands.siblings(target)).stream()
         .filter(found -> found.row().lock() != null)
         .forEach(found -> locked.add(Target.of(found.key()).name()));
+    Set<Long> files = new LinkedHashSet<>();
+    locked.stream()
+        .flatMap(snapshot -> Stream.ofNullable(Inodes.entryIfValid(t, directory, snapshot)))
+        .forEach(entry -> files.add(entry.inode()));
+    String store = VolumeFiles.reservedName(name.substring(0, name.indexOf('@')), "");
+    if (!files.isEmpty() && new StoreNames(t).isReserved(directory, store)) {
+      byte[] entries = Table.ENTRIES.key(directory, store);
+      t.rows(EntryRow.class, entries, entries, MAX_READS).forEach(e -> files.add(e.inode()));
+    }
     Set<List<Long>> seen = new HashSet<>();
     long bytes = 0;
     int reads = MAX_READS;
-    for (String snapshot : locked) {
-      EntryRow entry = Inodes.entryIfValid(t, directory, snapshot);
-      FileMap map = entry == null ? null : t.fileMap(entry.inode());
-      if (entry != null && map != null) {
+    for (long file : files) {
+      FileMap map = t.fileMap(file);
+      if (map != null) {
         bytes += map.totals().bytes();
-        for (ExtentRow e : new ExtentView(t).current(entry.inode(), 0, Long.MAX_VALUE, reads)) {
+        for (ExtentRow e :
+            new ExtentView(t).page(file, map.version(), 0, Long.MAX_VALUE, reads).extents()) {
           bytes -= seen.add(List.of(e.chunk(), e.chunkOffset(), e.length())) ? 0 : e.length();
           reads--;
         }
