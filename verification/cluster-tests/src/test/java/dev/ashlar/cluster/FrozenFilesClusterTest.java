@@ -15,6 +15,8 @@ import dev.ashlar.client.internal.FrozenFiles;
 import dev.ashlar.client.internal.FrozenFiles.Source;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -183,7 +185,12 @@ class FrozenFilesClusterTest {
                 () -> new VolumeGuard(admin).check(volumes, "clone@.data-1-1"));
         assertTrue(refusal.getMessage().contains("snapshots of volume clone"), refusal::getMessage);
         admin.unlink(volumes, "clone@.data-1-1");
-        String events = cluster.run("events").mustSucceed().out();
+        String events =
+            admin
+                .admin()
+                .monitor(
+                    new AlertRequest.ListEvents(0, Long.MAX_VALUE, 100), AlertReply.Events.class)
+                .toString();
         assertTrue(events.contains("created the snapshot vm@s"), events);
         assertTrue(events.contains("removed the store file clone@.data-1-1"), events);
 
