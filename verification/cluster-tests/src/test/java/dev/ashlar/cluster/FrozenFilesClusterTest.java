@@ -98,26 +98,24 @@ class FrozenFilesClusterTest {
   }
 
   @Test
-  void restoreBringsBackAFrozenFileThatWasReplacedOrRemoved() throws Exception {
+  void replicationSendsAFrozenFileAndItsReplacement() throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
         AshlarFileSystem fs = cluster.connect()) {
       cluster.start();
       long volumes = fs.mkdirs("/.volumes", 0700).inode();
-      long log = putInto(fs, volumes, "vm");
-      FrozenFiles files = new FrozenFiles(fs);
-      Attr first =
-          files
-              .freeze(volumes, List.of(new Source(log, "vm@a"), new Source(log, "vm@b")))
-              .getFirst();
+      List<Source> sources = List.of(new Source(putInto(fs, volumes, "vm"), "vm@a"));
+      Attr frozen = new FrozenFiles(fs).freeze(volumes, sources).getFirst();
+      String[] replicate = {"replicate", "/.volumes", "--as=/copy", "--to=" + cluster.address()};
+      cluster.run(replicate).mustSucceed();
+      FixtureFiles.expect(fs, "copy/vm@a", CONTENT);
+
       fs.unlink(volumes, "vm");
       fs.snapshots().create(Attr.ROOT, "s");
       long stub = FixtureFiles.put(fs, "stub", STUB, "").inode();
-      files.replace(first.inode(), first.version(), stub, XATTR, VALUE);
-      fs.unlink(volumes, "vm@b");
-
-      cluster.run("snapshot", "restore", "/@s").mustSucceed();
-      FixtureFiles.expect(fs, ".volumes/vm@a", CONTENT);
-      FixtureFiles.expect(fs, ".volumes/vm@b", CONTENT);
+      new FrozenFiles(fs).replace(frozen.inode(), frozen.version(), stub, XATTR, VALUE);
+      cluster.run(replicate).mustSucceed();
+      FixtureFiles.expect(fs, "copy/vm@a", STUB);
+      FixtureFiles.expect(fs, ".snapshots/s/.volumes/vm@a", CONTENT);
     }
   }
 
