@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.state.table.Rows.DiskRow;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import org.jspecify.annotations.NullMarked;
@@ -14,18 +13,16 @@ import org.junit.jupiter.api.Test;
 /** The drain of {@code disk replace}, which has no {@code --force}, in a nearly full cluster. */
 @NullMarked
 final class DrainRefusalTest {
-  private final PlannedCluster c = ClientShareTest.cluster("rs-4-2", "22 22 22");
+  private final PlannedCluster c = PlannedCluster.of("rs-4-2", "22 22 22");
 
   private LifecycleActions.Decision drain(DiskRow disk) throws AshlarException {
-    return new LifecycleActions(new Tables(c.world.store.read()), c.view(), false)
-        .drainDisk(DiskName.id(disk.id()));
+    return c.actions(false).drainDisk(DiskName.id(disk.id()));
   }
 
   @Test
   void diskWithASuccessorIsDrainedHoweverFullTheClusterIs() throws AshlarException {
-    new PlannedClient(c, c.world.policy).fillTo(97);
-    c.settle();
-    DiskRow old = ClientShareTest.victims(c, "disk").getFirst();
+    c.fillTo(97);
+    DiskRow old = c.victims("disk").getFirst();
     assertThrows(AshlarException.class, () -> drain(old));
 
     c.addDisks("h1", "", 1, old.capacityBytes());

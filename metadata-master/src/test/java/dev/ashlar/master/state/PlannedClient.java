@@ -1,5 +1,7 @@
 package dev.ashlar.master.state;
 
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Narrowing;
 import dev.ashlar.master.placement.Placement;
@@ -39,8 +41,16 @@ final class PlannedClient {
     return cluster.topology().space(cluster.view(), policy.toString());
   }
 
+  long freeBytes() {
+    return df().usableFreeBytes();
+  }
+
+  void assertFree(long bytes) {
+    assertTrue(freeBytes() >= bytes, () -> df() + " shows less than " + bytes);
+  }
+
   void fillTo(int percent) throws AshlarException {
-    add(df().usableFreeBytes() - df().usableBytes() / 100 * (100 - percent) - policy.chunkBytes());
+    add(freeBytes() - df().usableBytes() / 100 * (100 - percent) - policy.chunkBytes());
   }
 
   /** Writes at least this much, while the leader does its duties. */

@@ -2,15 +2,18 @@ package dev.ashlar.master.state;
 
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
+import dev.ashlar.master.lifecycle.LifecycleActions;
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.LossRehearsal;
 import dev.ashlar.master.placement.NominalCapacity;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.placement.Spread;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
@@ -18,6 +21,7 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +30,7 @@ import java.util.Random;
 /** The real state machine and planner, with disks that fill up and workers that always succeed. */
 final class PlannedCluster {
   static final long GIB = 1L << 30;
+  static final long UNIT = 512L << 20;
 
   final StateFixture world;
   final Map<Long, Health> health = new HashMap<>();
@@ -49,6 +54,21 @@ final class PlannedCluster {
   /** Hosts h1, h2, ... with equal disks of 4 GiB. */
   static PlannedCluster of(String policy, int hosts, int disksEach) {
     return new PlannedCluster(policy).withHosts(hosts, disksEach);
+  }
+
+  /**
+   * @param layout the hosts, as the sizes of their disks: "22 13" has disks of 2, 2, 1 and 3 units
+   */
+  static PlannedCluster of(String policy, String layout) {
+    PlannedCluster c = new PlannedCluster(policy);
+    String[] hosts = layout.split(" ", -1);
+    for (int h = 0; h < hosts.length; h++) {
+      for (char size : hosts[h].toCharArray()) {
+        c.addDisks("h" + (h + 1), "", 1, (size - '0') * UNIT);
+      }
+    }
+    c.settle();
+    return c;
   }
 
   PlannedCluster withHosts(int hosts, int disksEach) {
@@ -75,6 +95,46 @@ final class PlannedCluster {
 
   void setHost(String host, Health state) {
     topology().disksOf(host).forEach(d -> health.put(d, state));
+  }
+
+  /** The largest disk of h1 if the failure is "disk", and otherwise all its disks. */
+  List<DiskRow> victims(String failure) {
+    return topology().disks().values().stream()
+        .filter(disk -> disk.server().equals("h1"))
+        .sorted(Comparator.comparingLong(DiskRow::capacityBytes).reversed())
+        .limit(failure.equals("disk") ? 1 : Integer.MAX_VALUE)
+        .toList();
+  }
+
+  void fail(String failure, Health state) {
+    victims(failure).forEach(disk -> health.put(disk.id(), state));
+  }
+
+  /** Takes h1 down, and rebuilds as much as possible. */
+  HealingPlanner.Plan loseHost() {
+    setHost("h1", Health.DOWN);
+    return settle();
+  }
+
+  /** Fills the cluster under its default policy, and returns the writer. */
+  PlannedClient fillTo(int percent) throws AshlarException {
+    PlannedClient client = new PlannedClient(this, world.policy);
+    client.fillTo(percent);
+    settle();
+    completed.clear();
+    return client;
+  }
+
+  Placement placement() {
+    return new Placement(topology(), view());
+  }
+
+  LossRehearsal rehearsal() {
+    return new LossRehearsal(topology(), view());
+  }
+
+  LifecycleActions actions(boolean force) {
+    return new LifecycleActions(new Tables(world.store.read()), view(), force);
   }
 
   Topology topology() {
@@ -133,7 +193,7 @@ final class PlannedCluster {
     if (topology().level() >= FeatureLevel.CLIENT_SHARE) {
       world.apply(new LogCommand.SetPeakCapacity(NominalCapacity.peak(topology(), view())));
     }
-    new Placement(topology(), view()).missingGroups(world.policy, false).forEach(world::apply);
+    placement().missingGroups(world.policy, false).forEach(world::apply);
     HealingPlanner.Plan plan =
         world.read(txn ->
             planner.plan(
