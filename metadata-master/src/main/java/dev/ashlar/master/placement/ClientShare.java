@@ -2,7 +2,6 @@ package dev.ashlar.master.placement;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.state.table.Rows.DiskRow;
-import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.util.List;
@@ -73,9 +72,10 @@ public final class ClientShare {
     long remaining = striped(this::size).rawBytes();
     shareBytes =
         Math.min(Math.min(figures.freeBytes() / 2, remaining / 3), 2 * figures.missingBytes());
-    long stored = topology.counts().values().stream().mapToLong(GroupCounts::bytes).sum();
     long promised = NominalCapacity.usable(main, figures.freeBytes()) / 3;
-    lean = LeanCode.fitting(stored + promised, (long) ((1 - SLACK) * remaining), main);
+    lean =
+        LeanCode.fitting(
+            nominal.dataByPolicy(main), promised, (long) ((1 - SLACK) * remaining), main);
     if (topology.level() >= FeatureLevel.CLIENT_SHARE && lacksHardware()) {
       long toOverwrite = lean.overwriteBytes(topology, view, serving.size());
       shortageBytes = shortage(remaining, toOverwrite);

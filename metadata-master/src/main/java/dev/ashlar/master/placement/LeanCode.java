@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
+import java.util.Map;
 
 /**
  * The code with one parity block that new data gets when hardware is missing and space is short. It
@@ -21,9 +22,21 @@ record LeanCode(int neededDataBlocks, Policy main) {
   /** A client with the least memory can buffer two stripes of this size. */
   private static final int MAX_STRIPE_BYTES = 8 << 20;
 
-  /** The code that fits this much data, with its parity, into this much raw space. */
-  static LeanCode fitting(long dataBytes, long rawBytes, Policy main) {
-    long blocks = Math.ceilDiv(dataBytes, Math.max(1, rawBytes - dataBytes));
+  /**
+   * The code that fits the stored data and some new data, with their parity, into this much raw
+   * space. Mirrors that keep two copies leave less space for the parity of the other data.
+   */
+  static LeanCode fitting(Map<Policy, Long> stored, long newBytes, long rawBytes, Policy main) {
+    long dataBytes = newBytes;
+    long mirrorBytes = 0;
+    for (Map.Entry<Policy, Long> data : stored.entrySet()) {
+      if (staysMirror(data.getKey(), main)) {
+        mirrorBytes += Math.min(2, data.getKey().width()) * data.getValue();
+      } else {
+        dataBytes += data.getValue();
+      }
+    }
+    long blocks = Math.ceilDiv(dataBytes, Math.max(1, rawBytes - mirrorBytes - dataBytes));
     return new LeanCode(Math.clamp(blocks, 1, MAX_DATA_BLOCKS), main);
   }
 
@@ -32,9 +45,12 @@ record LeanCode(int neededDataBlocks, Policy main) {
     return NarrowPolicy.of(policy, Math.clamp(disks - 1, 1, dataBlocks(policy)), 1);
   }
 
+  private static boolean staysMirror(Policy policy, Policy main) {
+    return policy.k() == 1 && main.k() > 1;
+  }
+
   private int dataBlocks(Policy policy) {
-    boolean staysMirror = policy.k() == 1 && main.k() > 1;
-    int most = staysMirror ? 1 : MAX_STRIPE_BYTES / policy.cellBytes() - 1;
+    int most = staysMirror(policy, main) ? 1 : MAX_STRIPE_BYTES / policy.cellBytes() - 1;
     return Math.max(policy.k(), Math.min(most, neededDataBlocks));
   }
 

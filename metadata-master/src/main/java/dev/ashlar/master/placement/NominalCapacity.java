@@ -220,19 +220,29 @@ public final class NominalCapacity {
     return own + Math.min(others, remainder);
   }
 
-  /** A stand-in counts under the main policy, or as the widest mirror in use if it is a mirror. */
   private long dataBytes(Policy main) {
+    return dataByPolicy(main).entrySet().stream()
+        .mapToLong(stored -> raw(stored.getKey(), stored.getValue()))
+        .sum();
+  }
+
+  /**
+   * The stored data of each policy, without parity. A stand-in counts under the main policy, or
+   * under the widest mirror in use if it is a mirror.
+   */
+  Map<Policy, Long> dataByPolicy(Policy main) {
     Policy mirror =
         topology.groups().values().stream()
             .map(group -> Policies.of(group.policy()))
             .filter(code -> code.k() == 1 && code.m() > 0 && !NarrowPolicy.isNarrow(code))
             .max(Comparator.comparingInt(Policy::m))
             .orElse(main);
-    long bytes = 0;
+    Map<Policy, Long> bytes = new HashMap<>();
     for (GroupRow group : topology.groups().values()) {
       Policy code = Policies.of(group.policy());
       Policy wanted = code.k() == 1 ? mirror : main;
-      bytes += raw(NarrowPolicy.isNarrow(code) ? wanted : code, topology.countsOf(group).bytes());
+      bytes.merge(
+          NarrowPolicy.isNarrow(code) ? wanted : code, topology.countsOf(group).bytes(), Long::sum);
     }
     return bytes;
   }

@@ -141,6 +141,22 @@ final class LeanCodeTest {
     assertTrue(client.addAll() <= free - free / 3 + 2 * c.world.policy.chunkBytes());
   }
 
+  @ParameterizedTest
+  @CsvSource({"25, 75", "40, 70"})
+  void codeIsWideEnoughToRewriteAllDataBesideMirrors(int mirrorPercent, int percent)
+      throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("rs-4-2", "3333 3333 3333");
+    PlannedClient mirrors = new PlannedClient(c, Policy.parse("mirror-2"));
+    mirrors.fillTo(mirrorPercent);
+    PlannedClient client = c.fillTo(percent);
+    stopHostForMaintenance(c);
+
+    mirrors.overwrite(mirrors.storedBytes(), mirrors.storedBytes());
+    client.overwrite(client.storedBytes(), 2 * client.storedBytes());
+
+    assertEquals(0, c.settle().totals().critical());
+  }
+
   @Test
   void codeWithOneParityBlockIsNamedAndFitsTheLeastMemoryOfAClient() throws AshlarException {
     PlannedCluster c = PlannedCluster.of("rs-4-2", "22222 22222 22222");
