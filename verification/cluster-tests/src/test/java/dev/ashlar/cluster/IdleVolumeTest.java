@@ -15,13 +15,11 @@ import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcSender;
-import dev.ashlar.testing.Seed;
 import dev.ashlar.torture.Await;
 import dev.ashlar.volume.VolumeConnection;
 import dev.ashlar.volume.VolumeHost;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
-import dev.ashlar.volume.internal.attachment.Claim;
 import dev.ashlar.volume.nbd.NbdClient;
 import dev.ashlar.volume.nbd.NbdServer;
 import dev.ashlar.volume.nbd.OpenExport;
@@ -33,9 +31,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.Collections;
-import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -47,9 +43,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.NullMarked;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -57,42 +50,9 @@ import org.junit.jupiter.api.io.TempDir;
 /** What idle volumes and discards of unwritten space cost the leader. */
 @NullMarked
 @Tag("extended")
-class IdleVolumeTest {
+class IdleVolumeTest extends VolumeClusterFixture {
   /** A process sends these however many volumes it serves. */
   private static final Set<String> PER_PROCESS = Set.of("Renew", "GetSpace", "GetStatus");
-
-  private static InProcessCluster cluster;
-  private static AshlarFileSystem fs;
-  private static Volumes volumes;
-
-  private final Deque<AutoCloseable> opened = new ArrayDeque<>();
-
-  @BeforeAll
-  static void start(@TempDir Path home) throws IOException {
-    cluster = new InProcessCluster(home, 1, 3);
-    cluster.start();
-    fs = cluster.connect();
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
-  }
-
-  @AfterAll
-  static void stop() {
-    try (var _ = cluster) {
-      fs.close();
-    }
-  }
-
-  @AfterEach
-  void close() throws Exception {
-    while (!opened.isEmpty()) {
-      opened.pop().close();
-    }
-  }
-
-  private <T extends AutoCloseable> T own(T resource) {
-    opened.push(resource);
-    return resource;
-  }
 
   /** A gateway that records its requests to the masters and the scans of its cleaners. */
   private final class Gateway {
@@ -179,33 +139,18 @@ class IdleVolumeTest {
     }
   }
 
-  private static VolumeName create(String name) throws IOException {
+  private VolumeName create(String name) throws IOException {
     volumes.create(VolumeName.parse(name), 1 << 20, "");
     return VolumeName.parse(name);
   }
 
-  private static long claim(VolumeName name) throws AshlarException {
-    return Claim.issue(fs, volumes.identity(name), Seed.random()).number();
-  }
-
-  private static long link(String name) throws AshlarException {
+  private long link(String name) throws AshlarException {
     return fs.symlink(Attr.ROOT, name, "node").inode();
   }
 
   private VolumeConnection written(VolumeConnection connection) throws AshlarException {
     write(own(connection), 1);
     return connection;
-  }
-
-  private static void write(VolumeConnection connection, int value) throws AshlarException {
-    connection.beforeChange();
-    connection.device().write(0, ByteBuffer.wrap(new byte[] {(byte) value}));
-  }
-
-  private static int read(VolumeConnection connection) throws AshlarException {
-    ByteBuffer value = ByteBuffer.allocate(1);
-    connection.device().read(0, value);
-    return value.get(0);
   }
 
   @Test

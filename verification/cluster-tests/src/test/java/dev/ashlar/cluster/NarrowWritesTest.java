@@ -1,5 +1,11 @@
 package dev.ashlar.cluster;
 
+import static dev.ashlar.cluster.FixtureOutage.healthCodes;
+import static dev.ashlar.cluster.FixtureOutage.reclaim;
+import static dev.ashlar.cluster.FixtureOutage.resumeAndReencode;
+import static dev.ashlar.cluster.FixtureOutage.startSmall;
+import static dev.ashlar.cluster.FixtureOutage.stopForMaintenance;
+import static dev.ashlar.cluster.FixtureOutage.storedBytes;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -18,11 +24,8 @@ import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.HealthReason;
 import dev.ashlar.protocol.message.RiskPage;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -66,8 +69,7 @@ class NarrowWritesTest {
                 ClientConfig.of(cluster.address()).withMemoryBytes((long) memoryMib * MIB))) {
       try (FileWriter writer = fs.stage(Attr.ROOT, "stream", StageOptions.DEFAULT)) {
         writer.write(ByteBuffer.wrap(content, 0, 31 * MIB));
-        cluster.run("server", "maintenance", "server-3").mustSucceed();
-        cluster.stopServer(3);
+        stopForMaintenance(cluster, 3);
         writer.transferFrom(
             Channels.newChannel(new ByteArrayInputStream(content, 31 * MIB, content.length)),
             Long.MAX_VALUE);
@@ -135,18 +137,14 @@ class NarrowWritesTest {
   @Test
   void lastSpaceGetsOneParityBlockForStreamsPacksAndCompaction() throws Exception {
     String lean = "rs-3-1-64k-8128k";
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+    try (InProcessCluster cluster = startSmall(dir, 2, 100);
         AshlarFileSystem fs = cluster.connect()) {
-      cluster.layout(2, "rs-4-2");
-      cluster.diskBytes(100 * MIB);
-      cluster.start();
       byte[] filler = FixtureFiles.bytes(0, 4 * MIB);
       int files = 0;
       for (long left = fs.statfs().usableFreeBytes() / 100 * 78; left > 0; left -= filler.length) {
         FixtureFiles.put(fs, "old" + files++, filler, "");
       }
-      cluster.run("server", "maintenance", "server-3").mustSucceed();
-      cluster.stopServer(3);
+      stopForMaintenance(cluster, 3);
       FixtureFiles.put(fs, "early", filler, "");
       assertEquals(0, chunks(fs, lean));
       InProcessCluster.await("WRITES_NARROW", () -> healthCodes(fs).contains("WRITES_NARROW"));
@@ -164,14 +162,7 @@ class NarrowWritesTest {
       assertEquals(leanChunks, chunks(fs, lean), "Data with two spare blocks keeps them");
       reclaimAllButTheFirstMib(fs, compactor, "old0");
 
-      cluster.start();
-      cluster.run("server", "resume", "server-3").mustSucceed();
-      InProcessCluster.await(
-          "all narrow data to be re-encoded",
-          () -> {
-            var _ = compactor.restorePolicies(() -> true);
-            return !healthCodes(fs).contains("DATA_NARROW");
-          });
+      resumeAndReencode(cluster, 3, fs, compactor);
       FixtureFiles.expect(fs, "packed", small);
       FixtureFiles.expect(fs, "old0", Arrays.copyOf(Arrays.copyOf(filler, MIB), 4 * MIB));
     }
@@ -180,11 +171,8 @@ class NarrowWritesTest {
   @Test
   void compactionKeepsTheSpareBlocksOfOldDataWhenSpaceIsShort() throws Exception {
     String lean = "rs-4-1-64k-8128k";
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+    try (InProcessCluster cluster = startSmall(dir, 3, 100);
         AshlarFileSystem fs = cluster.connect()) {
-      cluster.layout(3, "rs-4-2");
-      cluster.diskBytes(100 * MIB);
-      cluster.start();
       byte[] old = FixtureFiles.bytes(0, 4 * MIB);
       FixtureFiles.put(fs, "old", old, "");
       // Merging these extents needs the exact policy, and fails in each round.
@@ -219,14 +207,9 @@ class NarrowWritesTest {
     InProcessCluster.await(
         "the mostly dead chunk of " + name + " to be reclaimed",
         () -> {
-          Calls.attempt(() -> compactor.round(() -> true), ErrorCode.CONFLICT);
+          reclaim(compactor);
           return storedBytes(fs) < stored;
         });
-  }
-
-  private static long storedBytes(AshlarFileSystem fs) throws AshlarException {
-    var space = fs.statfs();
-    return space.usableBytes() - space.usableFreeBytes();
   }
 
   /** The leader's failure detection is set to take longer than the client's deadline. */
@@ -261,8 +244,7 @@ class NarrowWritesTest {
       try (AshlarFileSystem fs = cluster.connect()) {
         long others = chunks(fs, "rs-6-3");
         FixtureFiles.put(fs, "before", FixtureFiles.bytes(1, 2 * MIB), "");
-        cluster.run("server", "maintenance", "server-3").mustSucceed();
-        cluster.stopServer(3);
+        stopForMaintenance(cluster, 3);
         InProcessCluster.await(
             "a group with seven reachable disks",
             () ->
@@ -291,8 +273,7 @@ class NarrowWritesTest {
       long others = chunks(fs, "rs-2-1");
       Attr file = FixtureFiles.put(fs, "file", content, "");
       fs.cloneFile(file.inode(), Attr.ROOT, "clone", StageOptions.DEFAULT);
-      cluster.run("server", "maintenance", "server-3").mustSucceed();
-      cluster.stopServer(3);
+      stopForMaintenance(cluster, 3);
       int kept = 8 * MIB - 1_000;
       for (String name : List.of("file", "clone")) {
         FileHandle handle = fs.open(fs.lookup(Attr.ROOT, name).inode(), OpenMode.WRITE);
@@ -318,8 +299,7 @@ class NarrowWritesTest {
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
         FixtureFiles.put(fs, "first", new byte[1], "rs-4-1");
-        cluster.run("server", "maintenance", "server-5").mustSucceed();
-        cluster.stopServer(5);
+        stopForMaintenance(cluster, 5);
         FileHandle file = fs.create(Attr.ROOT, "log", 0644, true, "rs-4-1");
         FixtureJournal.write(fs, file, fs);
         long[] replicas = fs.admin().journals().getFirst().disks();
@@ -345,9 +325,5 @@ class NarrowWritesTest {
     InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
     cluster.start();
     return cluster;
-  }
-
-  private static List<String> healthCodes(AshlarFileSystem fs) throws IOException {
-    return fs.admin().health().reasons().stream().map(HealthReason::code).sorted().toList();
   }
 }

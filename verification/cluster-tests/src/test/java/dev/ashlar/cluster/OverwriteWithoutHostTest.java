@@ -1,5 +1,10 @@
 package dev.ashlar.cluster;
 
+import static dev.ashlar.cluster.FixtureOutage.reclaim;
+import static dev.ashlar.cluster.FixtureOutage.resumeAndReencode;
+import static dev.ashlar.cluster.FixtureOutage.startSmall;
+import static dev.ashlar.cluster.FixtureOutage.stopForMaintenance;
+import static dev.ashlar.cluster.FixtureOutage.storedBytes;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -7,8 +12,6 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.volume.AttachedVolume;
@@ -34,11 +37,8 @@ class OverwriteWithoutHostTest {
 
   @Test
   void filesAreReplacedAndAVolumeAndAFileAreOverwrittenInPlace() throws Exception {
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+    try (InProcessCluster cluster = startSmall(dir, 4, 400);
         AshlarFileSystem fs = cluster.connect()) {
-      cluster.layout(4, "rs-4-2");
-      cluster.diskBytes(400 * MIB);
-      cluster.start();
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
       VolumeName name = new VolumeName("disk", "");
       volumes.create(name, IMAGE_BYTES, "");
@@ -53,8 +53,7 @@ class OverwriteWithoutHostTest {
           FixtureFiles.put(fs, "f" + files++, FixtureFiles.bytes(-files, FILE_BYTES), "");
         }
         long free = fs.statfs().usableFreeBytes();
-        cluster.run("server", "maintenance", "server-3").mustSucceed();
-        cluster.stopServer(3);
+        stopForMaintenance(cluster, 3);
 
         for (int i = 0; i < files; i++) {
           FixtureFiles.put(fs, "f" + i, FixtureFiles.bytes(i, FILE_BYTES), "");
@@ -78,15 +77,7 @@ class OverwriteWithoutHostTest {
           fs.admin().status().groups().stream()
               .anyMatch(group -> group.chunks() > 0 && Policy.parse(group.policy()).k() > 4));
 
-      cluster.start();
-      cluster.run("server", "resume", "server-3").mustSucceed();
-      InProcessCluster.await(
-          "all narrow data to be re-encoded",
-          () -> {
-            var _ = compactor.restorePolicies(() -> true);
-            return fs.admin().health().reasons().stream()
-                .noneMatch(reason -> reason.code().equals("DATA_NARROW"));
-          });
+      resumeAndReencode(cluster, 3, fs, compactor);
       for (int i = 0; i < files; i++) {
         FixtureFiles.expect(fs, "f" + i, FixtureFiles.bytes(i, FILE_BYTES));
       }
@@ -98,21 +89,5 @@ class OverwriteWithoutHostTest {
         assertArrayEquals(image, content.array());
       }
     }
-  }
-
-  /** Reclaims mostly dead chunks. Merging a file's extents waits for the policy, and fails. */
-  private static void reclaim(Compactor compactor) throws AshlarException {
-    try {
-      compactor.round(() -> true);
-    } catch (AshlarException e) {
-      if (NarrowPolicy.offeredBy(e).isEmpty()) {
-        throw e;
-      }
-    }
-  }
-
-  private static long storedBytes(AshlarFileSystem fs) throws AshlarException {
-    var space = fs.statfs();
-    return space.usableBytes() - space.usableFreeBytes();
   }
 }

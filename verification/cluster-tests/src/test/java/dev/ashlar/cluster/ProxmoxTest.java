@@ -7,17 +7,13 @@ import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the Perl tests of the Proxmox plugin with taint checks, as Proxmox's daemons run it. */
 @Tag("extended")
-@ExtendWith(SharedCluster.class)
-class ProxmoxTest {
+class ProxmoxTest extends MappingHostsFixture {
   private static final Path PLUGIN = SourceTree.ROOT.resolve("interfaces/proxmox");
 
   /** The files of a planted bug come first. */
@@ -28,24 +24,13 @@ class ProxmoxTest {
 
   private static final Duration LIMIT = Duration.ofMinutes(20);
 
-  private VolumeRig rig;
-
-  @BeforeEach
-  void createNodes(LocalCluster cluster, @TempDir Path dir) throws IOException {
-    VolumeRig.require(
-        "root, FUSE, loop devices, e2fsprogs, jq and libjson-perl",
-        "[ $(id -u) = 0 -a -w /dev/fuse ] && losetup -f && type mkfs.ext4 jq && perl -MJSON -e1");
-    rig = VolumeShell.rig(cluster, dir);
-    VolumeShell.addHosts(rig, "a", "b");
+  ProxmoxTest() {
+    super("! mountpoint -q root || fsfreeze -u root || true; umount -l root backup");
   }
 
-  @AfterEach
-  void unmapAll() {
-    if (rig != null) {
-      rig.attempt("! mountpoint -q root || fsfreeze -u root || true; umount -l root backup");
-      VolumeShell.unmapAll(rig, "a", "b");
-      rig.close();
-    }
+  @BeforeAll
+  static void requirePerlModules() {
+    VolumeRig.require("libjson-perl", "perl -MJSON -e1");
   }
 
   @Test

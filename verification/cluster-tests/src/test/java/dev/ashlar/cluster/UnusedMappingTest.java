@@ -4,40 +4,23 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.torture.Await;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.NullMarked;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Host a has mappings, and other hosts need their volumes. */
 @NullMarked
 @Tag("extended")
-@ExtendWith(SharedCluster.class)
-class UnusedMappingTest {
-  private VolumeRig rig;
-
-  @BeforeEach
-  void createHosts(LocalCluster cluster, @TempDir Path dir) throws IOException {
-    VolumeRig.require(
-        "root, FUSE, loop devices, e2fsprogs and jq",
-        "[ $(id -u) = 0 -a -w /dev/fuse ] && losetup -f && type mkfs.ext4 jq");
-    rig = VolumeShell.rig(cluster, dir);
-    VolumeShell.addHosts(rig, "a", "b");
-    rig.sh("mkdir mnt; head -c 1M /dev/urandom > data");
+class UnusedMappingTest extends MappingHostsFixture {
+  UnusedMappingTest() {
+    super("umount -l mnt");
   }
 
-  @AfterEach
-  void unmapAll() {
-    if (rig != null) {
-      rig.attempt("umount -l mnt");
-      VolumeShell.unmapAll(rig, "a", "b");
-      rig.close();
-    }
+  @BeforeEach
+  void createData() {
+    rig.sh("mkdir mnt; head -c 1M /dev/urandom > data");
   }
 
   /** Maps a volume on host a, with the link {@code a/NAME}. */

@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -15,12 +14,10 @@ import dev.ashlar.torture.Await;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.VolumeReclaimer;
-import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.internal.attachment.Claim;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -30,42 +27,32 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.Random;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** The space that snapshots and clones take while the cleaners and the defragmenter work. */
 @Tag("extended")
-class VolumeSharingTest {
+class VolumeSharingTest extends VolumeClusterFixture {
   private static final int SIZE = 8 << 20;
   private static final int PIECE = 32 << 10;
 
   /** For footers, map pages and the garbage that a cleaner tolerates. */
   private static final long SLACK = 768 << 10;
 
-  @TempDir static Path home;
-  private static InProcessCluster cluster;
-  private static AshlarFileSystem fs;
-  private static Volumes volumes;
-  private final Random random = Seed.random();
-  private final VolumeReclaimer cleaner = new VolumeReclaimer(fs, RealWorld.INSTANCE);
+  private Random random;
+  private VolumeReclaimer cleaner;
 
-  @BeforeAll
-  static void start() throws IOException {
-    cluster = new InProcessCluster(home, 1, 3).empty();
-    cluster.start();
-    fs = cluster.connect();
-    volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+  @Override
+  void configure() {
+    cluster.empty();
   }
 
-  @AfterAll
-  static void stop() {
-    try (var _ = cluster) {
-      fs.close();
-    }
+  @BeforeEach
+  void createCleaner() {
+    random = Seed.random();
+    cleaner = new VolumeReclaimer(fs, RealWorld.INSTANCE);
   }
 
   @AfterEach
@@ -75,12 +62,12 @@ class VolumeSharingTest {
     }
   }
 
-  private static List<VolumeName> names(boolean snapshots) throws IOException {
+  private List<VolumeName> names(boolean snapshots) throws IOException {
     return volumes.names().stream().filter(name -> name.isSnapshot() == snapshots).toList();
   }
 
   /** The bytes of the distinct chunks that the logs refer to. */
-  private static long stored() throws IOException {
+  private long stored() throws IOException {
     Map<Long, Long> chunks = new HashMap<>();
     for (VolumeName name : volumes.names()) {
       var request =

@@ -1,0 +1,63 @@
+package dev.ashlar.cluster;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Compactor;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.message.HealthReason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/** The steps of tests that write while a server is away. */
+final class FixtureOutage {
+  private FixtureOutage() {}
+
+  /** Starts an empty cluster of three servers with small disks, at rs-4-2. */
+  static InProcessCluster startSmall(Path dir, int disksPerServer, int diskMib) throws IOException {
+    InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+    cluster.layout(disksPerServer, "rs-4-2");
+    cluster.diskBytes((long) diskMib << 20);
+    cluster.start();
+    return cluster;
+  }
+
+  static void stopForMaintenance(InProcessCluster cluster, int server) {
+    cluster.run("server", "maintenance", "server-" + server).mustSucceed();
+    cluster.stopServer(server);
+  }
+
+  /** Brings a server back, and returns all data to its policy. */
+  static void resumeAndReencode(
+      InProcessCluster cluster, int server, AshlarFileSystem fs, Compactor compactor)
+      throws IOException {
+    cluster.start();
+    cluster.run("server", "resume", "server-" + server).mustSucceed();
+    InProcessCluster.await(
+        "all narrow data to be re-encoded",
+        () -> {
+          var _ = compactor.restorePolicies(() -> true);
+          return !healthCodes(fs).contains("DATA_NARROW");
+        });
+  }
+
+  /** Reclaims mostly dead chunks. Merging a file's extents waits for the policy, and fails. */
+  static void reclaim(Compactor compactor) throws AshlarException {
+    try {
+      compactor.round(() -> true);
+    } catch (AshlarException e) {
+      if (NarrowPolicy.offeredBy(e).isEmpty()) {
+        throw e;
+      }
+    }
+  }
+
+  static long storedBytes(AshlarFileSystem fs) throws AshlarException {
+    var space = fs.statfs();
+    return space.usableBytes() - space.usableFreeBytes();
+  }
+
+  static List<String> healthCodes(AshlarFileSystem fs) throws AshlarException {
+    return fs.admin().health().reasons().stream().map(HealthReason::code).sorted().toList();
+  }
+}
