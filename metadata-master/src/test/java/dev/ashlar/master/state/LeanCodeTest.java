@@ -31,6 +31,15 @@ final class LeanCodeTest {
     c.setHost("h1", Health.SUSPECT);
   }
 
+  /** A cluster at 80 % that loses h1, and then takes its free space divided by {@code divisor}. */
+  private static PlannedCluster shortOfSpace(String layout, int divisor) throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("rs-4-2", layout);
+    PlannedClient client = c.fillTo(80);
+    c.setHost("h1", Health.DOWN);
+    client.add(client.freeBytes() / divisor);
+    return c;
+  }
+
   private static void assertHealsWhenTheDisksReturn(PlannedCluster c, PlannedClient client)
       throws AshlarException {
     c.health.clear();
@@ -159,10 +168,7 @@ final class LeanCodeTest {
 
   @Test
   void codeWithOneParityBlockIsNamedAndFitsTheLeastMemoryOfAClient() throws AshlarException {
-    PlannedCluster c = PlannedCluster.of("rs-4-2", "22222 22222 22222");
-    PlannedClient client = c.fillTo(80);
-    c.setHost("h1", Health.DOWN);
-    client.add(client.freeBytes() / 2);
+    PlannedCluster c = shortOfSpace("22222 22222 22222", 2);
     Placement placement = c.placement();
 
     assertEquals(10, Narrowing.choose(placement, c.world.policy).orElseThrow().width());
@@ -175,10 +181,7 @@ final class LeanCodeTest {
 
   @Test
   void writerThatDeclinesOneParityBlockIsOfferedFullParity() throws AshlarException {
-    PlannedCluster c = PlannedCluster.of("rs-4-2", "22 22 22");
-    PlannedClient client = c.fillTo(80);
-    c.setHost("h1", Health.DOWN);
-    client.add(client.freeBytes() / 3);
+    PlannedCluster c = shortOfSpace("22 22 22", 3);
     Placement placement = c.placement();
 
     assertEquals(1, Narrowing.choose(placement, c.world.policy).orElseThrow().m());
