@@ -73,9 +73,8 @@ public final class ClientShare {
     shareBytes =
         Math.min(Math.min(figures.freeBytes() / 2, remaining / 3), 2 * figures.missingBytes());
     long promised = NominalCapacity.usable(main, figures.freeBytes()) / 3;
-    lean =
-        LeanCode.fitting(
-            nominal.dataByPolicy(main), promised, (long) ((1 - SLACK) * remaining), main);
+    long fillable = (long) ((1 - SLACK) * remaining);
+    lean = LeanCode.fitting(nominal.dataByPolicy(main), promised, fillable, serving.size(), main);
     if (topology.level() >= FeatureLevel.CLIENT_SHARE && lacksHardware()) {
       long toOverwrite = lean.overwriteBytes(topology, view, serving.size());
       shortageBytes = shortage(remaining, toOverwrite);

@@ -13,9 +13,10 @@ import java.util.Map;
  * disks.
  *
  * @param neededDataBlocks the fewest data blocks for each parity block with which all data fits
+ * @param copiesFit whether all data fits if mirrors keep two copies
  * @param main the policy under which the nominal free space counts a Reed-Solomon stand-in
  */
-record LeanCode(int neededDataBlocks, Policy main) {
+record LeanCode(int neededDataBlocks, boolean copiesFit, Policy main) {
   /** Wider stripes save next to nothing. */
   private static final int MAX_DATA_BLOCKS = 16;
 
@@ -24,34 +25,41 @@ record LeanCode(int neededDataBlocks, Policy main) {
 
   /**
    * The code that fits the stored data and some new data, with their parity, into this much raw
-   * space. Mirrors that keep two copies leave less space for the parity of the other data.
+   * space on this many disks. Mirrors that keep two copies leave less space for the parity of the
+   * other data. If not even the widest code fits beside those copies, the mirrors get it too.
    */
-  static LeanCode fitting(Map<Policy, Long> stored, long newBytes, long rawBytes, Policy main) {
+  static LeanCode fitting(
+      Map<Policy, Long> stored, long newBytes, long rawBytes, int disks, Policy main) {
     long dataBytes = newBytes;
     long mirrorBytes = 0;
     for (Map.Entry<Policy, Long> data : stored.entrySet()) {
-      if (staysMirror(data.getKey(), main)) {
+      if (prefersCopies(data.getKey(), main)) {
         mirrorBytes += Math.min(2, data.getKey().width()) * data.getValue();
       } else {
         dataBytes += data.getValue();
       }
     }
     long blocks = Math.ceilDiv(dataBytes, Math.max(1, rawBytes - mirrorBytes - dataBytes));
-    return new LeanCode(Math.clamp(blocks, 1, MAX_DATA_BLOCKS), main);
+    boolean copiesFit = blocks <= Math.min(MAX_DATA_BLOCKS, disks - 1);
+    return new LeanCode(Math.clamp(blocks, 1, MAX_DATA_BLOCKS), copiesFit, main);
   }
 
   /** The stand-in for a policy on this many disks. */
   Policy of(Policy policy, int disks) {
-    return NarrowPolicy.of(policy, Math.clamp(disks - 1, 1, dataBlocks(policy)), 1);
+    boolean mirror = prefersCopies(policy, main);
+    int most = mirror && copiesFit ? 1 : MAX_STRIPE_BYTES / policy.cellBytes() - 1;
+    int dataBlocks = Math.max(policy.k(), Math.min(most, neededDataBlocks));
+    return NarrowPolicy.of(
+        mirror ? asXor(policy) : policy, Math.clamp(disks - 1, 1, dataBlocks), 1);
   }
 
-  private static boolean staysMirror(Policy policy, Policy main) {
+  private static boolean prefersCopies(Policy policy, Policy main) {
     return policy.k() == 1 && main.k() > 1;
   }
 
-  private int dataBlocks(Policy policy) {
-    int most = staysMirror(policy, main) ? 1 : MAX_STRIPE_BYTES / policy.cellBytes() - 1;
-    return Math.max(policy.k(), Math.min(most, neededDataBlocks));
+  /** The kind XOR tells {@link NominalCapacity} that the data will need its copies again. */
+  private static Policy asXor(Policy mirror) {
+    return new Policy(Policy.Kind.XOR, 1, 1, mirror.cellBytes()).withSsd(mirror.ssd());
   }
 
   /**

@@ -227,22 +227,38 @@ public final class NominalCapacity {
   }
 
   /**
-   * The stored data of each policy, without parity. A stand-in counts under the main policy, or
-   * under the widest mirror in use if it is a mirror.
+   * The stored data of each policy, without parity. The counters do not record which policy a
+   * stand-in replaces, so its kind decides:
+   *
+   * <ul>
+   *   <li>A mirror counts under the widest mirror in use.
+   *   <li>An XOR code counts under the narrowest mirror in use, unless a policy is an XOR code too.
+   *   <li>Any other code counts under the main policy.
+   * </ul>
    */
   Map<Policy, Long> dataByPolicy(Policy main) {
-    Policy mirror =
+    List<Policy> policies =
         topology.groups().values().stream()
             .map(group -> Policies.of(group.policy()))
-            .filter(code -> code.k() == 1 && code.m() > 0 && !NarrowPolicy.isNarrow(code))
-            .max(Comparator.comparingInt(Policy::m))
-            .orElse(main);
+            .filter(code -> !NarrowPolicy.isNarrow(code))
+            .distinct()
+            .sorted(Comparator.comparingInt(Policy::m))
+            .toList();
+    List<Policy> mirrors = policies.stream().filter(code -> code.k() == 1 && code.m() > 0).toList();
+    boolean hasXorPolicy = policies.stream().anyMatch(code -> code.kind() == Policy.Kind.XOR);
+    Map<Policy.Kind, Policy> replaced =
+        mirrors.isEmpty()
+            ? Map.of()
+            : Map.of(
+                Policy.Kind.MIRROR,
+                mirrors.getLast(),
+                Policy.Kind.XOR,
+                hasXorPolicy ? main : mirrors.getFirst());
     Map<Policy, Long> bytes = new HashMap<>();
     for (GroupRow group : topology.groups().values()) {
       Policy code = Policies.of(group.policy());
-      Policy wanted = code.k() == 1 ? mirror : main;
-      bytes.merge(
-          NarrowPolicy.isNarrow(code) ? wanted : code, topology.countsOf(group).bytes(), Long::sum);
+      Policy wanted = NarrowPolicy.isNarrow(code) ? replaced.getOrDefault(code.kind(), main) : code;
+      bytes.merge(wanted, topology.countsOf(group).bytes(), Long::sum);
     }
     return bytes;
   }

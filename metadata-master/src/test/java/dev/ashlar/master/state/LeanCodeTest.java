@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("extended")
 final class LeanCodeTest {
   /** Nothing is rebuilt during maintenance. */
-  private static void stopHostForMaintenance(PlannedCluster c) {
+  static void stopHostForMaintenance(PlannedCluster c) {
     c.world.apply(
         new LogCommand.SetModes(
             List.of(Lifecycle.ServerModeRow.active("h1").withMaintenanceUntil(Long.MAX_VALUE)),
@@ -148,22 +148,6 @@ final class LeanCodeTest {
     mirrors.overwrite(mirrors.storedBytes(), mirrors.storedBytes());
 
     assertTrue(client.addAll() <= free - free / 3 + 2 * c.world.policy.chunkBytes());
-  }
-
-  @ParameterizedTest
-  @CsvSource({"25, 75", "40, 70"})
-  void codeIsWideEnoughToRewriteAllDataBesideMirrors(int mirrorPercent, int percent)
-      throws AshlarException {
-    PlannedCluster c = PlannedCluster.of("rs-4-2", "3333 3333 3333");
-    PlannedClient mirrors = new PlannedClient(c, Policy.parse("mirror-2"));
-    mirrors.fillTo(mirrorPercent);
-    PlannedClient client = c.fillTo(percent);
-    stopHostForMaintenance(c);
-
-    mirrors.overwrite(mirrors.storedBytes(), mirrors.storedBytes());
-    client.overwrite(client.storedBytes(), 2 * client.storedBytes());
-
-    assertEquals(0, c.settle().totals().critical());
   }
 
   @Test

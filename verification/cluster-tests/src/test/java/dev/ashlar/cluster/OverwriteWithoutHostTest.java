@@ -6,14 +6,17 @@ import static dev.ashlar.cluster.FixtureOutage.startSmall;
 import static dev.ashlar.cluster.FixtureOutage.stopForMaintenance;
 import static dev.ashlar.cluster.FixtureOutage.storedBytes;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -21,6 +24,8 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -73,9 +78,7 @@ class OverwriteWithoutHostTest {
           reclaim(compactor);
         }
       }
-      assertTrue(
-          fs.admin().status().groups().stream()
-              .anyMatch(group -> group.chunks() > 0 && Policy.parse(group.policy()).k() > 4));
+      assertTrue(codesInUse(fs).stream().anyMatch(code -> Policy.parse(code).k() > 4));
 
       resumeAndReencode(cluster, 3, fs, compactor);
       for (int i = 0; i < files; i++) {
@@ -89,5 +92,47 @@ class OverwriteWithoutHostTest {
         assertArrayEquals(image, content.array());
       }
     }
+  }
+
+  @Test
+  void mirrorsGetOneParityBlockIfTwoCopiesDoNotFitAndReturnToTheirPolicy() throws Exception {
+    try (InProcessCluster cluster = startSmall(dir, 4, 400);
+        AshlarFileSystem fs = cluster.connect()) {
+      int files = 0;
+      while (storedBytes(fs) < 0.78 * fs.statfs().usableBytes()) {
+        FixtureFiles.put(fs, "f" + files++, FixtureFiles.bytes(-files, FILE_BYTES), "mirror-2");
+      }
+      long free = fs.statfs().usableFreeBytes();
+      stopForMaintenance(cluster, 3);
+
+      for (int i = 0; i < 2 * files; i++) {
+        FixtureFiles.put(fs, "f" + i % files, FixtureFiles.bytes(i, FILE_BYTES), "mirror-2");
+        awaitAtMostChunks(fs, files + 5);
+      }
+
+      assertTrue(codesInUse(fs).contains("xor-7-1-64k-8128k"), codesInUse(fs).toString());
+      assertTrue(fs.statfs().usableFreeBytes() <= 1.1 * free);
+      resumeAndReencode(cluster, 3, fs, new Compactor(fs, Duration.ZERO));
+      assertEquals(Set.of("mirror-2"), codesInUse(fs));
+      for (int i = 0; i < files; i++) {
+        FixtureFiles.expect(fs, "f" + i, FixtureFiles.bytes(files + i, FILE_BYTES));
+      }
+    }
+  }
+
+  /** A writer could fill these small disks in the second that it takes to free replaced files. */
+  private static void awaitAtMostChunks(AshlarFileSystem fs, int chunks) {
+    InProcessCluster.await(
+        "replaced files to be freed",
+        () ->
+            fs.admin().status().groups().stream().mapToLong(ClusterStatus.Group::chunks).sum()
+                <= chunks);
+  }
+
+  private static Set<String> codesInUse(AshlarFileSystem fs) throws AshlarException {
+    return fs.admin().status().groups().stream()
+        .filter(group -> group.chunks() > 0)
+        .map(ClusterStatus.Group::policy)
+        .collect(Collectors.toSet());
   }
 }
