@@ -42,6 +42,11 @@ public final class Compactor {
     return compatibility.compact(compaction, proceed, false, minPackAge);
   }
 
+  /** The number of files and chunks that all rounds have compacted, including failed rounds. */
+  public long totalCompacted() {
+    return compaction.totalCompacted();
+  }
+
   /**
    * The files and chunks for which the last round has failed; the empty name is the whole round.
    */

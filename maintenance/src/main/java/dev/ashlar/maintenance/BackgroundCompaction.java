@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -79,24 +80,31 @@ final class BackgroundCompaction implements Job {
     return List.of(new JobStatus.Count("items_done", itemsDone.get()));
   }
 
-  /** Keeps an idle cluster from searching a long list of candidates again and again. */
-  static long roundsToSkip(int compacted, Duration elapsed) {
-    return compacted > 0 ? 0 : Math.min(MAX_SKIPPED_ROUNDS, elapsed.dividedBy(SEARCH_PER_ROUND));
+  /**
+   * Keeps an idle cluster from searching a long list of candidates again and again. A round that
+   * has failed is retried soon, unless a file only waits for absent disks.
+   */
+  static long roundsToSkip(long compacted, @Nullable Exception failure, Duration elapsed) {
+    boolean idle =
+        compacted == 0 && (failure == null || BackgroundReencoding.disksAreAbsent(failure));
+    return idle ? Math.min(MAX_SKIPPED_ROUNDS, elapsed.dividedBy(SEARCH_PER_ROUND)) : 0;
   }
 
   /** Returns the number of rounds to skip. */
   private long round() {
     long start = System.nanoTime();
+    Exception failure = null;
     try {
-      int compacted = compactor.round(proceed);
-      itemsDone.addAndGet(compacted);
-      if (compacted > 0) {
-        LOG.info("Compacted {} files and chunks", compacted);
-      }
-      return roundsToSkip(compacted, Duration.ofNanos(System.nanoTime() - start));
+      var _ = compactor.round(proceed);
     } catch (AshlarException | RuntimeException e) {
       LOG.debug("Compaction failed, will retry: {}", e.getMessage());
-      return 0;
+      failure = e;
     }
+    long compacted = compactor.totalCompacted() - itemsDone.get();
+    itemsDone.addAndGet(compacted);
+    if (compacted > 0) {
+      LOG.info("Compacted {} files and chunks", compacted);
+    }
+    return roundsToSkip(compacted, failure, Duration.ofNanos(System.nanoTime() - start));
   }
 }

@@ -9,7 +9,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Compactor;
+import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.FileWriter;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.maintenance.BackgroundReclamation;
 import dev.ashlar.maintenance.Maintenance;
@@ -120,36 +122,64 @@ class BackgroundJobsTest {
   @Test
   void reencoderWaitsWithoutFailingWhileAServerIsAbsent() throws Exception {
     cluster.stopServer(3);
-    try (Worker _ =
-        Maintenance.start(
-            new Worker.Settings(
-                "worker",
-                cluster.addresses().getFirst(),
-                null,
-                Duration.ofHours(1),
-                Duration.ZERO))) {
+    try (Worker _ = startJobs(Duration.ofHours(1))) {
       // A file of one cell might not need the absent server.
       FixtureFiles.put(fs, "narrow", FixtureFiles.bytes(1, 1 << 20), "");
       InProcessCluster.await(
           "the job to see the chunk",
           () ->
-              reencoder()
+              job("re-encoder")
                   .filter(job ->
                       job.progress().stream()
                           .anyMatch(c -> c.name().equals("chunks_left") && c.value() > 0))
                   .isPresent());
-      long rounds = reencoder().orElseThrow().rounds();
-      InProcessCluster.await(
-          "a whole round", () -> reencoder().filter(job -> job.rounds() > rounds + 1).isPresent());
-      assertEquals("", reencoder().orElseThrow().lastError());
+      assertEquals("", afterAWholeRound("re-encoder").lastError());
     } finally {
       fs.unlink(Attr.ROOT, "narrow");
       cluster.start();
     }
   }
 
-  private static Optional<JobStatus> reencoder() throws AshlarException {
-    return fs.admin().jobs().stream().filter(job -> job.name().equals("re-encoder")).findAny();
+  @Test
+  void compactorCountsItsWorkWithoutFailingWhileAFileWaitsForItsPolicy() throws Exception {
+    byte[] content = FixtureFiles.bytes(2, 4 << 20);
+    FixtureOutage.putFragmented(fs, "fragmented", content);
+    FileHandle sparse =
+        fs.open(FixtureFiles.put(fs, "sparse", content, "").inode(), OpenMode.WRITE);
+    fs.punchHole(sparse, 1 << 20, 3 << 20);
+    fs.release(sparse);
+    cluster.stopServer(3);
+    try (Worker _ = startJobs(Duration.ofMillis(100))) {
+      InProcessCluster.await(
+          "the reclaimed chunk to be counted",
+          () -> job("compactor").filter(job -> job.progress().getFirst().value() > 0).isPresent());
+
+      assertEquals("", afterAWholeRound("compactor").lastError());
+      Compactor own = new Compactor(fs, Duration.ZERO);
+      FixtureOutage.reclaim(own);
+      assertEquals(Set.of("/fragmented"), own.failures().keySet());
+    } finally {
+      fs.unlink(Attr.ROOT, "fragmented");
+      fs.unlink(Attr.ROOT, "sparse");
+      cluster.start();
+    }
+  }
+
+  private static Worker startJobs(Duration compactEvery) {
+    return Maintenance.start(
+        new Worker.Settings(
+            "worker", cluster.addresses().getFirst(), null, compactEvery, Duration.ZERO));
+  }
+
+  private static Optional<JobStatus> job(String name) throws AshlarException {
+    return fs.admin().jobs().stream().filter(job -> job.name().equals(name)).findAny();
+  }
+
+  private static JobStatus afterAWholeRound(String name) throws Exception {
+    long rounds = job(name).orElseThrow().rounds();
+    InProcessCluster.await(
+        "a whole round", () -> job(name).filter(job -> job.rounds() > rounds + 1).isPresent());
+    return job(name).orElseThrow();
   }
 
   @Test

@@ -2,10 +2,13 @@ package dev.ashlar.cluster;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Compactor;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.message.HealthReason;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -39,6 +42,16 @@ final class FixtureOutage {
           var _ = compactor.restorePolicies(() -> true);
           return !healthCodes(fs).contains("DATA_NARROW");
         });
+  }
+
+  /** Merging the extents of this file needs the exact policy, so it waits during an outage. */
+  static void putFragmented(AshlarFileSystem fs, String name, byte[] content) throws IOException {
+    long inode = FixtureFiles.put(fs, name, content, "").inode();
+    for (int i = 0; i < 40; i++) {
+      FileHandle piece = fs.open(inode, OpenMode.WRITE);
+      fs.write(piece, i * 8_192L, ByteBuffer.wrap(content, 0, 4_096));
+      fs.release(piece);
+    }
   }
 
   /** Reclaims mostly dead chunks. Merging a file's extents waits for the policy, and fails. */

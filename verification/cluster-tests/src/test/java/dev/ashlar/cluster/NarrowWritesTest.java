@@ -175,13 +175,7 @@ class NarrowWritesTest {
         AshlarFileSystem fs = cluster.connect()) {
       byte[] old = FixtureFiles.bytes(0, 4 * MIB);
       FixtureFiles.put(fs, "old", old, "");
-      // Merging these extents needs the exact policy, and fails in each round.
-      long fragmented = FixtureFiles.put(fs, "fragmented", old, "").inode();
-      for (int i = 0; i < 40; i++) {
-        FileHandle piece = fs.open(fragmented, OpenMode.WRITE);
-        fs.write(piece, i * 8_192L, ByteBuffer.wrap(old, 0, 4_096));
-        fs.release(piece);
-      }
+      FixtureOutage.putFragmented(fs, "fragmented", old);
       long dead = fs.admin().status().disks().getFirst().id();
       cluster.run("disk", "fail", DiskName.id(dead)).mustSucceed();
       cluster.run("wait-healthy", "--data-only").mustSucceed();

@@ -73,7 +73,7 @@ public final class Compaction {
   private LongPredicate inShare = _ -> true;
   private boolean narrowUsesReserve;
   private boolean narrowOnly;
-  private int compacted;
+  private long compacted;
   private @Nullable Exception failure;
 
   public Compaction(ClientServices services) {
@@ -84,6 +84,11 @@ public final class Compaction {
   /** The failures of the last round, by the names of their files and chunks. */
   public Map<String, Exception> failures() {
     return failed.byName();
+  }
+
+  /** The number of files and chunks that all rounds have compacted, including failed rounds. */
+  public long totalCompacted() {
+    return compacted;
   }
 
   /** Limits re-encoding to the small files and the chunks of large files with these ids. */
@@ -112,7 +117,7 @@ public final class Compaction {
   }
 
   private int round(Calls.Action<AshlarException> steps) throws AshlarException {
-    compacted = 0;
+    long before = compacted;
     failure = null;
     unwritable.clear();
     failed.beginRound();
@@ -123,7 +128,7 @@ public final class Compaction {
       throw e;
     }
     return switch (failure) {
-      case null -> compacted;
+      case null -> (int) (compacted - before);
       case AshlarException e -> throw e;
       default -> throw (RuntimeException) failure;
     };
