@@ -5,14 +5,17 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeCommand.CreateSnapshot;
 import dev.ashlar.protocol.message.TreeReply.Protection;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import dev.ashlar.replication.internal.DirectoryRecall;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.internal.attachment.Recall;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -35,6 +38,12 @@ interface ScheduledHistory {
   void lock(String name, Duration term) throws AshlarException;
 
   void remove(String name) throws AshlarException;
+
+  /**
+   * Asks the unused mappings of these snapshots to end, without waiting. Returns false if none of
+   * the snapshots can have a mapping.
+   */
+  boolean recall(List<String> names) throws AshlarException;
 
   /**
    * @param share this schedule's fraction of the cluster's reserve of snapshots
@@ -82,9 +91,15 @@ interface ScheduledHistory {
     public void remove(String name) throws AshlarException {
       files.snapshots().delete(directory, name);
     }
+
+    @Override
+    public boolean recall(List<String> names) throws AshlarException {
+      return new DirectoryRecall(files, world, directory).request(names);
+    }
   }
 
-  record OfVolume(AshlarFileSystem files, Volumes volumes, long directory, String volume)
+  record OfVolume(
+      AshlarFileSystem files, World world, Volumes volumes, long directory, String volume)
       implements ScheduledHistory {
     /** Reads a bounded number of names, because a volume's owner can create any number. */
     @Override
@@ -130,6 +145,17 @@ interface ScheduledHistory {
     @Override
     public void remove(String name) throws AshlarException {
       volumes.remove(new VolumeName(volume, name));
+    }
+
+    @Override
+    public boolean recall(List<String> names) throws AshlarException {
+      Recall recall = new Recall(files, world);
+      for (String name : names) {
+        Calls.attempt(
+            () -> recall.request(files.lookup(directory, volume + "@" + name).inode()),
+            ErrorCode.NOT_FOUND);
+      }
+      return !names.isEmpty();
     }
   }
 }

@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.ScheduleDetails;
+import dev.ashlar.replication.internal.DirectoryRecall;
 import dev.ashlar.volume.Volumes;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -125,19 +126,21 @@ public final class ScheduledSnapshots implements Job {
               ? new ScheduledHistory.OfDirectory(
                   files, world, settings.directory(), turns.share(schedule))
               : new ScheduledHistory.OfVolume(
-                  files, volumes, settings.directory(), settings.volume());
-      boolean finished = follow(settings, history, slotMs, nowMs);
+                  files, world, volumes, settings.directory(), settings.volume());
+      long resumeMs = follow(settings, history, slotMs, nowMs);
       failures.remove(schedule);
-      dueMs.put(schedule, finished ? nextMs : nowMs);
+      dueMs.put(schedule, Math.min(nextMs, resumeMs));
     } catch (AshlarException | RuntimeException e) {
       failures.put(schedule, e);
       dueMs.put(schedule, Math.min(nextMs, nowMs + RETRY_MS));
     }
   }
 
-  /** Takes the slot's snapshot and removes expired ones. Returns whether all of those are gone. */
-  private boolean follow(
-      ConfigureSchedule schedule, ScheduledHistory history, long slotMs, long nowMs)
+  /**
+   * Takes the slot's snapshot, removes expired ones, and recalls their mappings. Returns the time
+   * at which the remaining ones need another turn, or {@link Long#MAX_VALUE}.
+   */
+  private long follow(ConfigureSchedule schedule, ScheduledHistory history, long slotMs, long nowMs)
       throws AshlarException {
     List<String> names = new ArrayList<>(history.names());
     Map<String, TreeReply.Protection> protections = history.protections();
@@ -150,6 +153,11 @@ public final class ScheduledSnapshots implements Job {
     }
     List<String> expired =
         new ArrayList<>(ScheduledNames.expired(schedule, names, files.admin().trustedTime()));
+    List<String> heldOpen =
+        expired.stream()
+            .filter(name -> DirectoryRecall.isOnlyHeldOpen(protections.get(name)))
+            .limit(MAX_REMOVALS)
+            .toList();
     expired.removeAll(protections.keySet());
     boolean locked =
         taken
@@ -166,7 +174,8 @@ public final class ScheduledSnapshots implements Job {
           names.getLast(),
           lock); // the lock is new or was refused, or the last primary did not get to it
     }
-    return expired.size() <= MAX_REMOVALS;
+    long resumeMs = history.recall(heldOpen) ? nowMs + RETRY_MS : Long.MAX_VALUE;
+    return expired.size() > MAX_REMOVALS ? nowMs : resumeMs;
   }
 
   /** Takes the snapshot even if a limit refuses its lock. Returns false in that case. */

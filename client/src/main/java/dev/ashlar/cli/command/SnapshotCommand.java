@@ -23,6 +23,7 @@ import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.SnapshotDiff;
+import dev.ashlar.replication.internal.DirectoryRecall;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -126,7 +127,7 @@ public final class SnapshotCommand extends ActionCommand {
 
   @FunctionalInterface
   private interface SnapshotCall {
-    void run(Snapshots snapshots, long directory, String name) throws IOException;
+    void run(AshlarFileSystem fs, long directory, String name) throws IOException;
   }
 
   private static void onSnapshot(Invocation in, SnapshotCall call)
@@ -134,7 +135,7 @@ public final class SnapshotCommand extends ActionCommand {
     SnapshotOperand snapshot = SnapshotOperand.parse(in.operands().getFirst());
     try (Connection connection = Connection.open(in)) {
       AshlarFileSystem fs = connection.fs();
-      call.run(fs.snapshots(), SnapshotOperand.directory(fs, snapshot.path()), snapshot.name());
+      call.run(fs, SnapshotOperand.directory(fs, snapshot.path()), snapshot.name());
     }
   }
 
@@ -142,10 +143,10 @@ public final class SnapshotCommand extends ActionCommand {
     Duration lock = LockOptions.lock(in);
     onSnapshot(
         in,
-        (snapshots, directory, name) -> {
-          var _ = snapshots.create(directory, name, lock);
+        (fs, directory, name) -> {
+          var _ = fs.snapshots().create(directory, name, lock);
           if (lock.isPositive()) {
-            LockOptions.printEnd(in, snapshots.protections(directory).get(name));
+            LockOptions.printEnd(in, fs.snapshots().protections(directory).get(name));
           }
         });
   }
@@ -154,24 +155,23 @@ public final class SnapshotCommand extends ActionCommand {
     Duration term = LockOptions.term(in);
     onSnapshot(
         in,
-        (snapshots, directory, name) -> {
-          snapshots.lock(directory, name, term);
-          LockOptions.printEnd(in, snapshots.protections(directory).get(name));
+        (fs, directory, name) -> {
+          fs.snapshots().lock(directory, name, term);
+          LockOptions.printEnd(in, fs.snapshots().protections(directory).get(name));
         });
   }
 
   private static void hold(Invocation in) throws UsageException, IOException {
     onSnapshot(
         in,
-        (snapshots, directory, name) ->
-            snapshots.hold(directory, name, in.operands().getLast(), ""));
+        (fs, directory, name) -> fs.snapshots().hold(directory, name, in.operands().getLast(), ""));
   }
 
   private static void release(Invocation in) throws UsageException, IOException {
     onSnapshot(
         in,
-        (snapshots, directory, name) -> {
-          if (!snapshots.release(directory, name, in.operands().getLast())) {
+        (fs, directory, name) -> {
+          if (!fs.snapshots().release(directory, name, in.operands().getLast())) {
             throw new FailedException(
                 in.operands().getFirst()
                     + " is not held by '"
@@ -182,7 +182,10 @@ public final class SnapshotCommand extends ActionCommand {
   }
 
   private static void remove(Invocation in) throws UsageException, IOException {
-    onSnapshot(in, Snapshots::delete);
+    onSnapshot(
+        in,
+        (fs, directory, name) ->
+            new DirectoryRecall(fs, RealWorld.INSTANCE, directory).removeSnapshot(name));
   }
 
   private static void list(Invocation in) throws UsageException, IOException {

@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import dev.ashlar.torture.Await;
 import java.io.IOException;
@@ -9,11 +10,15 @@ import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Host a has mappings, and other hosts need their volumes. */
 @NullMarked
 @Tag("extended")
 class UnusedMappingTest extends MappingHostsFixture {
+  private static final String EXPIRED = "@auto-20200101-000000";
+
   UnusedMappingTest() {
     super("umount -l mnt");
   }
@@ -106,6 +111,62 @@ class UnusedMappingTest extends MappingHostsFixture {
         "shows an earlier state");
     map("replaced", "--read-only");
     rig.sh("cmp data a/replaced");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"/.volumes, inner", "/, outer"})
+  @Tag("slow")
+  void onlyUnusedMappingsGiveWayToTheRemovalOfTheirDirectorySnapshot(
+      String directory, String name) {
+    rig.volume("import ./data " + name);
+    for (String snapshot : new String[] {name + "-old", name + "-new"}) {
+      rig.sh("./ashlar snapshot create " + directory + "@" + snapshot);
+      map(name + "@" + snapshot, "");
+    }
+    String remove = "./ashlar snapshot rm " + directory + "@" + name;
+    String link = "a/" + name + "@" + name;
+
+    rig.sh(remove + "-old; [ ! -e " + link + "-old ]");
+    String changes = rig.sh("./ashlar snapshot diff " + directory + "@" + name + "-new");
+    assertFalse(changes.lines().toList().contains("changed  " + directory), changes);
+    rig.mustFail("exec 5< " + link + "-new; " + remove + "-new 5<&-", "is mapped");
+    rig.sh("cmp data " + link + "-new; " + remove + "-new");
+    awaitNoMappings();
+  }
+
+  @Test
+  @Tag("slow")
+  void unusedMappingGivesWayToTheScheduleOfItsVolume() {
+    rig.volume("create expiring 8m");
+    rig.volume("snapshot expiring" + EXPIRED);
+
+    awaitExpiry("expiring", "./ashlar volume schedule expiring");
+  }
+
+  @Test
+  @Tag("slow")
+  void unusedMappingGivesWayToTheScheduleOfItsDirectory() {
+    rig.volume("create frozen 8m");
+    rig.sh("./ashlar snapshot create /.volumes" + EXPIRED);
+
+    awaitExpiry("frozen", "./ashlar snapshot schedule /.volumes");
+  }
+
+  private void awaitExpiry(String volume, String schedule) {
+    map(volume + EXPIRED, "");
+    rig.sh(schedule + " --every 2s --keep 1");
+    try {
+      awaitNoMappings();
+      Await.until(
+          "the expired snapshot is removed",
+          Duration.ofMinutes(1),
+          () ->
+              rig.attempt("./ashlar volume info " + volume + EXPIRED)
+                  .err()
+                  .contains("does not exist"));
+    } finally {
+      rig.sh(schedule + " --off");
+    }
   }
 
   /** Only the kernel knows of this user, as of one in a container. */

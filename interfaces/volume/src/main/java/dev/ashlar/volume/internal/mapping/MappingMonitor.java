@@ -9,9 +9,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.OperationObserver;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.replication.internal.DirectoryRecall;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
@@ -47,6 +49,10 @@ final class MappingMonitor implements AutoCloseable {
   private final Volumes volumes;
   private final BlockDevice volume;
   private final ChangeFeed.Subscription changes;
+
+  /** The live directory if the volume is part of its snapshot, otherwise 0. */
+  private final long frozenDirectory;
+
   private final Deadline holdCheck = new Deadline(RealWorld.INSTANCE, HOLD_CHECK_INTERVAL);
   private final World.Signal closing = RealWorld.INSTANCE.signal();
   private Snapshots.Hold hold = () -> {};
@@ -69,7 +75,11 @@ final class MappingMonitor implements AutoCloseable {
     this.volume = volume;
     name = VolumeName.parse(mapping.volume());
     long inode = mapping.inode();
-    changes = feed.subscribe(change -> change.inode() == inode);
+    frozenDirectory =
+        SnapshotIds.isFrozen(inode) ? DirectoryRecall.directoryOf(fs, name.snapshot(), inode) : 0;
+    changes =
+        feed.subscribe(change ->
+            change.inode() == inode || (frozenDirectory != 0 && change.inode() == frozenDirectory));
     requests.addAll(mapping.savedRequests()); // those of earlier connections
     answeredRecall = latestRecall();
     renewHold();
@@ -146,7 +156,8 @@ final class MappingMonitor implements AutoCloseable {
       boolean refused = e instanceof AshlarException a && a.code() == ErrorCode.PERMISSION;
       return new Mapping.Problem(refused ? "refused" : "hung", Program.explain(e));
     }
-    if (!recall.equals(answeredRecall)) {
+    boolean withdrawn = recall.equals(Optional.of(""));
+    if (!withdrawn && !recall.equals(answeredRecall)) {
       answeredRecall = recall;
       answerRecall();
     }
@@ -191,6 +202,9 @@ final class MappingMonitor implements AutoCloseable {
    */
   private Optional<String> latestRecall() throws AshlarException {
     String token = Calls.orNull(() -> Recall.latest(fs, mapping.inode()), ErrorCode.NOT_FOUND);
+    if (token != null && frozenDirectory != 0) {
+      return Optional.of(DirectoryRecall.latest(fs, frozenDirectory, mapping.inode()));
+    }
     boolean exempt = mapping.access().readOnly() && !name.isSnapshot();
     return Optional.ofNullable(token).map(present -> exempt ? "" : present);
   }
