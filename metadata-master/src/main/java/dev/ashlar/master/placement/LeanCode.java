@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
+import java.util.Map;
 
 /**
  * The code with one parity block that new data gets when hardware is missing and space is short. It
@@ -12,30 +13,53 @@ import dev.ashlar.protocol.Policy;
  * disks.
  *
  * @param neededDataBlocks the fewest data blocks for each parity block with which all data fits
+ * @param copiesFit whether all data fits if mirrors keep two copies
  * @param main the policy under which the nominal free space counts a Reed-Solomon stand-in
  */
-record LeanCode(int neededDataBlocks, Policy main) {
+record LeanCode(int neededDataBlocks, boolean copiesFit, Policy main) {
   /** Wider stripes save next to nothing. */
   private static final int MAX_DATA_BLOCKS = 16;
 
   /** A client with the least memory can buffer two stripes of this size. */
   private static final int MAX_STRIPE_BYTES = 8 << 20;
 
-  /** The code that fits this much data, with its parity, into this much raw space. */
-  static LeanCode fitting(long dataBytes, long rawBytes, Policy main) {
-    long blocks = Math.ceilDiv(dataBytes, Math.max(1, rawBytes - dataBytes));
-    return new LeanCode(Math.clamp(blocks, 1, MAX_DATA_BLOCKS), main);
+  /**
+   * The code that fits the stored data and some new data, with their parity, into this much raw
+   * space on this many disks. Mirrors that keep two copies leave less space for the parity of the
+   * other data. If not even the widest code fits beside those copies, the mirrors get it too.
+   */
+  static LeanCode fitting(
+      Map<Policy, Long> stored, long newBytes, long rawBytes, int disks, Policy main) {
+    long dataBytes = newBytes;
+    long mirrorBytes = 0;
+    for (Map.Entry<Policy, Long> data : stored.entrySet()) {
+      if (prefersCopies(data.getKey(), main)) {
+        mirrorBytes += Math.min(2, data.getKey().width()) * data.getValue();
+      } else {
+        dataBytes += data.getValue();
+      }
+    }
+    long blocks = Math.ceilDiv(dataBytes, Math.max(1, rawBytes - mirrorBytes - dataBytes));
+    boolean copiesFit = blocks <= Math.min(MAX_DATA_BLOCKS, disks - 1);
+    return new LeanCode(Math.clamp(blocks, 1, MAX_DATA_BLOCKS), copiesFit, main);
   }
 
   /** The stand-in for a policy on this many disks. */
   Policy of(Policy policy, int disks) {
-    return NarrowPolicy.of(policy, Math.clamp(disks - 1, 1, dataBlocks(policy)), 1);
+    boolean mirror = prefersCopies(policy, main);
+    int most = mirror && copiesFit ? 1 : MAX_STRIPE_BYTES / policy.cellBytes() - 1;
+    int dataBlocks = Math.max(policy.k(), Math.min(most, neededDataBlocks));
+    return NarrowPolicy.of(
+        mirror ? asXor(policy) : policy, Math.clamp(disks - 1, 1, dataBlocks), 1);
   }
 
-  private int dataBlocks(Policy policy) {
-    boolean staysMirror = policy.k() == 1 && main.k() > 1;
-    int most = staysMirror ? 1 : MAX_STRIPE_BYTES / policy.cellBytes() - 1;
-    return Math.max(policy.k(), Math.min(most, neededDataBlocks));
+  private static boolean prefersCopies(Policy policy, Policy main) {
+    return policy.k() == 1 && main.k() > 1;
+  }
+
+  /** The kind XOR tells {@link NominalCapacity} that the data will need its copies again. */
+  private static Policy asXor(Policy mirror) {
+    return new Policy(Policy.Kind.XOR, 1, 1, mirror.cellBytes()).withSsd(mirror.ssd());
   }
 
   /**

@@ -1,6 +1,12 @@
 package dev.ashlar.cluster;
 
+import static dev.ashlar.cluster.FixtureOutage.reclaim;
+import static dev.ashlar.cluster.FixtureOutage.resumeAndReencode;
+import static dev.ashlar.cluster.FixtureOutage.startSmall;
+import static dev.ashlar.cluster.FixtureOutage.stopForMaintenance;
+import static dev.ashlar.cluster.FixtureOutage.storedBytes;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
@@ -8,9 +14,9 @@ import dev.ashlar.client.Compactor;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.NarrowPolicy;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -18,6 +24,8 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,11 +42,8 @@ class OverwriteWithoutHostTest {
 
   @Test
   void filesAreReplacedAndAVolumeAndAFileAreOverwrittenInPlace() throws Exception {
-    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
+    try (InProcessCluster cluster = startSmall(dir, 4, 400);
         AshlarFileSystem fs = cluster.connect()) {
-      cluster.layout(4, "rs-4-2");
-      cluster.diskBytes(400 * MIB);
-      cluster.start();
       Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "test", Duration.ofMinutes(1));
       VolumeName name = new VolumeName("disk", "");
       volumes.create(name, IMAGE_BYTES, "");
@@ -53,8 +58,7 @@ class OverwriteWithoutHostTest {
           FixtureFiles.put(fs, "f" + files++, FixtureFiles.bytes(-files, FILE_BYTES), "");
         }
         long free = fs.statfs().usableFreeBytes();
-        cluster.run("server", "maintenance", "server-3").mustSucceed();
-        cluster.stopServer(3);
+        stopForMaintenance(cluster, 3);
 
         for (int i = 0; i < files; i++) {
           FixtureFiles.put(fs, "f" + i, FixtureFiles.bytes(i, FILE_BYTES), "");
@@ -74,19 +78,9 @@ class OverwriteWithoutHostTest {
           reclaim(compactor);
         }
       }
-      assertTrue(
-          fs.admin().status().groups().stream()
-              .anyMatch(group -> group.chunks() > 0 && Policy.parse(group.policy()).k() > 4));
+      assertTrue(codesInUse(fs).stream().anyMatch(code -> Policy.parse(code).k() > 4));
 
-      cluster.start();
-      cluster.run("server", "resume", "server-3").mustSucceed();
-      InProcessCluster.await(
-          "all narrow data to be re-encoded",
-          () -> {
-            var _ = compactor.restorePolicies(() -> true);
-            return fs.admin().health().reasons().stream()
-                .noneMatch(reason -> reason.code().equals("DATA_NARROW"));
-          });
+      resumeAndReencode(cluster, 3, fs, compactor);
       for (int i = 0; i < files; i++) {
         FixtureFiles.expect(fs, "f" + i, FixtureFiles.bytes(i, FILE_BYTES));
       }
@@ -100,19 +94,45 @@ class OverwriteWithoutHostTest {
     }
   }
 
-  /** Reclaims mostly dead chunks. Merging a file's extents waits for the policy, and fails. */
-  private static void reclaim(Compactor compactor) throws AshlarException {
-    try {
-      compactor.round(() -> true);
-    } catch (AshlarException e) {
-      if (NarrowPolicy.offeredBy(e).isEmpty()) {
-        throw e;
+  @Test
+  void mirrorsGetOneParityBlockIfTwoCopiesDoNotFitAndReturnToTheirPolicy() throws Exception {
+    try (InProcessCluster cluster = startSmall(dir, 4, 400);
+        AshlarFileSystem fs = cluster.connect()) {
+      int files = 0;
+      while (storedBytes(fs) < 0.78 * fs.statfs().usableBytes()) {
+        FixtureFiles.put(fs, "f" + files++, FixtureFiles.bytes(-files, FILE_BYTES), "mirror-2");
+      }
+      long free = fs.statfs().usableFreeBytes();
+      stopForMaintenance(cluster, 3);
+
+      for (int i = 0; i < 2 * files; i++) {
+        FixtureFiles.put(fs, "f" + i % files, FixtureFiles.bytes(i, FILE_BYTES), "mirror-2");
+        awaitAtMostChunks(fs, files + 5);
+      }
+
+      assertTrue(codesInUse(fs).contains("xor-7-1-64k-8128k"), codesInUse(fs).toString());
+      assertTrue(fs.statfs().usableFreeBytes() <= 1.1 * free);
+      resumeAndReencode(cluster, 3, fs, new Compactor(fs, Duration.ZERO));
+      assertEquals(Set.of("mirror-2"), codesInUse(fs));
+      for (int i = 0; i < files; i++) {
+        FixtureFiles.expect(fs, "f" + i, FixtureFiles.bytes(files + i, FILE_BYTES));
       }
     }
   }
 
-  private static long storedBytes(AshlarFileSystem fs) throws AshlarException {
-    var space = fs.statfs();
-    return space.usableBytes() - space.usableFreeBytes();
+  /** A writer could fill these small disks in the second that it takes to free replaced files. */
+  private static void awaitAtMostChunks(AshlarFileSystem fs, int chunks) {
+    InProcessCluster.await(
+        "replaced files to be freed",
+        () ->
+            fs.admin().status().groups().stream().mapToLong(ClusterStatus.Group::chunks).sum()
+                <= chunks);
+  }
+
+  private static Set<String> codesInUse(AshlarFileSystem fs) throws AshlarException {
+    return fs.admin().status().groups().stream()
+        .filter(group -> group.chunks() > 0)
+        .map(ClusterStatus.Group::policy)
+        .collect(Collectors.toSet());
   }
 }

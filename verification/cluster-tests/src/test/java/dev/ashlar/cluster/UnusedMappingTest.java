@@ -1,43 +1,31 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import dev.ashlar.torture.Await;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.NullMarked;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Host a has mappings, and other hosts need their volumes. */
 @NullMarked
 @Tag("extended")
-@ExtendWith(SharedCluster.class)
-class UnusedMappingTest {
-  private VolumeRig rig;
+class UnusedMappingTest extends MappingHostsFixture {
+  private static final String EXPIRED = "@auto-20200101-000000";
 
-  @BeforeEach
-  void createHosts(LocalCluster cluster, @TempDir Path dir) throws IOException {
-    VolumeRig.require(
-        "root, FUSE, loop devices, e2fsprogs and jq",
-        "[ $(id -u) = 0 -a -w /dev/fuse ] && losetup -f && type mkfs.ext4 jq");
-    rig = VolumeShell.rig(cluster, dir);
-    VolumeShell.addHosts(rig, "a", "b");
-    rig.sh("mkdir mnt; head -c 1M /dev/urandom > data");
+  UnusedMappingTest() {
+    super("umount -l mnt");
   }
 
-  @AfterEach
-  void unmapAll() {
-    if (rig != null) {
-      rig.attempt("umount -l mnt");
-      VolumeShell.unmapAll(rig, "a", "b");
-      rig.close();
-    }
+  @BeforeEach
+  void createData() {
+    rig.sh("mkdir mnt; head -c 1M /dev/urandom > data");
   }
 
   /** Maps a volume on host a, with the link {@code a/NAME}. */
@@ -123,6 +111,62 @@ class UnusedMappingTest {
         "shows an earlier state");
     map("replaced", "--read-only");
     rig.sh("cmp data a/replaced");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"/.volumes, inner", "/, outer"})
+  @Tag("slow")
+  void onlyUnusedMappingsGiveWayToTheRemovalOfTheirDirectorySnapshot(
+      String directory, String name) {
+    rig.volume("import ./data " + name);
+    for (String snapshot : new String[] {name + "-old", name + "-new"}) {
+      rig.sh("./ashlar snapshot create " + directory + "@" + snapshot);
+      map(name + "@" + snapshot, "");
+    }
+    String remove = "./ashlar snapshot rm " + directory + "@" + name;
+    String link = "a/" + name + "@" + name;
+
+    rig.sh(remove + "-old; [ ! -e " + link + "-old ]");
+    String changes = rig.sh("./ashlar snapshot diff " + directory + "@" + name + "-new");
+    assertFalse(changes.lines().toList().contains("changed  " + directory), changes);
+    rig.mustFail("exec 5< " + link + "-new; " + remove + "-new 5<&-", "is mapped");
+    rig.sh("cmp data " + link + "-new; " + remove + "-new");
+    awaitNoMappings();
+  }
+
+  @Test
+  @Tag("slow")
+  void unusedMappingGivesWayToTheScheduleOfItsVolume() {
+    rig.volume("create expiring 8m");
+    rig.volume("snapshot expiring" + EXPIRED);
+
+    awaitExpiry("expiring", "./ashlar volume schedule expiring");
+  }
+
+  @Test
+  @Tag("slow")
+  void unusedMappingGivesWayToTheScheduleOfItsDirectory() {
+    rig.volume("create frozen 8m");
+    rig.sh("./ashlar snapshot create /.volumes" + EXPIRED);
+
+    awaitExpiry("frozen", "./ashlar snapshot schedule /.volumes");
+  }
+
+  private void awaitExpiry(String volume, String schedule) {
+    map(volume + EXPIRED, "");
+    rig.sh(schedule + " --every 2s --keep 1");
+    try {
+      awaitNoMappings();
+      Await.until(
+          "the expired snapshot is removed",
+          Duration.ofMinutes(1),
+          () ->
+              rig.attempt("./ashlar volume info " + volume + EXPIRED)
+                  .err()
+                  .contains("does not exist"));
+    } finally {
+      rig.sh(schedule + " --off");
+    }
   }
 
   /** Only the kernel knows of this user, as of one in a container. */
