@@ -51,7 +51,7 @@ class VolumeFullClusterTest {
           () -> {
             String health = cluster.run("health").out();
             return health.contains("CLUSTER_NEARLY_FULL")
-                && health.contains("MiB are in files, volumes")
+                && health.contains("MiB are in volumes")
                 && health.contains("VOLUMES_OVERCOMMITTED")
                 && health.contains("overcommitted by 1.");
           });
