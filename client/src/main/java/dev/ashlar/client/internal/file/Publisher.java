@@ -3,7 +3,6 @@ package dev.ashlar.client.internal.file;
 import dev.ashlar.client.internal.batch.SmallFile;
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.read.ByteRange;
-import dev.ashlar.client.internal.read.ContentStream;
 import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.read.ExtentCache;
 import dev.ashlar.client.internal.read.ExtentPage;
@@ -18,7 +17,6 @@ import dev.ashlar.client.internal.stripe.ChunkAllocator;
 import dev.ashlar.client.internal.stripe.ChunkUpload;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Attr;
@@ -48,8 +46,6 @@ import org.jspecify.annotations.Nullable;
  * conflict then proves that the first attempt succeeded.
  */
 final class Publisher implements AutoCloseable {
-  private static final int MAX_REWRITES = 3;
-
   private record Commit(
       PendingChanges.Snapshot snapshot,
       List<Extent> extents,
@@ -210,7 +206,8 @@ final class Publisher implements AutoCloseable {
             inDoubt = null;
           }
           PendingChanges.Flush rejected = rejectedFlush(snapshot, e);
-          if (rejected == null || rewrites.merge(rejected, 1, Integer::sum) > MAX_REWRITES) {
+          if (rejected == null
+              || rewrites.merge(rejected, 1, Integer::sum) > ChunkUpload.MAX_REWRITES) {
             throw e;
           }
           rewrite(rejected);
@@ -388,35 +385,18 @@ final class Publisher implements AutoCloseable {
 
   private PendingChanges.@Nullable Flush rejectedFlush(
       PendingChanges.Snapshot snapshot, AshlarException e) {
-    if (e.reason() != ErrorReason.CHUNK_REJECTED) {
-      return null;
-    }
-    long slot = Long.parseLong(e.argument());
     return snapshot.flushes().stream()
-        .filter(flush ->
-            pending.staged(flush).chunks().stream().anyMatch(chunk -> chunk.index() == slot))
+        .filter(flush -> pending.staged(flush).rejectedBy(e).isPresent())
         .findFirst()
         .orElse(null);
   }
 
   /** Copies a flush from its remaining blocks to new chunks. */
   private void rewrite(PendingChanges.Flush flush) throws AshlarException {
-    ChunkUpload.Result damaged = pending.staged(flush);
     ChunkUpload.Source copy =
-        writer -> {
-          try (ContentStream stream =
-              new ContentStream(
-                  services,
-                  damaged,
-                  "the unsynced writes to " + name,
-                  0,
-                  flush.length(),
-                  flush.length())) {
-            while (stream.position() < flush.length()) {
-              writer.write(stream.next(Long.MAX_VALUE));
-            }
-          }
-        };
+        pending
+            .staged(flush)
+            .readBack(services, "the unsynced writes to " + name, 0, flush.length());
     pending.setStaged(
         flush, ChunkUpload.run(services, name, allocator, policy(), flush.length(), copy));
   }

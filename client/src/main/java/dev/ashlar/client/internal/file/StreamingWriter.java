@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.file;
 
+import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Names;
@@ -338,28 +339,59 @@ public final class StreamingWriter implements AutoCloseable {
       return fixed.commit(lease.commit(0, sealed, prefix, ExtentCommand.Allocation.NONE)).attr();
     }
     ChunkUpload.Result chunks = upload.result(sealed);
-    CommitFiles.File file =
-        new CommitFiles.File(
-            leased,
-            chunks.extents().toList().stream().map(Publisher::edit).toList(),
-            stream.size(),
-            modifiedNs,
-            name);
-    try {
-      return services
-          .commits()
-          .send(lease.commit(0, chunks.chunks(), file, ExtentCommand.Allocation.NONE), false)
-          .attr();
-    } catch (AshlarException e) {
-      throw e.code() == ErrorCode.CONFLICT
-          ? new AshlarException(
-              ErrorCode.CONFLICT,
-              "Too many disks that took "
-                  + title
-                  + " were lost or replaced before it was complete: write it again",
-              e)
-          : e;
+    for (int rewrites = 0; ; rewrites++) {
+      CommitFiles.File file =
+          new CommitFiles.File(
+              leased,
+              chunks.extents().toList().stream().map(Publisher::edit).toList(),
+              stream.size(),
+              modifiedNs,
+              name);
+      try {
+        return services
+            .commits()
+            .send(lease.commit(0, chunks.chunks(), file, ExtentCommand.Allocation.NONE), false)
+            .attr();
+      } catch (AshlarException e) {
+        Extent rejected = chunks.rejectedBy(e).orElse(null);
+        if (rejected == null || rewrites == ChunkUpload.MAX_REWRITES * sealed.size()) {
+          throw e.code() == ErrorCode.CONFLICT ? disksLostError(e) : e;
+        }
+        chunks = rewrite(chunks, rejected);
+      }
     }
+  }
+
+  /**
+   * Copies a chunk whose placement group has changed its disks, as it does when a host returns. The
+   * caller may be unable to supply the bytes again.
+   */
+  private ChunkUpload.Result rewrite(ChunkUpload.Result chunks, Extent rejected)
+      throws AshlarException {
+    try {
+      stream.awaitSent(); // the copy needs the memory of later chunks
+      ChunkUpload.Result copy =
+          ChunkUpload.run(
+              services,
+              title,
+              staging.allocator(),
+              staging.policy(),
+              rejected.length(),
+              chunks.readBack(services, title, rejected.offset(), rejected.end()));
+      staging.allocator().discard(rejected);
+      return chunks.replacing(rejected, copy);
+    } catch (AshlarException e) {
+      throw disksLostError(e); // a caller that still has the bytes can succeed
+    }
+  }
+
+  private AshlarException disksLostError(AshlarException cause) {
+    return new AshlarException(
+        ErrorCode.CONFLICT,
+        "Too many disks that took "
+            + title
+            + " were lost or replaced before it was complete: write it again",
+        cause);
   }
 
   /** The error for any use of a writer that has failed. */

@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.stripe;
 
+import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Lease;
 import dev.ashlar.client.internal.session.Waits;
@@ -220,6 +221,10 @@ public final class ChunkAllocator implements AutoCloseable {
   public void discard(ExtentCommand.Allocation request) {
     IntStream.range(request.firstSlot(), request.firstSlot() + request.count())
         .forEach(this::discard);
+  }
+
+  public void discard(Extent uploaded) {
+    discard(ChunkUpload.slotOf(uploaded));
   }
 
   public void discard(ChunkUpload.Result upload) {

@@ -1,12 +1,14 @@
 package dev.ashlar.client.internal.stripe;
 
 import dev.ashlar.client.internal.buffer.RangeMap;
+import dev.ashlar.client.internal.read.ContentStream;
 import dev.ashlar.client.internal.read.Extent;
 import dev.ashlar.client.internal.read.ExtentSource;
 import dev.ashlar.client.internal.read.StoredChunk;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -18,9 +20,13 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Supplies newly staged chunks for a byte stream, and maps the stream to their slots. */
 public final class ChunkUpload implements ChunkPlaces {
+  /** How often data is written again after commits have rejected its chunks. */
+  public static final int MAX_REWRITES = 3;
+
   private static final int MAX_ATTEMPTS = 3;
 
   /** One command allocates chunks for at most this many bytes, because unused chunks expire. */
@@ -42,6 +48,36 @@ public final class ChunkUpload implements ChunkPlaces {
     @Override
     public Extent at(long offset) {
       return Objects.requireNonNull(extents.at(offset));
+    }
+
+    /** The extent of the chunk that a commit has rejected, if that is one of these chunks. */
+    public Optional<Extent> rejectedBy(AshlarException failure) {
+      if (failure.reason() != ErrorReason.CHUNK_REJECTED) {
+        return Optional.empty();
+      }
+      long slot = Long.parseLong(failure.argument());
+      return extents.toList().stream().filter(extent -> slotOf(extent) == slot).findFirst();
+    }
+
+    /** Reads a range of the stream back from the blocks that are left. */
+    public Source readBack(ClientServices services, String name, long from, long end) {
+      return writer -> {
+        try (ContentStream stream =
+            new ContentStream(services, this, name, from, end, end - from)) {
+          while (stream.position() < end) {
+            writer.write(stream.next(Long.MAX_VALUE));
+          }
+        }
+      };
+    }
+
+    /** These chunks, with a copy in place of the one that holds {@code old}. */
+    public Result replacing(Extent old, Result copy) {
+      RangeMap<Extent> merged = new RangeMap<>();
+      extents.toList().forEach(merged::put);
+      copy.extents.toList().forEach(part -> merged.put(part.movedTo(old.offset() + part.offset())));
+      Stream<CommittedChunk> kept = chunks.stream().filter(chunk -> chunk.index() != slotOf(old));
+      return new Result(Stream.concat(kept, copy.chunks.stream()).toList(), merged);
     }
   }
 
@@ -125,6 +161,10 @@ public final class ChunkUpload implements ChunkPlaces {
         place.blocks(),
         place.roots(),
         place.token());
+  }
+
+  static int slotOf(Extent extent) {
+    return extent.chunk().place().index();
   }
 
   /** Translates chunks that the writer has sealed. */
