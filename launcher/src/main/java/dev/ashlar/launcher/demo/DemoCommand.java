@@ -48,7 +48,7 @@ public final class DemoCommand extends DescribedCommand {
               + dir.getParent()
               + ": free some space, or choose another directory with ASHLAR_JAVA_OPTS=-Djava.io.tmpdir=DIR");
     }
-    DemoCluster cluster = DemoCluster.of(dir, in.has("keep"), in.has("secure"));
+    DemoCluster cluster = new DemoCluster(dir, in.has("keep"), in.has("secure"));
     var _ = ExitHook.add("clean-up", cluster::clean);
     boolean good = new Demo(cluster, in.terminal()).run();
     if (in.has("keep")) {

@@ -25,15 +25,15 @@ record DemoFiles(Path big, Path tree) {
 
   /**
    * Builds the tree below {@code at} from the JDK's text files and, in a checkout, Ashlar's
-   * sources.
+   * sources. The parent of {@code at} is never created, because an interrupted demo removes it.
    */
   static DemoFiles gather(Path at) throws IOException {
     Path jdk = Path.of(System.getProperty("java.home"));
-    Path tree = at.resolve("tree");
-    Files.createDirectories(tree);
+    Path tree = Files.createDirectory(Files.createDirectory(at).resolve("tree"));
+    Path jdkCopy = Files.createDirectory(tree.resolve("jdk"));
     for (String part : List.of("legal", "include", "conf")) {
       if (Files.isDirectory(jdk.resolve(part))) {
-        copy(jdk.resolve(part), tree.resolve("jdk").resolve(part));
+        copy(jdk.resolve(part), jdkCopy.resolve(part));
       }
     }
     String sources = System.getProperty("ashlar.root", "");
@@ -47,7 +47,7 @@ record DemoFiles(Path big, Path tree) {
     if (Files.isRegularFile(from) || Files.isSymbolicLink(from)) {
       Files.copy(from, to, StandardCopyOption.COPY_ATTRIBUTES, LinkOption.NOFOLLOW_LINKS);
     } else if (Files.isDirectory(from) && !LEFT_OUT.contains(String.valueOf(from.getFileName()))) {
-      Files.createDirectories(to);
+      Files.createDirectory(to);
       try (DirectoryStream<Path> entries = Files.newDirectoryStream(from)) {
         for (Path entry : entries) {
           copy(entry, to.resolve(entry.getFileName()));
