@@ -32,7 +32,8 @@ public record Allocator(
     LivenessTracker liveness,
     WritableGroups groups,
     BackupService backups,
-    JournalService journals) {
+    JournalService journals,
+    DeletionWait deletions) {
 
   /** Whether a command must pass {@link #fill} before it is proposed. */
   public static boolean needsPlacement(Command command) {
@@ -113,18 +114,25 @@ public record Allocator(
             ? Policies.of(allocation.policy())
             : metadata.read(t -> FixedChunkAllocations.placementPolicy(t, command));
     Topology ofClass = metadata.topology().ofClass(policy != null && policy.ssd());
-    boolean full =
-        e.code() == ErrorCode.NO_SPACE && new SpacePressure(ofClass, liveness).explainsRefusal();
+    SpacePressure pressure = new SpacePressure(ofClass, liveness);
+    boolean full = e.code() == ErrorCode.NO_SPACE && pressure.explainsRefusal();
+    boolean useReserve = allocation != null && allocation.useReserve();
     if (full && backups.canFreeSpace()) {
       return new AshlarException(
           ErrorCode.RETRY, "The space that backups have pinned is being freed", e);
     }
     Optional<Policy> narrow =
-        policy == null
-            ? Optional.empty()
-            : groups.narrower(policy, allocation != null && allocation.useReserve(), acceptsNarrow);
+        policy == null ? Optional.empty() : groups.narrower(policy, useReserve, acceptsNarrow);
     if (narrow.isPresent()) {
       return NarrowPolicy.offer(narrow.get(), e);
+    }
+    // Writers that use the reserve free space themselves, and decide how long they wait.
+    if (e.code() == ErrorCode.NO_SPACE
+        && policy != null
+        && !useReserve
+        && pressure.hasNearlyFullDisk()
+        && deletions.shouldRetry()) {
+      return new AshlarException(ErrorCode.RETRY, "The space of deleted data is being freed", e);
     }
     if (full) {
       String holders = metadata.read(SpaceHolders::describe);

@@ -227,7 +227,11 @@ public final class Leader {
             rollback::held,
             liveness::compareSoon,
             timing.suspectAfter());
-    allocator = new Allocator(metadata, liveness, groups, backups, journals);
+    BlockDeleter deleter =
+        new BlockDeleter(
+            metadata, liveness, dispatcher, leases::pinned, timing.leaseTimeout().toNanos(), clock);
+    DeletionWait deletions = new DeletionWait(deleter::isFreeingSpace, clock);
+    allocator = new Allocator(metadata, liveness, groups, backups, journals, deletions);
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
     MisplacedBlocks misplaced = new MisplacedBlocks();
@@ -254,9 +258,6 @@ public final class Leader {
     history =
         new HistoryService(metadata, liveness, clusterClock::agreedMs, () -> healing.status(0));
     health.register(history::healthReasons);
-    BlockDeleter deleter =
-        new BlockDeleter(
-            metadata, liveness, dispatcher, leases::pinned, timing.leaseTimeout().toNanos(), clock);
     duties =
         new LeaderDuties(
             this,

@@ -41,7 +41,8 @@ public record SpacePressure(Topology topology, ClusterView view) {
     return new DiskView(Health.UP, "absent", capacity, Math.max(0, capacity - used));
   }
 
-  private boolean hasNearlyFullDisk() {
+  /** Whether a disk in service is over 90 % full, or takes no new blocks. */
+  public boolean hasNearlyFullDisk() {
     return topology.disks().keySet().stream()
         .map(SpaceReserve.excludedFrom(view)::disk)
         .anyMatch(disk ->

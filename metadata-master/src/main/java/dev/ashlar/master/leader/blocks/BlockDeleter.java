@@ -37,6 +37,9 @@ public final class BlockDeleter {
   /** DropOrphan commands per run. Other commands can interleave with them. */
   private static final int ORPHAN_STEPS = 10;
 
+  /** The time for a chunk server to free the space of deleted blocks, and to report it. */
+  private static final long REPORT_DELAY_NS = 3_000_000_000L;
+
   private static final DeletionKey START = new DeletionKey(0, 0, 0);
 
   private final Metadata metadata;
@@ -45,6 +48,7 @@ public final class BlockDeleter {
   private final Pinned pinned;
   private final LongSupplier clock;
   private final long fromNs;
+  private volatile long reportedByNs;
   private DeletionKey cursor = START;
   private final Map<DeletionKey, Integer> pending = new HashMap<>();
   private final Set<DeletionKey> failedDeletions = new HashSet<>();
@@ -72,6 +76,19 @@ public final class BlockDeleter {
     this.pinned = pinned;
     this.clock = clock;
     fromNs = clock.getAsLong() + waitNs;
+    reportedByNs = clock.getAsLong();
+  }
+
+  /** Whether deletions are due, or so recent that the disks may not have reported their space. */
+  public boolean isFreeingSpace() {
+    return metadata.read(t -> new BlockQueries(t).orphan()).isPresent()
+        || metadata.read(t -> new BlockQueries(t).deletions(START, PAGE)).stream()
+            .anyMatch(d -> !isPinned(d))
+        || clock.getAsLong() - reportedByNs < 0;
+  }
+
+  private boolean isPinned(Deletion d) {
+    return pinned.test(d.row().inode(), d.row().queuedNs());
   }
 
   /** Processes one page of the deletion queue. */
@@ -85,7 +102,7 @@ public final class BlockDeleter {
     Map<Long, List<Part>> perDisk = new HashMap<>();
     List<DeletionKey> withoutLiveDisks = new ArrayList<>();
     for (Deletion d : page) {
-      if (!isInProgress(d.key()) && !pinned.test(d.row().inode(), d.row().queuedNs())) {
+      if (!isInProgress(d.key()) && !isPinned(d)) {
         plan(d.key(), topology, perDisk, withoutLiveDisks);
       }
     }
@@ -180,6 +197,7 @@ public final class BlockDeleter {
       }
     }
     if (!finished.isEmpty()) {
+      reportedByNs = clock.getAsLong() + REPORT_DELAY_NS;
       var _ =
           metadata
               .propose(new LogCommand.DeletionsDone(finished))
