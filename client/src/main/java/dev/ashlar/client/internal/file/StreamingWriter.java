@@ -250,7 +250,7 @@ public final class StreamingWriter implements AutoCloseable {
     if (failure.code() != ErrorCode.CONFLICT || fixed != null) {
       throw failure;
     }
-    stream.handOver(services, failure, sealed -> continueAfter(sealed)::write);
+    stream.handOver(services, failure, sealed -> continueAfter(sealed)::write, upload::discard);
   }
 
   /** Commits these chunks, and continues with a writer that can put any bytes anywhere. */

@@ -170,7 +170,7 @@ public final class ChunkAllocator implements AutoCloseable {
   ChunkPlace allocate(Policy policy, int count, long[] avoidGroups) throws AshlarException {
     ExtentCommand.Allocation request = request(policy, count, avoidGroups);
     try {
-      List<ChunkPlace> places = submit(request, new int[0]);
+      List<ChunkPlace> places = submitMakingRoom(request);
       addPreallocated(request, places.subList(1, places.size()));
       return places.getFirst();
     } catch (AshlarException e) {
@@ -179,6 +179,21 @@ public final class ChunkAllocator implements AutoCloseable {
       }
       throw e;
     }
+  }
+
+  /** The leader waits only for the space of those abandoned chunks that it has been told about. */
+  private List<ChunkPlace> submitMakingRoom(ExtentCommand.Allocation request)
+      throws AshlarException {
+    boolean holdsSpace = slotsToDiscard().length > 0;
+    try {
+      return submit(request, new int[0]);
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.NO_SPACE || !holdsSpace) {
+        throw e;
+      }
+    }
+    sendDiscards();
+    return submit(request, new int[0]);
   }
 
   /** The chunks to preallocate with a commit of {@code used} chunks. */
@@ -256,17 +271,21 @@ public final class ChunkAllocator implements AutoCloseable {
     try {
       do {
         Waits.sleep(services.world(), CLEANUP_INTERVAL_MS);
-        for (int[] slots = slotsToDiscard(); slots.length > 0; slots = slotsToDiscard()) {
-          var _ = submit(ExtentCommand.Allocation.NONE, slots);
-          synchronized (this) {
-            Arrays.stream(slots).forEach(discarded::remove);
-          }
-        }
+        sendDiscards();
       } while (continueCleanup());
     } catch (AshlarException e) {
       LOG.debug("Unused chunks stay staged until the next write: {}", e.getMessage());
       synchronized (this) {
         cleaning = false;
+      }
+    }
+  }
+
+  private void sendDiscards() throws AshlarException {
+    for (int[] slots = slotsToDiscard(); slots.length > 0; slots = slotsToDiscard()) {
+      var _ = submit(ExtentCommand.Allocation.NONE, slots);
+      synchronized (this) {
+        Arrays.stream(slots).forEach(discarded::remove);
       }
     }
   }

@@ -143,12 +143,18 @@ public final class ChunkUpload implements ChunkPlaces {
     return assign(index, allocator.allocate(policy, 1, avoidGroups));
   }
 
+  /** Has the chunk at this position of the stream deleted, if there is one. */
+  public void discard(int index) {
+    ChunkPlace abandoned = places.remove(index);
+    if (abandoned != null) {
+      allocator.discard(abandoned.index());
+    }
+  }
+
   /** Returns the chunk with its position in the stream as its index, instead of its slot. */
   private ChunkPlace assign(int index, ChunkPlace place) {
-    ChunkPlace failed = places.put(index, place);
-    if (failed != null) {
-      allocator.discard(failed.index());
-    }
+    discard(index);
+    places.put(index, place);
     return new ChunkPlace(
         index,
         place.chunk(),

@@ -18,6 +18,7 @@ import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.ScatteringByteChannel;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -303,19 +304,25 @@ public final class ContentWriter implements AutoCloseable {
     Sink takeOver(List<CommittedChunk> sealed) throws AshlarException;
   }
 
-  /** After a failed call, passes every byte taken so far on to another writer. */
-  public void handOver(ClientServices services, AshlarException failure, Successor successor)
+  /**
+   * After a failed call, passes every byte taken so far on to another writer.
+   *
+   * @param discard gets the index of each abandoned chunk as soon as its blocks are not needed,
+   *     because the successor may need their space
+   */
+  public void handOver(
+      ClientServices services, AshlarException failure, Successor successor, IntConsumer discard)
       throws AshlarException {
-    List<ChunkWrite> unsent = sender.abandon(failure);
-    Sink sink = successor.takeOver(sender.takeSealed());
+    List<ChunkWrite> inMemory = new ArrayList<>();
     List<ChunkWrite> onServers = new ArrayList<>();
-    for (ChunkWrite rest : unsent) { // memory first, because the successor needs it
-      if (rest.batches().stream().allMatch(StripeBatch::inMemory)) {
-        for (StripeBatch kept : rest.batches()) {
-          pass(kept, rest.index() * policy.chunkBytes() + kept.blockOffset() * policy.k(), sink);
-        }
-      } else {
-        onServers.add(rest);
+    for (ChunkWrite rest : sender.abandon(failure)) {
+      (rest.batches().stream().allMatch(StripeBatch::inMemory) ? inMemory : onServers).add(rest);
+    }
+    inMemory.forEach(rest -> discard.accept(rest.index()));
+    Sink sink = successor.takeOver(sender.takeSealed());
+    for (ChunkWrite rest : inMemory) { // memory first, because the successor needs it
+      for (StripeBatch kept : rest.batches()) {
+        pass(kept, rest.index() * policy.chunkBytes() + kept.blockOffset() * policy.k(), sink);
       }
     }
     if (batch != null) {
@@ -323,6 +330,7 @@ public final class ContentWriter implements AutoCloseable {
     }
     for (ChunkWrite rest : onServers) {
       readBack(services, rest, sink);
+      discard.accept(rest.index());
     }
   }
 
