@@ -1,6 +1,5 @@
 package dev.ashlar.client;
 
-import dev.ashlar.client.internal.FileSystemAccess;
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
 import dev.ashlar.client.internal.buffer.BufferPool;
 import dev.ashlar.client.internal.buffer.CacheBudget;
@@ -87,10 +86,6 @@ import org.jspecify.annotations.Nullable;
 public final class AshlarFileSystem implements AutoCloseable {
   private static final Duration KEEP_ALIVE = Duration.ofSeconds(3);
   private static final long DEFAULT_EXTENT_CACHE_BYTES = 24L << 20;
-
-  static {
-    FileSystemAccess.register(AshlarFileSystem::services);
-  }
 
   private final ClientServices services;
   private final ClientSettings config;

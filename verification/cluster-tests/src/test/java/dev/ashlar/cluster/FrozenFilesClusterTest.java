@@ -8,11 +8,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.FrozenFiles;
+import dev.ashlar.client.FrozenFiles.Source;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
-import dev.ashlar.client.internal.FrozenFiles;
-import dev.ashlar.client.internal.FrozenFiles.Source;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.AlertReply;

@@ -1,6 +1,5 @@
-package dev.ashlar.client.internal;
+package dev.ashlar.client;
 
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
@@ -10,7 +9,10 @@ import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.List;
 
-/** Creates and replaces the snapshot files of volumes. Needs feature level 7. Thread-safe. */
+/**
+ * Creates and replaces the snapshot files of volumes, for the volume engine. Programs use {@code
+ * Volumes} instead. Needs feature level 7. Thread-safe.
+ */
 public final class FrozenFiles {
   /** A file, and the name of its frozen copy. */
   public record Source(long inode, String name) {}
@@ -18,7 +20,7 @@ public final class FrozenFiles {
   private final ClientServices services;
 
   public FrozenFiles(AshlarFileSystem fs) {
-    services = FileSystemAccess.services(fs);
+    services = fs.services();
   }
 
   /**
