@@ -69,7 +69,7 @@ final class Cleaner {
 
   /** The segments before this position are shared with other files. */
   long sharedEnd() {
-    return Math.max(sharedEnd, state.keptEnd);
+    return Math.max(sharedEnd, state.keptEnd());
   }
 
   /** Admits a write, after cleaning on the caller's thread if there is too much garbage. */

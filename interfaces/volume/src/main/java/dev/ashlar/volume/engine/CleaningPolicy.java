@@ -63,7 +63,7 @@ final class CleaningPolicy {
     checkpointBlocks = state.checkpointBlocks();
     // A copy that exhausted the reserve would block the trims behind it.
     long keptEnd =
-        isShortOfSpace() || !copyShared ? Math.max(sharedEnd, state.keptEnd) : state.keptEnd;
+        isShortOfSpace() || !copyShared ? Math.max(sharedEnd, state.keptEnd()) : state.keptEnd();
     usage = state.segments.usage(sharedEnd, keptEnd, unreadable, available * 2 / 3);
   }
 

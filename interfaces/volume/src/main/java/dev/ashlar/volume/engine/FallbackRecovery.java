@@ -9,7 +9,6 @@ import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.log.RangeSet.Range;
 import dev.ashlar.volume.log.SegmentTable;
-import dev.ashlar.volume.map.Extent;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -23,6 +22,7 @@ import java.util.Set;
  *
  * <ol>
  *   <li>Walk back through the readable footers to the newest readable checkpoint, if there is one.
+ *       The floor of the base counts as a checkpoint with an empty map.
  *   <li>Rebuild the ranges of lost map pages from all earlier footers. This finds every live block,
  *       because a live block's segment is never punched, but it can miss trims.
  *   <li>Replay the later footers: all of them, or only those before the first lost one.
@@ -71,14 +71,16 @@ final class FallbackRecovery {
     List<Footer> footers = chain.stream().map(Link::footer).toList();
     int intact = (int) chain.stream().takeWhile(link -> !link.back.skippedLost()).count();
     int replayCount = footers.size();
-    if (!keepLaterWrites && !manifest.isEmpty()) {
-      Footer beforeLoss = intact == 0 ? manifest.getLast().footer : footers.get(intact - 1);
-      replayCount =
-          punchedSince(beforeLoss) ? replayCount : intact; // else that state has lost blocks too
+    Footer origin = manifest.isEmpty() ? log.floor() : manifest.getLast().footer;
+    if (!keepLaterWrites && origin != null) {
+      Footer beforeLoss = intact == 0 ? origin : footers.get(intact - 1);
+      // After a punch, the state before the loss has lost blocks too.
+      replayCount = log.isPunchedSince(beforeLoss) ? replayCount : intact;
     }
     List<Footer> replayed = footers.subList(0, replayCount);
-    Footer last = replayCount == 0 ? manifest.getLast().footer : replayed.getLast();
+    Footer last = replayCount == 0 ? Objects.requireNonNull(origin) : replayed.getLast();
     state.change(() -> {
+      state.tail.setBase(log.base());
       addStoredSegments();
       if (!manifest.isEmpty()) {
         rebuildLostPages(manifest.getFirst().back);
@@ -90,7 +92,7 @@ final class FallbackRecovery {
     });
 
     boolean holesMayHideChanges =
-        punchedSince(last) || state.map.mappedBlocks() != last.mappedBlocks();
+        log.isPunchedSince(last) || state.map.mappedBlocks() != last.mappedBlocks();
     boolean skippedHole =
         chain.stream().limit(replayCount).anyMatch(link -> link.back.skippedHole());
     RangeSet uncertain = new RangeSet();
@@ -139,15 +141,14 @@ final class FallbackRecovery {
         last.entries());
   }
 
-  private boolean punchedSince(Footer footer) {
-    return log.storedBlocks(0, footer.position() + 1) < footer.logBlocks();
-  }
-
   /**
    * Restores the newest readable checkpoint. Returns the batches of its manifest, or none if no
    * checkpoint is left.
    */
   private List<Link> restoreNewestCheckpoint() throws AshlarException {
+    if (log.newest().equals(log.floor())) {
+      return List.of();
+    }
     Set<Long> checkpoints = new HashSet<>();
     for (Footer footer = log.newest(); footer != null; footer = chain.getFirst().back.footer()) {
       chain.addFirst(new Link(footer, log.before(footer)));
@@ -216,8 +217,8 @@ final class FallbackRecovery {
       for (Change change : Recovery.changes(step.footer()).reversed()) {
         for (Range part : rebuilt.within(change.block(), change.block() + change.count())) {
           long position =
-              change.position() == Extent.UNMAPPED
-                  ? Extent.UNMAPPED
+              change.position() < 0
+                  ? change.position()
                   : change.position() + part.start() - change.block();
           history.addFirst(new Change(part.start(), (int) part.length(), position));
         }

@@ -51,6 +51,7 @@ final class FullClusterAdmission {
       state.change(() -> {
         allowance = -1;
         starvedSinceNs.clear();
+        noteAdmitted();
       });
       return false;
     }
@@ -60,7 +61,9 @@ final class FullClusterAdmission {
     if (state.locked(() -> tryAdmit(end - first, added))) {
       return true;
     }
-    if (state.locked(() -> isBrieflyStarved(added > 0)) || cleaner.expectsSpace()) {
+    if (state.locked(() -> isBrieflyStarved(added > 0))
+        || cleaner.expectsSpace()
+        || state.locked(this::awaitsStore)) {
       var _ = cleaner.step(false);
       throw new AshlarException(
           ErrorCode.RETRY, "The cluster is full and space is being reclaimed; try again");
@@ -104,7 +107,20 @@ final class FullClusterAdmission {
       return false;
     }
     spent += added;
+    noteAdmitted();
     return true;
+  }
+
+  private void noteAdmitted() {
+    if (state.tail.base().hasStore()) {
+      state.reclaimingNs = state.config.clock().getAsLong();
+    }
+  }
+
+  /** The blocks that writes replace in a store are freed only after they have been absorbed. */
+  private boolean awaitsStore() {
+    Long seenNs = state.reclaimingNs;
+    return seenNs != null && state.config.clock().getAsLong() - seenNs < LogWriter.RESERVE_WAIT_NS;
   }
 
   /** Whether the reserve has been low for so short a time that deletions may still refill it. */

@@ -50,9 +50,16 @@ public final class LenientReader implements BlockDevice {
     return device.size();
   }
 
+  /** A block whose place is lost counts as allocated, so that it is read and recorded. */
   @Override
   public Allocation allocation(long offset, long length) throws AshlarException {
-    return device.allocation(offset, length);
+    return Calls.recover(
+        () -> device.allocation(offset, length),
+        () ->
+            length > BLOCK_BYTES
+                ? allocation(offset, Math.ceilDiv(length, 2L * BLOCK_BYTES) * BLOCK_BYTES)
+                : new Allocation(length, true),
+        ErrorCode.DATA_LOST);
   }
 
   @Override

@@ -3,13 +3,13 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.volume.map.BlockMap;
+import dev.ashlar.volume.internal.base.BaseImage;
 import dev.ashlar.volume.map.Extent;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the blocks that two read-only volumes store in different places. It reads only the map
- * pages that differ. A block that the cleaner has moved counts as changed. Thread-safe.
+ * pages that differ. A block that a store has moved does not count as changed. Thread-safe.
  *
  * @param before null stands for an empty volume
  * @param commonBytes below this offset, the two logs agree wherever both have data
@@ -35,38 +35,38 @@ public record MapComparison(@Nullable Volume before, Volume after, long commonBy
   }
 
   private Run step(long block, long wanted) throws AshlarException {
-    long shared = before == null ? 0 : sharedBlocks(before.state(), after.state(), block);
+    VolumeState later = after.state();
+    if (before == null) {
+      BaseImage.Run data = later.allocation(block, wanted);
+      return new Run(data.blocks() * BLOCK_BYTES, data.answer(), data.answer());
+    }
+    VolumeState earlier = before.state();
+    boolean sameBase = earlier.tail.base().hasSameContent(later.tail.base());
+    long shared =
+        sameBase ? after.layering().sharedBlocks(before.layering(), block, this::isCommon) : 0;
     if (shared > 0) {
       return new Run(Math.min(shared, wanted) * BLOCK_BYTES, false, false);
     }
-    Extent now = after.state().lookup(block, wanted);
-    Extent old =
-        before == null
-            ? new Extent(Extent.UNMAPPED, now.count())
-            : before.state().lookup(block, now.count());
-    boolean changed =
-        old.position() != now.position()
-            || (now.isMapped() && !isCommon(now.position() + old.count() - 1));
-    return new Run((long) old.count() * BLOCK_BYTES, changed, changed && now.isMapped());
-  }
-
-  /** How many blocks from this one on lie below one page that both maps have. */
-  private long sharedBlocks(VolumeState one, VolumeState other, long block) throws AshlarException {
-    for (int level = Math.min(one.locked(one.map::height), other.locked(other.map::height)) - 1;
-        level >= 0;
-        level--) {
-      BlockMap.StoredPage a = page(one, block, level);
-      BlockMap.StoredPage b = page(other, block, level);
-      if (a.position() == b.position() && isCommon(a.position())) {
-        return Math.min(a.endBlock(), b.endBlock()) - block;
-      }
+    Extent now = later.lookup(block, wanted);
+    Extent old = earlier.lookup(block, now.count());
+    BaseImage.Run changed;
+    if (now.isMapped() || old.isMapped()) {
+      boolean same = old.position() == now.position() && isCommon(now.position() + old.count() - 1);
+      changed = new BaseImage.Run(old.count(), !same);
+    } else if (sameBase && now.isZeroed() == old.isZeroed()) {
+      changed = new BaseImage.Run(old.count(), false);
+    } else {
+      changed = image(later, now).difference(image(earlier, old), block, old.count());
     }
-    return 0;
+    if (!changed.answer()) {
+      return new Run(changed.blocks() * BLOCK_BYTES, false, false);
+    }
+    BaseImage.Run data = later.allocation(block, changed.blocks());
+    return new Run(data.blocks() * BLOCK_BYTES, true, data.answer());
   }
 
-  private static BlockMap.StoredPage page(VolumeState state, long block, int level)
-      throws AshlarException {
-    return state.locked(() -> state.map.storedPage(block, level));
+  private static BaseImage image(VolumeState state, Extent withoutData) {
+    return withoutData.isZeroed() ? BaseImage.EMPTY : state.image;
   }
 
   private boolean isCommon(long position) {

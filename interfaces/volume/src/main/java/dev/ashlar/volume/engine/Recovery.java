@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogEntry;
@@ -20,7 +21,7 @@ import java.util.List;
 
 /** Rebuilds the state of a volume from its latest checkpoint and the footers after it. */
 final class Recovery {
-  /** Blocks that were written to a position, or trimmed. */
+  /** Blocks that were written to a position, or trimmed; see {@link Extent}. */
   record Change(long block, int count, long position) {}
 
   private Recovery() {}
@@ -49,7 +50,9 @@ final class Recovery {
     NumberList manifest = readManifest(log, manifestBatches);
 
     VolumeState state = new VolumeState(log, config, last.segmentBlocks());
+    LogBase base = Footer.readBase(log, last.position());
     state.change(() -> {
+      state.tail.setBase(base);
       state.map.restore(manifest);
       manifestBatches.forEach(footer -> state.segments.extendThrough(footer.position()));
       loadPages(footers, state);
@@ -63,7 +66,8 @@ final class Recovery {
                   + " bytes of memory; attach it once");
         }
       }
-      if (state.map.mappedBlocks() != last.mappedBlocks()) {
+      // The log does not record that its writer forgot the extents before the floor.
+      if (base.floor() == 0 && state.map.mappedBlocks() != last.mappedBlocks()) {
         throw Blocks.corrupt("block count", last.position());
       }
       state.tail.resumeAfter(last, footers.size());
@@ -132,7 +136,8 @@ final class Recovery {
     for (LogEntry entry : footer.entries()) {
       switch (entry.kind()) {
         case DATA -> changes.add(new Change(entry.block(), entry.count(), position));
-        case TRIM -> changes.add(new Change(entry.block(), entry.count(), Extent.UNMAPPED));
+        case TRIM ->
+            changes.add(new Change(entry.block(), entry.count(), Extent.zeroedAt(position)));
         case MAP_PAGE, MANIFEST -> {}
       }
       position += entry.payloadBlocks();
@@ -142,7 +147,8 @@ final class Recovery {
 
   static void apply(Iterable<Change> changes, VolumeState state) throws AshlarException {
     for (Change change : changes) {
-      state.map.assign(change.block, change.count, change.position);
+      boolean unmaps = change.position < 0 && !state.tail.base().hasStore();
+      state.map.assign(change.block, change.count, unmaps ? Extent.UNMAPPED : change.position);
     }
   }
 }

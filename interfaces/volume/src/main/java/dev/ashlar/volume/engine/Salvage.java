@@ -5,6 +5,9 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.BaseSource;
+import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.LogTail;
@@ -13,6 +16,7 @@ import dev.ashlar.volume.log.RangeSet.Range;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -60,9 +64,20 @@ public final class Salvage {
   /** Reports the effects of a loss, reading only the {@code suspect} bytes of the log. */
   public static Report inspect(LogSource log, RangeSet suspect, VolumeConfig config)
       throws AshlarException {
-    DamagedLog damaged = new DamagedLog(log);
+    return inspect(new DamagedLog(log), suspect, new RangeSet(), config);
+  }
+
+  /**
+   * The same for a log with a base. For Ashlar's own use.
+   *
+   * @param lostInBase the bytes of the volume that {@link DamagedLog#base} has lost
+   */
+  public static Report inspect(
+      DamagedLog damaged, RangeSet suspect, RangeSet lostInBase, VolumeConfig config)
+      throws AshlarException {
     FallbackRecovery.Result result = FallbackRecovery.recover(damaged, config, false);
-    return readSuspects(result, damaged, new Volume(result.state(), null), suspect, (_, _) -> {});
+    Volume volume = new Volume(result.state(), null);
+    return readSuspects(result, damaged, volume, suspect, lostInBase, (_, _) -> {});
   }
 
   /**
@@ -75,6 +90,22 @@ public final class Salvage {
    */
   public static Report repair(
       LogSource log, LogFile file, RangeSet suspect, VolumeConfig config, boolean keepLaterWrites)
+      throws AshlarException {
+    return repair(log, file, suspect, new RangeSet(), config, keepLaterWrites);
+  }
+
+  /**
+   * The same for a log with a base, whose lost blocks are trimmed. For Ashlar's own use.
+   *
+   * @param lostInBase the bytes of the volume that {@link DamagedLog#base} has lost
+   */
+  public static Report repair(
+      LogSource log,
+      LogFile file,
+      RangeSet suspect,
+      RangeSet lostInBase,
+      VolumeConfig config,
+      boolean keepLaterWrites)
       throws AshlarException {
     long end = log.size();
     DamagedLog damaged = new DamagedLog(new ContinuedLog(log, file));
@@ -89,9 +120,14 @@ public final class Salvage {
     }
     Volume volume = new Volume(state, file);
     state.change(() -> state.tail.startSegmentFrom(end / BLOCK_BYTES));
-    Report report = readSuspects(result, damaged, volume, segments, volume::append);
+    Report report = readSuspects(result, damaged, volume, segments, lostInBase, volume::append);
     for (Range range : report.lost) {
       volume.trim(range.start(), range.length());
+    }
+    // The extents that the base has too would keep their segments from being punched.
+    state.change(() -> state.forgetFrom = damaged.base().floor() > 0 ? 0 : -1);
+    while (volume.layering().isForgetting()) {
+      var _ = volume.clean(true);
     }
     state.change(() -> {
       state.map.relocatePages(at -> segments.overlaps(at * BLOCK_BYTES, (at + 1) * BLOCK_BYTES));
@@ -106,6 +142,7 @@ public final class Salvage {
       DamagedLog log,
       Volume volume,
       RangeSet suspect,
+      RangeSet lostInBase,
       PieceHandler handler)
       throws AshlarException {
     RangeSet lost = new RangeSet();
@@ -129,6 +166,10 @@ public final class Salvage {
           done = (int) (gap.end() - offset);
         }
         handler.accept(offset + done, buffer.position(done));
+      } else if (extent.position() == Extent.UNMAPPED) {
+        lostInBase
+            .within(block * BLOCK_BYTES, Math.min((block + count) * BLOCK_BYTES, volume.size()))
+            .forEach(range -> lost.add(range.start(), range.end()));
       }
       block += count;
     }
@@ -136,7 +177,17 @@ public final class Salvage {
   }
 
   /** The original log, followed by the data appended to its copy. */
-  private record ContinuedLog(LogSource original, LogSource copy) implements LogSource {
+  private record ContinuedLog(LogSource original, LogSource copy) implements LogSource, BaseSource {
+    @Override
+    public BaseImage open(LogBase base, Resources resources) {
+      throw new IllegalStateException("Salvaging does not read the base through the log");
+    }
+
+    @Override
+    public Optional<RecordedBase> recordedBase() throws AshlarException {
+      return original instanceof BaseSource source ? source.recordedBase() : Optional.empty();
+    }
+
     @Override
     public long size() {
       return copy.size();

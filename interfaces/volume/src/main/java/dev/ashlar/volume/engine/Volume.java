@@ -6,6 +6,9 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ExtentCommand.Allocation;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.store.Layering;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
@@ -41,7 +44,8 @@ public final class Volume implements BlockDevice {
   private boolean rebuildsLostPages;
   private final @Nullable WritePath writePath;
 
-  private record WritePath(LogWriter writer, Cleaner cleaner, FullClusterAdmission admission) {}
+  private record WritePath(
+      LogFile file, LogWriter writer, Cleaner cleaner, FullClusterAdmission admission) {}
 
   Volume(VolumeState state, @Nullable LogFile file) {
     this.state = state;
@@ -53,15 +57,25 @@ public final class Volume implements BlockDevice {
           new LogWriter(
               file, state.tail, state.segments, state.lock, config::bufferBytes, config.clock());
       Cleaner cleaner = new Cleaner(state, writer);
-      writePath = new WritePath(writer, cleaner, new FullClusterAdmission(state, writer, cleaner));
+      writePath =
+          new WritePath(file, writer, cleaner, new FullClusterAdmission(state, writer, cleaner));
     }
   }
 
   /** Formats an empty file. */
   public static Volume create(LogFile file, long size, VolumeConfig config) throws AshlarException {
+    return create(file, size, config, LogBase.NONE);
+  }
+
+  /** Formats an empty file as a log over a base, which it does not open. For Ashlar's own use. */
+  public static Volume create(LogFile file, long size, VolumeConfig config, LogBase base)
+      throws AshlarException {
     checkSize(size);
     VolumeState state = new VolumeState(file, config, config.segmentBlocks());
-    state.change(() -> state.tail.setVolumeBytes(size));
+    state.change(() -> {
+      state.tail.setBase(base);
+      state.tail.setVolumeBytes(size);
+    });
     Volume volume = new Volume(state, file);
     volume.checkpoint();
     return volume;
@@ -70,7 +84,7 @@ public final class Volume implements BlockDevice {
   /** Fails with DATA_LOST if the last acknowledged state cannot be recovered. */
   public static Volume open(LogFile file, VolumeConfig config) throws AshlarException {
     try {
-      return new Volume(Recovery.recover(file, config), file);
+      return new Volume(withImage(Recovery.recover(file, config), file), file);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.DATA_LOST) {
         throw e;
@@ -90,7 +104,19 @@ public final class Volume implements BlockDevice {
   /** Fails with TOO_LARGE if replaying the log's end needs more memory than {@code maxMapBytes}. */
   public static Volume openReadOnly(LogSource log, VolumeConfig config, long maxMapBytes)
       throws AshlarException {
-    return new Volume(Recovery.recover(log, config, maxMapBytes), null);
+    return new Volume(withImage(Recovery.recover(log, config, maxMapBytes), log), null);
+  }
+
+  static VolumeState withImage(VolumeState state, LogSource log) throws AshlarException {
+    state.image = state.openImage(log, state.tail.base());
+    state.forgetFrom = state.tail.base().floor() > 0 ? 0 : -1;
+    return state;
+  }
+
+  /** The parts of this volume that concern its store. For Ashlar's own use. */
+  public Layering layering() {
+    WritePath path = writePath;
+    return new VolumeLayering(this, path == null ? null : path.file);
   }
 
   /**
@@ -110,7 +136,7 @@ public final class Volume implements BlockDevice {
         throw e;
       }
       var result = FallbackRecovery.recover(new DamagedLog(log), config, keepLaterWrites);
-      volume = new Volume(result.state(), null);
+      volume = new Volume(withImage(result.state(), log), null);
       volume.damage = result.damage();
     }
     return volume;
@@ -142,6 +168,7 @@ public final class Volume implements BlockDevice {
       if (state == queried) {
         var result = FallbackRecovery.recover(new DamagedLog(queried.source), queried.config, true);
         damage = result.damage();
+        result.state().image = queried.image;
         state = result.state();
         LOG.warn("Part of the block map of a volume is lost. {}", result.damage().describe());
       }
@@ -201,7 +228,7 @@ public final class Volume implements BlockDevice {
    * copied from that part. Also works on a read-only volume.
    */
   public void setClonedLogBytes(long offset) throws AshlarException {
-    state.keptEnd = offset / BLOCK_BYTES;
+    state.clonedEnd = offset / BLOCK_BYTES;
   }
 
   @Override
@@ -272,12 +299,17 @@ public final class Volume implements BlockDevice {
     state.change(() -> {
       while (true) {
         ByteBuffer content = ByteBuffer.allocate(BLOCK_BYTES);
+        BaseImage image = state.image;
         Extent before = state.map.seek(block).extent(1);
-        if (before.isMapped() && !state.readLog(before.position() * BLOCK_BYTES, content)) {
+        Extent current = before.from(state.tail.base().floor());
+        if (current.position() == Extent.UNMAPPED) {
+          state.readBase(block, content);
+        } else if (current.isMapped()
+            && !state.readLog(current.position() * BLOCK_BYTES, content)) {
           continue;
         }
         BlockMap.Cursor cursor = state.map.seek(block);
-        if (cursor.extent(1).equals(before)) {
+        if (cursor.extent(1).equals(before) && state.image == image) {
           content.clear().put((int) (offset % BLOCK_BYTES), part, 0, part.remaining());
           var _ = state.put(cursor, block, 1, content);
           return;
@@ -306,7 +338,7 @@ public final class Volume implements BlockDevice {
       long bytes = Math.min(end - at, BLOCK_BYTES - at % BLOCK_BYTES);
       if (bytes == BLOCK_BYTES) {
         bytes *= state.locked(() -> state.unmap(block, end / BLOCK_BYTES - block));
-      } else if (state.lookup(block, 1).isMapped()) {
+      } else if (state.allocation(block, 1).answer()) {
         patch(at, ByteBuffer.allocate((int) bytes));
       }
       at += bytes;
@@ -323,26 +355,10 @@ public final class Volume implements BlockDevice {
   @Override
   public Allocation allocation(long offset, long length) throws AshlarException {
     try {
-      return query(offset, length, current -> allocation(current, offset, length));
+      return query(offset, length, current -> new VolumeReader(current).allocation(offset, length));
     } catch (AshlarException e) {
       throw VolumeReader.inVolumeTerms(e, offset, length);
     }
-  }
-
-  private static Allocation allocation(VolumeState state, long offset, long length)
-      throws AshlarException {
-    long block = offset / BLOCK_BYTES;
-    long end = Math.ceilDiv(offset + length, BLOCK_BYTES);
-    Extent extent = state.lookup(block, end - block);
-    boolean allocated = extent.isMapped();
-    while (extent.isMapped() == allocated) {
-      block += extent.count();
-      if (block == end) {
-        break;
-      }
-      extent = state.lookup(block, end - block);
-    }
-    return new Allocation(Math.min(length, block * BLOCK_BYTES - offset), allocated);
   }
 
   /** Changes the size durably. Shrinking discards the data beyond it and must not race with I/O. */
@@ -433,7 +449,11 @@ public final class Volume implements BlockDevice {
    * @param idle also reclaim small amounts that are not worth the cost under load
    */
   public boolean clean(boolean idle) throws AshlarException {
-    return writable().cleaner.step(idle);
+    WritePath path = writable();
+    if (state.locked(() -> state.forgetFrom >= 0)) {
+      path.writer.makeRoom();
+    }
+    return state.locked(state::forgetSome) || path.cleaner.step(idle);
   }
 
   /**
@@ -534,6 +554,7 @@ public final class Volume implements BlockDevice {
   /** Releases memory that an idle volume does not need. */
   public void releaseMemory() throws AshlarException {
     state.prefetcher.releaseIfIdle();
+    state.image.maintain();
     state.change(() -> {
       state.tail.releaseSpareBuffers();
       if (writePath != null) {

@@ -3,6 +3,7 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.internal.base.BaseImage;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
@@ -13,13 +14,12 @@ import java.util.List;
 /** Reads byte ranges of a volume, fetching the extents of a fragmented range together. */
 record VolumeReader(VolumeState state) {
 
-  private static final byte[] ZEROS = new byte[64 << 10];
-
   record Fragment(long volumeOffset, long logOffset, ByteBuffer target) {}
 
   /** Fills {@code target} without moving its position. */
   void read(long offset, ByteBuffer target) throws AshlarException {
     List<Fragment> fragments = new ArrayList<>();
+    List<BaseImage.Target> inBase = new ArrayList<>();
     for (int done = 0; done < target.remaining(); ) {
       long at = offset + done;
       int skipped = (int) (at % BLOCK_BYTES);
@@ -34,14 +34,36 @@ record VolumeReader(VolumeState state) {
       ByteBuffer part = target.slice(target.position() + done, length);
       if (extent.isMapped()) {
         fragments.add(new Fragment(at, extent.position() * BLOCK_BYTES + skipped, part));
+      } else if (extent.isZeroed()) {
+        BaseImage.EMPTY.read(List.of(new BaseImage.Target(at, part)));
       } else {
-        while (part.hasRemaining()) {
-          part.put(ZEROS, 0, Math.min(ZEROS.length, part.remaining()));
-        }
+        inBase.add(new BaseImage.Target(at, part));
       }
       done += length;
     }
     fetchAll(fragments);
+    if (!inBase.isEmpty()) {
+      try {
+        state.image.read(inBase);
+      } catch (AshlarException e) {
+        throw inVolumeTerms(e, offset, target.remaining());
+      }
+    }
+  }
+
+  BlockDevice.Allocation allocation(long offset, long length) throws AshlarException {
+    long block = offset / BLOCK_BYTES;
+    long end = Math.ceilDiv(offset + length, BLOCK_BYTES);
+    BaseImage.Run run = state.allocation(block, end - block);
+    boolean allocated = run.answer();
+    while (run.answer() == allocated) {
+      block += run.blocks();
+      if (block == end) {
+        break;
+      }
+      run = state.allocation(block, end - block);
+    }
+    return new BlockDevice.Allocation(Math.min(length, block * BLOCK_BYTES - offset), allocated);
   }
 
   void fetchAll(List<Fragment> fragments) throws AshlarException {

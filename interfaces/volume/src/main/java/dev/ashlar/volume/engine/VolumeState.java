@@ -3,7 +3,13 @@ package dev.ashlar.volume.engine;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.BaseSource;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.read.Prefetcher;
+import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.LogEntry;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.LogTail;
@@ -12,7 +18,10 @@ import dev.ashlar.volume.log.SegmentTable;
 import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The map, the segment table and the tail of the log, which change together under one lock. The
@@ -22,7 +31,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * from which it is removed before it is punched, and look the block up again if it is not.
  */
 final class VolumeState {
-  private static final int MIN_SEGMENT_FILL = 2 * LogTail.MAX_BATCH_BLOCKS;
+
+  private static final int EXTENTS_PER_STEP = 512;
+  private static final long MAX_BLOCKS = Volume.MAX_BYTES / BLOCK_BYTES;
 
   final ReentrantLock lock = new ReentrantLock();
   final LogSource source;
@@ -40,9 +51,18 @@ final class VolumeState {
   volatile boolean degraded;
 
   /** Other files share the segments before this position for good. */
-  volatile long keptEnd;
+  volatile long clonedEnd;
 
   long defragmentedBlocks;
+
+  /** When the store last had space to reclaim, or got a write that may give it some. */
+  volatile @Nullable Long reclaimingNs;
+
+  /** The content of the log's base. It is replaced before the map forgets what it adds. */
+  volatile BaseImage image = BaseImage.EMPTY;
+
+  /** The block from which the map may still have extents before the floor; negative if none. */
+  long forgetFrom = -1;
 
   /**
    * The number of blocks after which a segment is closed. Lower in a small cluster, because the
@@ -53,19 +73,16 @@ final class VolumeState {
   VolumeState(LogSource source, VolumeConfig config, int segmentBlocks) {
     this.source = source;
     this.config = config;
-    prefetcher = new Prefetcher(source, config);
+    prefetcher = new Prefetcher(source, resources(this::logMemoryBytes));
     segments = new SegmentTable(segmentBlocks);
     space = new SpaceEstimate(segments, config.reserveBytes());
-    segmentFill =
-        (int)
-            Math.min(
-                segmentBlocks, Math.max(MIN_SEGMENT_FILL, config.reserveBytes() / 4 / BLOCK_BYTES));
+    segmentFill = Blocks.segmentFill(segmentBlocks, config.reserveBytes());
     map =
         new BlockMap(
             segments,
             (position, target) -> readLog(position * BLOCK_BYTES, target),
             config.pageRows(),
-            () -> config.mapBytes() - prefetcher.fitIntoMemory());
+            () -> config.mapBytes() - baseMemoryBytes() - prefetcher.fitIntoMemory());
     tail =
         new LogTail(
             segments,
@@ -73,6 +90,36 @@ final class VolumeState {
             Math.clamp(segmentBlocks / 2, 1, config.batchBlocks()),
             map::mappedBlocks,
             config.onBatchFull());
+  }
+
+  /** Most of a volume with a base is read from there, so the base gets over half of the caches. */
+  private long baseMemoryBytes() {
+    return image == BaseImage.EMPTY ? 0 : config.mapBytes() / 5 * 3;
+  }
+
+  private long logMemoryBytes() {
+    return config.memoryBytes().getAsLong() / (image == BaseImage.EMPTY ? 1 : 4);
+  }
+
+  private BaseSource.Resources resources(LongSupplier memoryBytes) {
+    return new BaseSource.Resources(memoryBytes, config.clock(), config.readers());
+  }
+
+  /** Opens the content of a base. Call without the lock. */
+  BaseImage openImage(LogSource log, LogBase base) throws AshlarException {
+    if (!base.hasData()) {
+      return BaseImage.EMPTY;
+    }
+    if (log instanceof BaseSource bases) {
+      return bases.open(base, resources(this::baseMemoryBytes));
+    }
+    throw new AshlarException(
+        ErrorCode.INVALID, "This log needs the store of its volume; open it with Volumes");
+  }
+
+  /** Nothing is copied from before this position, because the store has it or other files do. */
+  long keptEnd() {
+    return Math.max(clonedEnd, tail.base().floor());
   }
 
   <T> T locked(Calls.Call<T, AshlarException> action) throws AshlarException {
@@ -88,8 +135,17 @@ final class VolumeState {
     var _ = locked(Calls.asCall(action));
   }
 
+  /** What the log has for a block. An unmapped block has the content of the base. */
   Extent lookup(long block, long wanted) throws AshlarException {
-    return locked(() -> map.seek(block).extent(wanted));
+    return locked(() -> map.seek(block).extent(wanted).from(tail.base().floor()));
+  }
+
+  /** Whether a block holds data, in the log or in its base. Call without the lock. */
+  BaseImage.Run allocation(long block, long wanted) throws AshlarException {
+    Extent extent = lookup(block, wanted);
+    return extent.isMapped() || extent.isZeroed()
+        ? new BaseImage.Run(extent.count(), extent.isMapped())
+        : image.allocation(block, extent.count());
   }
 
   // The methods below are called with the lock held exactly once.
@@ -106,6 +162,40 @@ final class VolumeState {
       lock.lock();
     }
     return segments.contains(offset / BLOCK_BYTES);
+  }
+
+  /** Reads a block of the base, releasing the lock. */
+  void readBase(long block, ByteBuffer target) throws AshlarException {
+    BaseImage used = image;
+    if (used != BaseImage.EMPTY) {
+      lock.unlock();
+      try {
+        used.read(List.of(new BaseImage.Target(block * BLOCK_BYTES, target)));
+      } finally {
+        lock.lock();
+      }
+    }
+  }
+
+  /** Removes some extents that the base has too from the map. Returns false if none are left. */
+  boolean forgetSome() throws AshlarException {
+    if (forgetFrom < 0) {
+      return false;
+    }
+    for (int i = 0; i < EXTENTS_PER_STEP && forgetFrom >= 0; i++) {
+      LogBase base = tail.base();
+      long block = forgetFrom;
+      BlockMap.Cursor cursor = map.seek(block);
+      if (base == tail.base() && block == forgetFrom) { // the seek may have released the lock
+        Extent extent = cursor.extent(MAX_BLOCKS - block);
+        if (extent.position() != Extent.UNMAPPED && extent.loggedAt() < base.floor()) {
+          cursor.assign(extent.count(), Extent.UNMAPPED);
+          afterChange();
+        }
+        forgetFrom = block + extent.count() < MAX_BLOCKS ? block + extent.count() : -1;
+      }
+    }
+    return true;
   }
 
   /** Appends up to {@code wanted} blocks from {@code data} at the cursor, and returns how many. */
@@ -138,16 +228,18 @@ final class VolumeState {
     return copied;
   }
 
-  /** Unmaps up to {@code wanted} blocks and returns how many. Logs nothing for a gap. */
+  /** Zeroes up to {@code wanted} blocks and returns how many. Logs nothing for known zeros. */
   int unmap(long block, long wanted) throws AshlarException {
     BlockMap.Cursor cursor = map.seek(block);
     Extent first = cursor.extent(wanted);
-    if (!first.isMapped()) {
+    boolean hasStore = tail.base().hasStore();
+    if (first.isZeroed() || (!first.isMapped() && !hasStore)) {
       return first.count();
     }
     int count = cursor.reach(wanted);
-    var _ = tail.append(new LogEntry(LogEntry.Kind.TRIM, 0, block, count), ByteBuffer.allocate(0));
-    cursor.assign(count, Extent.UNMAPPED);
+    long logged =
+        tail.append(new LogEntry(LogEntry.Kind.TRIM, 0, block, count), ByteBuffer.allocate(0));
+    cursor.assign(count, hasStore ? Extent.zeroedAt(logged) : Extent.UNMAPPED);
     afterChange();
     return count;
   }

@@ -14,6 +14,13 @@ public final class Blocks {
     return Math.ceilDiv(bytes, BLOCK_BYTES);
   }
 
+  /** The blocks after which a segment ends, so that its copy fits into the cluster's reserve. */
+  public static int segmentFill(int segmentBlocks, long reserveBytes) {
+    return (int)
+        Math.min(
+            segmentBlocks, Math.max(2 * LogTail.MAX_BATCH_BLOCKS, reserveBytes / 4 / BLOCK_BYTES));
+  }
+
   /** The error for a structure that does not decode. */
   public static AshlarException corrupt(String structure, long position) {
     return new AshlarException(

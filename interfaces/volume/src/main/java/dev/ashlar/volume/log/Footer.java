@@ -5,6 +5,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.volume.internal.base.LogBase;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +18,8 @@ import java.util.List;
  * "ASHLRVOL" | u16 version | u16 entries | u32 segmentBlocks | u64 position | i64 previous
  * | u64 checkpoint | u64 volumeBytes | u64 mappedBlocks | u64 logBlocks | entries | zeros | CRC32C
  * </pre>
+ *
+ * <p>Version 2 has a {@link LogBase} directly before the checksum.
  *
  * @param position where this footer is; the payloads of its entries lie directly before it
  * @param previous position of the preceding footer, or -1
@@ -35,10 +38,15 @@ public record Footer(
     long logBlocks,
     List<LogEntry> entries) {
   private static final long MAGIC = 0x4153484c52564f4cL;
-  private static final short VERSION = 1;
+  private static final short WITHOUT_STORE = 1;
+  private static final short VERSION = 2;
   private static final int FIXED_BYTES = 64;
   private static final int CRC_OFFSET = BLOCK_BYTES - Integer.BYTES;
-  static final int MAX_ENTRIES = (CRC_OFFSET - FIXED_BYTES) / LogEntry.BYTES;
+  private static final int BASE_OFFSET = CRC_OFFSET - LogBase.BYTES;
+
+  static int maxEntries(boolean hasStore) {
+    return ((hasStore ? BASE_OFFSET : CRC_OFFSET) - FIXED_BYTES) / LogEntry.BYTES;
+  }
 
   /** The position of the first block of the batch. */
   public long start() {
@@ -50,13 +58,19 @@ public record Footer(
     return !entries.isEmpty() && entries.getLast().kind() == LogEntry.Kind.MANIFEST;
   }
 
-  byte[] encode() {
+  byte[] encode(LogBase base) {
     byte[] bytes = new byte[BLOCK_BYTES];
     ByteBuffer out = ByteBuffer.wrap(bytes);
-    out.putLong(MAGIC).putShort(VERSION).putShort((short) entries.size()).putInt(segmentBlocks);
+    out.putLong(MAGIC)
+        .putShort(base.hasStore() ? VERSION : WITHOUT_STORE)
+        .putShort((short) entries.size())
+        .putInt(segmentBlocks);
     out.putLong(position).putLong(previous).putLong(checkpoint);
     out.putLong(volumeBytes).putLong(mappedBlocks).putLong(logBlocks);
     entries.forEach(entry -> entry.encode(out));
+    if (base.hasStore()) {
+      base.encode(out.position(BASE_OFFSET));
+    }
     out.putInt(CRC_OFFSET, checksum(out));
     return bytes;
   }
@@ -82,7 +96,7 @@ public record Footer(
       throw Blocks.corrupt("footer", position);
     }
     int version = in.getChar();
-    if (version != VERSION) {
+    if (version != VERSION && version != WITHOUT_STORE) {
       throw new AshlarException(
           ErrorCode.UNSUPPORTED_VERSION,
           "The volume log has format "
@@ -92,7 +106,7 @@ public record Footer(
               + "; use a newer Ashlar");
     }
     int count = in.getChar();
-    if (count > MAX_ENTRIES) {
+    if (count > maxEntries(version == VERSION)) {
       throw Blocks.corrupt("footer", position);
     }
     ByteBuffer encoded = in.slice(FIXED_BYTES, count * LogEntry.BYTES);
@@ -116,6 +130,16 @@ public record Footer(
       throw Blocks.corrupt("footer", position);
     }
     return footer;
+  }
+
+  /** Reads the base that the footer at a position names. For Ashlar's own use. */
+  public static LogBase readBase(LogSource log, long position) throws AshlarException {
+    ByteBuffer block = ByteBuffer.allocate(BLOCK_BYTES);
+    log.read(position * BLOCK_BYTES, block);
+    var _ = decode(block.flip(), position);
+    return block.getChar(Long.BYTES) == VERSION
+        ? LogBase.decode(block.position(BASE_OFFSET))
+        : LogBase.NONE;
   }
 
   private static int checksum(ByteBuffer block) {

@@ -2,6 +2,7 @@ package dev.ashlar.volume.log;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.volume.internal.base.LogBase;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -35,6 +36,7 @@ public final class LogTail {
   private long checkpoint;
   private int batchesSinceCheckpoint;
   private volatile long volumeBytes;
+  private volatile LogBase base = LogBase.NONE;
 
   /** Creates a tail that fills its segments completely. */
   public LogTail(
@@ -75,6 +77,17 @@ public final class LogTail {
   public void setVolumeBytes(long bytes) {
     var _ = batchWithRoom(0);
     volumeBytes = bytes;
+  }
+
+  /** The content that the log changes. Needs no lock. For Ashlar's own use. */
+  public LogBase base() {
+    return base;
+  }
+
+  /** Sets the base of the following batches. For Ashlar's own use. */
+  public void setBase(LogBase next) {
+    seal();
+    base = next;
   }
 
   /** The start of the batch in which the latest manifest begins. */
@@ -165,7 +178,7 @@ public final class LogTail {
     Batch batch = open;
     if (batch != null
         && batch.blocks() + blocks <= batchBlocks
-        && batch.entries.size() < Footer.MAX_ENTRIES) {
+        && batch.entries.size() < Footer.maxEntries(base.hasStore())) {
       return batch;
     }
     if (batch != null) {
@@ -230,7 +243,7 @@ public final class LogTail {
             mappedBlocks.getAsLong(),
             segments.totalWritten(),
             batch.entries);
-    batch.put(ByteBuffer.wrap(footer.encode()));
+    batch.put(ByteBuffer.wrap(footer.encode(base)));
     lastFooter = footer.position();
     nextStart = batch.end();
     batchesSinceCheckpoint++;

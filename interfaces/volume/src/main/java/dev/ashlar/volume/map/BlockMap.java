@@ -81,7 +81,7 @@ public final class BlockMap {
       int row = page.floor(block);
       if (row >= 0 && page.end(row) > block) {
         return new Extent(
-            page.positions[row] + block - page.keys[row],
+            Extent.advance(page.positions[row], block - page.keys[row]),
             reach(Math.min(wanted, page.end(row) - block)));
       }
       long gap = row + 1 < page.size ? page.keys[row + 1] - block : wanted;
@@ -95,24 +95,34 @@ public final class BlockMap {
       int from = page.cutAt(block);
       int to = page.cutAt(block + count);
       for (int row = from; row < to; row++) {
-        segments.adjustLive(page.positions[row], -page.lengths[row]);
-        mappedBlocks -= page.lengths[row];
+        countLive(page.positions[row], -page.lengths[row]);
       }
       page.remove(from, to);
       if (position != Extent.UNMAPPED) {
-        segments.adjustLive(position, count);
-        mappedBlocks += count;
+        countLive(position, count);
         int before = from - 1;
-        if (before >= 0
-            && page.end(before) == block
-            && page.positions[before] + page.lengths[before] == position) {
+        if (before >= 0 && page.end(before) == block && continues(before, count, position)) {
           page.lengths[before] += count;
+          page.positions[before] = Math.min(page.positions[before], position); // the later trim
         } else {
           page.insert(from, block, position, count);
         }
       }
       account(page, 1);
       rebalance(page);
+    }
+
+    private boolean continues(int row, int count, long position) {
+      return position < 0
+          ? page.positions[row] < 0 && page.lengths[row] <= Integer.MAX_VALUE - count
+          : page.positions[row] >= 0 && page.positions[row] + page.lengths[row] == position;
+    }
+  }
+
+  private void countLive(long position, int blocks) {
+    if (position >= 0) {
+      segments.adjustLive(position, blocks);
+      mappedBlocks += blocks;
     }
   }
 
@@ -147,7 +157,7 @@ public final class BlockMap {
     for (int done = 0; done < count; ) {
       Cursor cursor = seek(block + done);
       int reached = cursor.reach(count - done);
-      cursor.assign(reached, position == Extent.UNMAPPED ? position : position + done);
+      cursor.assign(reached, Extent.advance(position, done));
       done += reached;
     }
   }
@@ -156,11 +166,17 @@ public final class BlockMap {
     evictIfNeeded();
     Page loaded = null;
     Page page = root;
+    long pageStart = 0;
     long pageEnd = Long.MAX_VALUE;
     while (page.level > level) {
       int row = page.floor(block);
       Page child = page.children[row];
       if (child == null && loaded != null && loaded.storedAt == page.positions[row]) {
+        long childEnd = row + 1 < page.size ? page.keys[row + 1] : pageEnd;
+        if (loaded.level != page.level - 1
+            || !loaded.liesWithin(Math.max(pageStart, page.keys[row]), childEnd)) {
+          throw Blocks.corrupt("map page", loaded.storedAt);
+        }
         child = loaded;
         page.adopt(row, child);
         account(child, 1);
@@ -175,8 +191,10 @@ public final class BlockMap {
           throw e;
         }
         page = root; // the tree may have changed while the lock was released
+        pageStart = 0;
         pageEnd = Long.MAX_VALUE;
       } else {
+        pageStart = Math.max(pageStart, page.keys[row]);
         pageEnd = row + 1 < page.size ? page.keys[row + 1] : pageEnd;
         page = child;
         page.lastUsed = ++useCounter;
@@ -230,8 +248,7 @@ public final class BlockMap {
         segments.adjustLive(page.storedAt, page.storedBlocks);
       }
       for (int row = 0; page.level == 0 && row < page.size; row++) {
-        segments.adjustLive(page.positions[row], page.lengths[row]);
-        mappedBlocks += page.lengths[row];
+        countLive(page.positions[row], page.lengths[row]);
       }
     });
   }
@@ -338,6 +355,9 @@ public final class BlockMap {
     segments.restore(manifest);
     account(root, -1);
     root = Objects.requireNonNull(load(position, blocks));
+    if (!root.liesWithin(0, Long.MAX_VALUE)) {
+      throw Blocks.corrupt("map page", position);
+    }
     account(root, 1);
   }
 

@@ -55,6 +55,21 @@ final class Page {
     return keys[row] + lengths[row];
   }
 
+  /**
+   * Whether the rows are in order, apart, and within a range. The answers of any other page would
+   * depend on the block at which a lookup begins.
+   */
+  boolean liesWithin(long start, long end) {
+    long next = level == 0 ? start : start + 1;
+    for (int row = level == 0 ? 0 : 1; row < size; row++) {
+      if (keys[row] < next || keys[row] >= end || lengths[row] <= 0) {
+        return false;
+      }
+      next = level == 0 ? end(row) : keys[row] + 1;
+    }
+    return level == 0 ? size == 0 || (next <= end && next > start) : size > 0 && keys[0] == 0;
+  }
+
   int rowOf(Page child) {
     return Arrays.asList(children).indexOf(child);
   }
@@ -97,7 +112,7 @@ final class Page {
     int row = floor(block - 1);
     if (row >= 0 && end(row) > block) {
       int kept = (int) (block - keys[row]);
-      insert(row + 1, block, positions[row] + kept, lengths[row] - kept);
+      insert(row + 1, block, Extent.advance(positions[row], kept), lengths[row] - kept);
       lengths[row] = kept;
     }
     return row + 1;

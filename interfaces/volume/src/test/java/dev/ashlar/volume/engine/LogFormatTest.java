@@ -50,7 +50,7 @@ final class LogFormatTest {
   void refusesANewerFormat() throws Exception {
     byte[] bytes = fixture();
     int footer = bytes.length - BLOCK_BYTES;
-    bytes[footer + 9] = 2;
+    bytes[footer + 9] = 3;
     CRC32C crc = new CRC32C();
     crc.update(bytes, footer, BLOCK_BYTES - 4);
     ByteBuffer.wrap(bytes).putInt(bytes.length - 4, (int) crc.getValue());

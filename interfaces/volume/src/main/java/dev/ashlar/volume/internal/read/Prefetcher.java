@@ -1,6 +1,7 @@
-package dev.ashlar.volume.engine;
+package dev.ashlar.volume.internal.read;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.internal.base.BaseSource;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * its concurrent requests may arrive out of order. Positions in the log are never rewritten, so a
  * window cannot become stale; like any read, it may show a punched segment as zeros. Thread-safe.
  */
-final class Prefetcher {
+public final class Prefetcher {
   private static final int MAX_WINDOWS = 9;
 
   /** A window's chunk has its data on only k disks, so it takes several to keep all disks busy. */
@@ -59,7 +60,7 @@ final class Prefetcher {
   }
 
   private final LogSource log;
-  private final VolumeConfig config;
+  private final BaseSource.Resources resources;
   private final NavigableMap<Long, Window> windows = new TreeMap<>();
   private int windowBytes;
 
@@ -81,9 +82,9 @@ final class Prefetcher {
 
   private @Nullable Long failedNs;
 
-  Prefetcher(LogSource log, VolumeConfig config) {
+  public Prefetcher(LogSource log, BaseSource.Resources resources) {
     this.log = log;
-    this.config = config;
+    this.resources = resources;
   }
 
   /**
@@ -91,7 +92,7 @@ final class Prefetcher {
    *
    * @return the offset of the first byte that is still to be read
    */
-  long read(long offset, ByteBuffer target) {
+  public long read(long offset, ByteBuffer target) {
     if (beginPlanning(offset, target.remaining()) && !tryStart(this::startWindows)) {
       endPlanning();
     }
@@ -117,7 +118,7 @@ final class Prefetcher {
     if (!extendsRun(offset, length) || planning || isPaused()) {
       return false;
     }
-    long share = config.memoryBytes().getAsLong() / 100 * MEMORY_PERCENT / MAX_WINDOWS;
+    long share = resources.memoryBytes().getAsLong() / 100 * MEMORY_PERCENT / MAX_WINDOWS;
     int size = (int) Math.min(MAX_WINDOW_BYTES, share - share % MIN_WINDOW_BYTES);
     if (size != windowBytes) {
       dropWindows();
@@ -152,7 +153,7 @@ final class Prefetcher {
 
   private boolean tryStart(Runnable task) {
     try {
-      config.readers().execute(task);
+      resources.readers().execute(task);
       return true;
     } catch (RuntimeException | OutOfMemoryError e) { // no thread could be started
       return false;
@@ -246,19 +247,19 @@ final class Prefetcher {
   }
 
   /** Drops the windows if the volume's memory has shrunk, and returns the bytes that they take. */
-  long fitIntoMemory() {
-    if (heldBytes > 0 && heldBytes > config.memoryBytes().getAsLong() / 100 * MEMORY_PERCENT) {
+  public long fitIntoMemory() {
+    if (heldBytes > 0 && heldBytes > resources.memoryBytes().getAsLong() / 100 * MEMORY_PERCENT) {
       dropWindows();
     }
     return heldBytes;
   }
 
   private synchronized void pause() {
-    failedNs = config.clock().getAsLong();
+    failedNs = resources.clock().getAsLong();
   }
 
   private synchronized boolean isPaused() {
-    return failedNs != null && config.clock().getAsLong() - failedNs < PAUSE_NS;
+    return failedNs != null && resources.clock().getAsLong() - failedNs < PAUSE_NS;
   }
 
   private synchronized @Nullable Window acquire(long offset, ByteBuffer target) {
@@ -274,7 +275,7 @@ final class Prefetcher {
   }
 
   /** Frees the windows unless a run has advanced since the last call. */
-  synchronized void releaseIfIdle() {
+  public synchronized void releaseIfIdle() {
     if (frontier == idleFrontier) {
       dropWindows();
     }

@@ -1,0 +1,23 @@
+package dev.ashlar.volume.internal.store;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.LogBase;
+
+/**
+ * An open log, as far as its store is concerned. The methods that change it need a writable one.
+ */
+public interface Layering extends LogLayer {
+  /**
+   * Takes a base that has the same content as the log had at its floor. For the cleaning thread.
+   */
+  void rebase(LogBase next) throws AshlarException;
+
+  /** Whether cleaning has still to remove extents from the map that the base has too. */
+  boolean isForgetting() throws AshlarException;
+
+  /** Makes writes in a full cluster wait for a while, because the store is freeing space. */
+  void expectSpace();
+
+  BaseImage image();
+}

@@ -1,0 +1,47 @@
+package dev.ashlar.volume.internal.store;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.map.BlockMap;
+import dev.ashlar.volume.map.Extent;
+import java.util.function.LongPredicate;
+
+/** The block map of a log that no longer changes, without the content of its base. Thread-safe. */
+public interface LogLayer {
+  LogBase base();
+
+  /** The length of the log. */
+  long blocks();
+
+  int segmentBlocks();
+
+  /** The end of what was written to the segment of a position; 0 if it has been punched. */
+  long segmentEnd(long position) throws AshlarException;
+
+  /** The extent or gap at a block, also if it was logged before the floor. */
+  Extent lookup(long block, long wanted) throws AshlarException;
+
+  /** The levels of the map below its root. */
+  int height() throws AshlarException;
+
+  BlockMap.StoredPage storedPage(long block, int level) throws AshlarException;
+
+  /**
+   * How many blocks from this one on lie below one page that both maps have.
+   *
+   * @param isCommon whether both logs have the same content at a position
+   */
+  default long sharedBlocks(LogLayer other, long block, LongPredicate isCommon)
+      throws AshlarException {
+    for (int level = Math.min(height(), other.height()) - 1; level >= 0; level--) {
+      BlockMap.StoredPage own = storedPage(block, level);
+      BlockMap.StoredPage others = other.storedPage(block, level);
+      if (own.position() >= 0
+          && own.position() == others.position()
+          && isCommon.test(own.position())) {
+        return Math.min(own.endBlock(), others.endBlock()) - block;
+      }
+    }
+    return 0;
+  }
+}

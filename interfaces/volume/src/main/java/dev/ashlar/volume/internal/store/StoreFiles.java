@@ -1,0 +1,40 @@
+package dev.ashlar.volume.internal.store;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.log.LogFile;
+import dev.ashlar.volume.log.LogSource;
+import java.nio.ByteBuffer;
+import java.util.Set;
+
+/**
+ * The files of a store, open for writing: the index, and the lanes with the data. A crash keeps all
+ * or none of the changes to a file since its last sync. After a failure, the files must be opened
+ * again. For one thread.
+ */
+public interface StoreFiles {
+  /** Reads the index, including what has not been synced. Its size is that of the last sync. */
+  LogSource index();
+
+  /** An offset beyond everything that was ever written to the index. */
+  long nextIndexOffset();
+
+  void writeIndex(long offset, ByteBuffer bytes) throws AshlarException;
+
+  /** Frees the beginning of the index. */
+  void punchIndex(long endOffset) throws AshlarException;
+
+  void syncIndex() throws AshlarException;
+
+  /** The lanes that exist. A lane disappears with the last volume that needs it. */
+  Set<Integer> lanes();
+
+  /** The length of a lane at its last sync. */
+  long laneBytes(int lane) throws AshlarException;
+
+  LogFile lane(int lane) throws AshlarException;
+
+  void syncLanes() throws AshlarException;
+
+  /** Whether a file outside the store keeps part of a range, so that a copy would free nothing. */
+  boolean isShared(int lane, long offset, long length) throws AshlarException;
+}
