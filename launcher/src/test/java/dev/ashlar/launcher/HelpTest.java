@@ -20,7 +20,7 @@ class HelpTest {
   @ParameterizedTest
   @CsvSource({
     "help volume create, volume create NAME SIZE",
-    "--cluster x:1 volume snapshot create a@b --help, volume snapshot NAME@SNAP",
+    "--cluster x:1 volume snapshot create a@b --help, volume snapshot NAME@SNAP...",
     "volume restore --help, volume snapshot restore NAME@SNAP",
     "volume snapshot remove --help, volume snapshot rm NAME@SNAP",
     "volume remove --wrong --help, volume rm NAME[@SNAP]",

@@ -107,7 +107,7 @@ public final class RollbackFindings {
       FsckReport report = fsck.run("/", null, false);
       if (report.counts().keySet().stream().anyMatch(kind -> kind != Problem.Kind.UNEXPECTED)) {
         throw new FailedException(
-            "Some blocks are missing or unreachable, and their rebuild may need the kept blocks. Wait for the rebuild and remove the files that 'ashlar fsck' still reports as lost, or use --force");
+            "Some blocks are missing or unreachable, and their rebuild may need the kept blocks. Wait for the rebuild, then salvage the volumes and remove the files outside /.volumes that 'ashlar fsck' still reports as lost, or use --force");
       }
     }
   }

@@ -3,6 +3,7 @@ package dev.ashlar.cli.remote;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.cli.internal.FileAttributes;
+import dev.ashlar.cli.internal.VolumeCopies;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.BucketView;
@@ -10,6 +11,7 @@ import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.Owner;
+import dev.ashlar.client.Paths;
 import dev.ashlar.client.ProgressListener;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
@@ -32,6 +34,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.ServiceLoader;
 import java.util.TreeMap;
 
 /** {@link RemoteFiles} of a real cluster. */
@@ -249,5 +252,13 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
         () -> fs.quotas().usage(directory, false),
         RemoteFiles.super.usage(directory),
         ErrorCode.PERMISSION);
+  }
+
+  @Override
+  public void completeVolumeCopy(String sourcePath, String copy) throws AshlarException {
+    long directory = fs.resolve(Paths.parent(sourcePath)).attr().inode();
+    for (VolumeCopies copies : ServiceLoader.load(VolumeCopies.class)) {
+      copies.complete(fs, directory, Paths.name(sourcePath), copy);
+    }
   }
 }

@@ -163,4 +163,7 @@ public interface RemoteFiles extends RemoteNames {
   default long unnamedBytes(TreeReply.Quota quota) throws AshlarException {
     return 0;
   }
+
+  /** Gives a file that was cloned into the volume directory the store that its source uses. */
+  default void completeVolumeCopy(String sourcePath, String copy) throws AshlarException {}
 }

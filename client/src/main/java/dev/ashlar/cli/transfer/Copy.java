@@ -8,6 +8,7 @@ import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -176,8 +177,17 @@ public final class Copy {
   }
 
   private void file(String path, Attr listed, Place place) throws IOException {
-    if (!Calls.attempt(() -> cloneFile(listed, place), ErrorCode.NOT_FOUND)) {
-      cloneFile(files.resolve(path, !recursive).attr(), place); // replaced since it was listed
+    boolean isVolume =
+        place.path().equals(VolumeFiles.DIRECTORY + "/" + place.name())
+            && Paths.parent(path).contains(VolumeFiles.DIRECTORY);
+    // Each log gets the files of its store with it, and two volumes must share one index.
+    if (!isVolume || !VolumeFiles.isReserved(Paths.name(path))) {
+      if (!Calls.attempt(() -> cloneFile(listed, place), ErrorCode.NOT_FOUND)) {
+        cloneFile(files.resolve(path, !recursive).attr(), place); // replaced since it was listed
+      }
+      if (isVolume) {
+        files.completeVolumeCopy(path, place.name());
+      }
     }
     progress.bytes(listed.size());
     progress.file();

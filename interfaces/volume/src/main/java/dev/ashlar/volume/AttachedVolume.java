@@ -85,6 +85,9 @@ public final class AttachedVolume implements BlockDevice, AutoCloseable {
       long at = offset + done;
       int length = Volume.pieceLength(at, source.remaining() - done);
       ByteBuffer piece = source.slice(source.position() + done, length);
+      if (writing != null) {
+        writing.maintenance.throttle(length);
+      }
       change(() -> volume.write(at, piece));
       done += length;
     }

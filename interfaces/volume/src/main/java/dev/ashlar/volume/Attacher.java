@@ -259,6 +259,7 @@ record Attacher(
       VolumeConfig config =
           VolumeConfig.standard(
               catalog.world, catalog.gauge.reserveBytes(policy), memoryBytes, batchFull::raise);
+
       Volume volume =
           format ? Volume.create(log, Volume.MAX_BYTES, config) : Volume.open(log, config);
       Maintenance maintenance =

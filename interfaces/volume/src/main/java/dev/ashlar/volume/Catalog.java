@@ -4,19 +4,26 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.volume.internal.files.AbsorptionWait;
+import dev.ashlar.volume.internal.files.Bases;
+import dev.ashlar.volume.internal.files.LogHead;
+import dev.ashlar.volume.internal.files.PinnedLog;
+import dev.ashlar.volume.internal.files.StoreLinks;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
 import dev.ashlar.volume.internal.idle.ChangeFeed;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -50,7 +57,6 @@ final class Catalog {
   static final String ORIGIN_BYTES = "system.volume.origin-bytes";
 
   private static final long ABANDONED_AFTER_NS = Duration.ofMinutes(1).toNanos();
-  private static final int PAGE_ENTRIES = 200;
 
   final AshlarFileSystem fs;
   final World world;
@@ -58,6 +64,7 @@ final class Catalog {
   final RedundancyGauge redundancy;
   final DefragmentationBudget defragmentation;
   final ChangeFeed changes;
+  private volatile boolean storesConfirmed;
 
   Catalog(AshlarFileSystem fs, World world) {
     this.fs = fs;
@@ -85,18 +92,20 @@ final class Catalog {
   /** Like {@link #find}, but a snapshot may also be one of a directory above the logs. */
   private Optional<Attr> findAnywhere(VolumeName name) throws AshlarException {
     Optional<Attr> found = find(name);
-    String snapshot = "/" + SnapshotIds.DIRECTORY + "/" + name.snapshot();
-    for (String directory :
-        name.isSnapshot()
-            ? List.of(DIRECTORY + snapshot, snapshot + DIRECTORY)
-            : List.<String>of()) {
-      if (found.isEmpty()) {
-        found =
-            Calls.orElse(
-                () -> resolve(directory + "/" + name.volume()), found, ErrorCode.PERMISSION);
-      }
+    for (String directory : frozenDirectories(name)) {
+      found = found.isPresent() ? found : findIn(directory, name);
     }
     return found;
+  }
+
+  private static List<String> frozenDirectories(VolumeName name) {
+    String snapshot = "/" + SnapshotIds.DIRECTORY + "/" + name.snapshot();
+    return name.isSnapshot() ? List.of(DIRECTORY + snapshot, snapshot + DIRECTORY) : List.of();
+  }
+
+  private Optional<Attr> findIn(String directory, VolumeName name) throws AshlarException {
+    return Calls.orElse(
+        () -> resolve(directory + "/" + name.volume()), Optional.empty(), ErrorCode.PERMISSION);
   }
 
   Attr get(VolumeName name) throws AshlarException {
@@ -165,27 +174,122 @@ final class Catalog {
 
   /** The entries whose names continue {@code prefix}, in order. */
   List<MasterReply.Entry> entries(String prefix) throws AshlarException {
-    List<MasterReply.Entry> found = new ArrayList<>();
-    Optional<Attr> directory = resolve(DIRECTORY);
-    for (boolean more = directory.isPresent(); more; ) {
-      MasterReply.Entries page =
-          fs.readdirCommitted(
-              directory.orElseThrow().inode(),
-              found.isEmpty() ? prefix : found.getLast().name(),
-              PAGE_ENTRIES);
-      for (MasterReply.Entry entry : page.entries()) {
-        if (!entry.name().startsWith(prefix)) {
-          return found;
-        }
-        found.add(entry);
-      }
-      more = page.more();
-    }
-    return found;
+    Optional<Attr> directory = findDirectory();
+    return directory.isEmpty()
+        ? List.of()
+        : new VolumeDirectory(fs, world, directory.get().inode()).entries(prefix);
+  }
+
+  Optional<Attr> findDirectory() throws AshlarException {
+    return resolve(DIRECTORY);
   }
 
   List<MasterReply.Entry> snapshots(VolumeName name) throws AshlarException {
-    return entries(name + "@");
+    return entries(name + "@").stream()
+        .filter(entry -> !VolumeFiles.isReserved(entry.name()))
+        .toList();
+  }
+
+  /** The masters know the files of stores only in the directory itself, and not behind a link. */
+  boolean hasStores() throws AshlarException {
+    if (!storesConfirmed && fs.featureLevel() >= FeatureLevel.VOLUME_STORES) {
+      storesConfirmed =
+          ifPresent(() -> fs.resolve(DIRECTORY, false).attr())
+              .filter(Attr::isDirectory)
+              .isPresent();
+    }
+    return storesConfirmed;
+  }
+
+  /** Whether a replication or a restore decides alone what the files of the directory hold. */
+  boolean isCopy() throws AshlarException {
+    for (String directory : List.of(DIRECTORY, "")) {
+      String marker = String.join("/", directory, SnapshotIds.DIRECTORY, ReceiveMarker.NAME);
+      if (Calls.attempt(
+          () -> fs.resolve(marker),
+          ErrorCode.NOT_FOUND,
+          ErrorCode.NOT_DIRECTORY,
+          ErrorCode.PERMISSION)) {
+        return true;
+      }
+    }
+    return fs.snapshots().copies().contains(DIRECTORY);
+  }
+
+  VolumeDirectory volumeDirectory() throws AshlarException {
+    return new VolumeDirectory(fs, world, fs.resolve(DIRECTORY).attr().inode());
+  }
+
+  /** The directory that has a log and its store, which may be in the snapshot of a directory. */
+  VolumeDirectory directoryWith(VolumeName name) throws AshlarException {
+    if (name.isSnapshot() && find(name).isEmpty()) {
+      for (String directory : frozenDirectories(name)) {
+        if (findIn(directory, name).isPresent()) {
+          return new VolumeDirectory(fs, world, fs.resolve(directory).attr().inode());
+        }
+      }
+    }
+    return volumeDirectory();
+  }
+
+  StoreLinks storeLinks(VolumeName name) throws AshlarException {
+    return new StoreLinks(volumeDirectory(), name.volume());
+  }
+
+  Bases bases(VolumeName name) {
+    return new Bases(() -> directoryWith(name), name.volume(), false);
+  }
+
+  /** Pins the present version of a log. */
+  PinnedLog pin(VolumeName name, long inode) throws AshlarException {
+    return new PinnedLog(fs, world, inode, bases(name));
+  }
+
+  /**
+   * Pins a log and opens it. The store may release its base in between, if the log has changed.
+   *
+   * @param opener owns the log unless it fails
+   */
+  <T> T open(VolumeName name, LogOpener<T> opener) throws AshlarException {
+    while (true) {
+      PinnedLog log = pin(name, get(name).inode());
+      try {
+        log.checkEnd();
+        return opener.open(log);
+      } catch (AshlarException | RuntimeException e) {
+        log.close();
+        if (!(e instanceof AshlarException known && isOutdated(log, known))) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  @FunctionalInterface
+  interface LogOpener<T> {
+    T open(PinnedLog log) throws AshlarException;
+  }
+
+  /** Whether a log could not be opened only because it has a later version. */
+  boolean isOutdated(PinnedLog log, AshlarException failure) throws AshlarException {
+    Attr pinned = log.reader().attr();
+    return failure.code() == ErrorCode.VERSION_GONE
+        && fs.getattr(pinned.inode()).version() != pinned.version();
+  }
+
+  /**
+   * Waits briefly for a snapshot to be absorbed. Call it without the lease of its volume, which the
+   * job may need for that.
+   */
+  void awaitAbsorbed(VolumeName snapshot) throws AshlarException {
+    long inode = get(snapshot).inode();
+    if (hasStores()
+        && !SnapshotIds.isFrozen(inode)
+        && find(snapshot.withoutSnapshot()).isPresent()) {
+      var _ =
+          new AbsorptionWait(volumeDirectory(), snapshot.volume())
+              .until(() -> LogHead.isStub(fs.getattr(inode).size()));
+    }
   }
 
   /** The length of a log in the newest snapshot of a directory above it. */

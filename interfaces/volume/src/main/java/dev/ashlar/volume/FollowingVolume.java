@@ -9,6 +9,11 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.BaseSource;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.files.Bases;
+import dev.ashlar.volume.internal.files.PinnedLog;
 import dev.ashlar.volume.log.LogSource;
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
@@ -39,6 +44,7 @@ final class FollowingVolume {
   private final World world;
   private final long inode;
   private final VolumeConfig config;
+  private final Bases bases;
 
   /** Held while asking the leader. Taken before {@code viewLock}. */
   private final ReentrantLock refreshLock = new ReentrantLock();
@@ -73,8 +79,13 @@ final class FollowingVolume {
   private record View(Volume volume, MovingLog log) {}
 
   /** A pinned version that is replaced by newer ones, under the write lock. */
-  private static final class MovingLog implements LogSource {
+  private final class MovingLog implements LogSource, BaseSource {
     volatile PinnedLog pinned;
+
+    @Override
+    public BaseImage open(LogBase base, Resources resources) throws AshlarException {
+      return bases.open(base, resources);
+    }
 
     MovingLog(PinnedLog pinned) {
       this.pinned = pinned;
@@ -101,7 +112,8 @@ final class FollowingVolume {
     }
   }
 
-  FollowingVolume(Catalog catalog, long inode, LongSupplier memoryBytes) {
+  FollowingVolume(Catalog catalog, VolumeName name, long inode, LongSupplier memoryBytes) {
+    bases = catalog.bases(name);
     this.inode = inode;
     this.catalog = catalog;
     fs = catalog.fs;
@@ -201,7 +213,7 @@ final class FollowingVolume {
   }
 
   private View advance() throws AshlarException {
-    PinnedLog newest = new PinnedLog(catalog, inode);
+    PinnedLog newest = new PinnedLog(fs, world, inode);
     Lock lock = viewLock.writeLock();
     lock.lock();
     View old = view;
@@ -229,8 +241,14 @@ final class FollowingVolume {
   }
 
   private View open(MovingLog log) throws AshlarException {
-    Volume volume = Volume.openReadOnly(log, config);
-    return new View(volume, log);
+    try {
+      return new View(Volume.openReadOnly(log, config), log);
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.VERSION_GONE && !catalog.isOutdated(log.pinned, e)) {
+        throw new AshlarException(ErrorCode.DATA_LOST, e.getMessage(), e); // a retry cannot help
+      }
+      throw e;
+    }
   }
 
   long fixedMemoryBytes() throws AshlarException {
@@ -254,6 +272,7 @@ final class FollowingVolume {
       if (old != null) {
         old.log.pinned.close();
       }
+      bases.release();
     } finally {
       viewLock.writeLock().unlock();
       refreshLock.unlock();

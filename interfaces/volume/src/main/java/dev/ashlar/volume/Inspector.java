@@ -10,8 +10,13 @@ import dev.ashlar.volume.engine.DamagedLog;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.files.BaseSurvey;
+import dev.ashlar.volume.internal.files.LostExtents;
+import dev.ashlar.volume.internal.files.PinnedLog;
+import dev.ashlar.volume.internal.store.StoreImage;
+import dev.ashlar.volume.internal.store.StoreRoot;
 import dev.ashlar.volume.log.Footer;
-import dev.ashlar.volume.log.RangeSet;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -60,9 +65,11 @@ record Inspector(Catalog catalog) {
   }
 
   private VolumeInfo read(VolumeName name, boolean withSavings) throws AshlarException {
-    long inode = catalog.get(name).inode();
+    Attr listed = catalog.get(name);
+    long inode = listed.inode();
+    long version = listed.version();
     List<MasterReply.Entry> snapshots = catalog.snapshots(name);
-    try (PinnedLog log = new PinnedLog(catalog, inode)) {
+    try (PinnedLog log = catalog.pin(name, inode)) {
       log.checkEnd();
       Attr file = log.reader().attr();
       Footer footer;
@@ -75,12 +82,38 @@ record Inspector(Catalog catalog) {
                 + " 'ashlar volume salvage'";
         return info(name, file, new DamagedLog(log).newest(), describe(snapshots, null), damage);
       }
-      SnapshotSavings savings = withSavings ? new SnapshotSavings(catalog, log, snapshots) : null;
-      return info(name, file, footer, describe(snapshots, savings), null);
+      LogBase base = Footer.readBase(log, footer.position());
+      SnapshotSavings savings =
+          withSavings ? new SnapshotSavings(catalog, name, base, snapshots) : null;
+      return info(
+          name, file, withStore(name, log, footer, base), describe(snapshots, savings), null);
     } catch (AshlarException e) {
-      requireLoss(e);
+      if (e.code() != ErrorCode.VERSION_GONE) {
+        requireLoss(e);
+      } else if (catalog.get(name).version() != version) {
+        return read(name, withSavings); // the log has got a new base meanwhile
+      }
       return info(name, catalog.get(name), null, describe(snapshots, null), e.getMessage());
     }
+  }
+
+  /** The footer with the figures of the log and its store together. */
+  private Footer withStore(VolumeName name, PinnedLog log, Footer last, LogBase base)
+      throws AshlarException {
+    VolumeSizes sizes = new VolumeSizes(catalog, name);
+    StoreRoot root = sizes.root(base);
+    if (!root.keeps(base.epoch())) {
+      throw StoreImage.released();
+    }
+    return new Footer(
+        last.segmentBlocks(),
+        last.position(),
+        last.previous(),
+        last.checkpoint(),
+        last.volumeBytes(),
+        sizes.usedBlocks(log, last, base, root),
+        last.logBlocks() + root.storedBytes() / BLOCK_BYTES,
+        last.entries());
   }
 
   private VolumeInfo info(
@@ -147,24 +180,25 @@ record Inspector(Catalog catalog) {
 
   /** Determines which parts of a volume become unreadable if some chunks are lost. */
   Salvage.Report loss(VolumeName name, LongPredicate lostChunks) throws AshlarException {
-    try (PinnedLog log = new PinnedLog(catalog, catalog.get(name).inode())) {
-      log.checkEnd();
-      RangeSet suspect = new RangeSet();
-      LogExtents.forEach(
-          catalog.fs,
-          log.reader().attr(),
-          0,
-          log.size(),
-          (extent, chunk) -> {
-            if (lostChunks.test(chunk.place().chunk())) {
-              suspect.add(extent.offset(), extent.end());
-              log.noteLost(chunk.place().chunk());
-            }
-          });
-      return Salvage.inspect(
-          log,
-          suspect,
-          VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}));
-    }
+    return catalog.open(
+        name,
+        log -> {
+          Salvage.Report report = loss(name, log, lostChunks);
+          log.close();
+          return report;
+        });
+  }
+
+  private Salvage.Report loss(VolumeName name, PinnedLog log, LongPredicate lostChunks)
+      throws AshlarException {
+    LostExtents lost = LostExtents.in(catalog.fs, log.reader().attr(), lostChunks);
+    lost.chunks().forEach(log::noteLost);
+    DamagedLog damaged = new DamagedLog(log);
+    return Salvage.inspect(
+        damaged,
+        lost.bytes(),
+        BaseSurvey.readSuspects(
+            catalog.directoryWith(name), name.volume(), damaged.base(), lostChunks),
+        VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}));
   }
 }

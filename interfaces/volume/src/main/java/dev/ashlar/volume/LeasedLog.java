@@ -8,6 +8,10 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.volume.internal.attachment.Claim;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.BaseSource;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.files.Bases;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.PipelinedLogFile;
 import java.nio.ByteBuffer;
@@ -29,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * only for {@link #TOKEN_TRUST}, and a forced detach waits that long after replacing it. A later
  * {@link Claim} counts as another token.
  */
-final class LeasedLog implements PipelinedLogFile, AutoCloseable {
+final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeasedLog.class);
 
   static final Duration TOKEN_TRUST = Duration.ofSeconds(2);
@@ -39,6 +43,8 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
   private final VolumeName name;
   private final WriterToken token;
   private final @Nullable Claim claim;
+  private final Bases bases;
+
   private final ReentrantLock renewal = new ReentrantLock();
 
   /** Makes testing the size of a handle and appending to it one step. */
@@ -76,6 +82,7 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
     this.name = name;
     this.handle = handle;
     fs = catalog.fs;
+    bases = new Bases(catalog::volumeDirectory, name.volume(), true);
     this.token = token;
     // A claim may have been superseded since its last check.
     tokenSeenNs = catalog.world.nanoTime() - (claim == null ? 0 : 2 * TOKEN_TRUST.toNanos());
@@ -119,6 +126,11 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
 
   long inode() {
     return handle.inode();
+  }
+
+  @Override
+  public BaseImage open(LogBase base, Resources resources) throws AshlarException {
+    return bases.open(base, resources);
   }
 
   boolean isFenced() {
@@ -363,6 +375,7 @@ final class LeasedLog implements PipelinedLogFile, AutoCloseable {
     try {
       fenced = true;
       fs.abort(handle);
+      bases.release();
     } finally {
       renewal.unlock();
     }

@@ -2,13 +2,17 @@ package dev.ashlar.volume;
 
 import dev.ashlar.client.FileChange;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.internal.files.BaseNotice;
 import dev.ashlar.volume.internal.idle.ChangeFeed;
+import dev.ashlar.volume.internal.store.Layering;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
@@ -42,6 +46,7 @@ final class Maintenance {
   /** With fewer requests in a second, or as many times 256 KiB, a volume counts as idle. */
   private static final int BUSY_REQUESTS = 50;
 
+  private static final Duration STORE_PATIENCE = Duration.ofMinutes(1);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   private final Catalog catalog;
@@ -51,6 +56,8 @@ final class Maintenance {
   private final Volume volume;
   private final DefragmentationPass pass;
   private final CleanerReport report;
+  private final WriteThrottle throttle;
+  private final Deadline storeProgress;
   private final LongAdder requests = new LongAdder();
   private final AtomicInteger runningWrites = new AtomicInteger();
   private final WorkerThread writer;
@@ -81,6 +88,8 @@ final class Maintenance {
       World.Signal batchFull,
       CleanerReport report) {
     this.report = report;
+    throttle = new WriteThrottle(catalog.world);
+    storeProgress = new Deadline(catalog.world, STORE_PATIENCE);
     pass = new DefragmentationPass(catalog.world::nanoTime, catalog.defragmentation);
     this.catalog = catalog;
     this.name = name;
@@ -206,7 +215,7 @@ final class Maintenance {
   }
 
   private boolean mayDefragment() {
-    return pass.mayWork(isQuiet()) && !degraded;
+    return pass.mayWork(isQuiet()) && !degraded && !volume.layering().base().hasStore();
   }
 
   private boolean hasNoWrites() {
@@ -261,11 +270,43 @@ final class Maintenance {
     volume.setDegraded(degraded);
   }
 
+  /** Takes the base that the store's job has announced. */
+  private void followStore() throws AshlarException {
+    Layering layering = volume.layering();
+    BaseNotice notice =
+        catalog.hasStores() ? BaseNotice.read(catalog.fs, log.inode()).orElse(null) : null;
+    BaseNotice.Pressure pressure = notice == null ? BaseNotice.Pressure.NONE : notice.pressure();
+    if (pressure == BaseNotice.Pressure.NONE) {
+      storeProgress.renew();
+    } else if (!storeProgress.renewIfAdvanced(catalog.volumeDirectory().progress(name.volume()))
+        && storeProgress.expired()) {
+      pressure = BaseNotice.Pressure.NONE; // the job has stopped, and cannot take it back
+    }
+    throttle.setActive(pressure == BaseNotice.Pressure.OVERLOADED);
+    if (pressure != BaseNotice.Pressure.NONE) {
+      layering.expectSpace();
+    }
+    layering.image().maintain();
+    if (notice != null && notice.appliesTo(layering.base(), log.size())) {
+      lastWorkNs = world.nanoTime();
+      // A notice that was copied with the log may name an epoch that is gone.
+      if (Calls.attempt(() -> layering.rebase(notice.base()), ErrorCode.VERSION_GONE)) {
+        log.endChunk();
+      }
+    }
+  }
+
+  /** Delays a write while the volume's store cannot keep up. */
+  void throttle(int bytes) throws AshlarException {
+    throttle.admit(bytes);
+  }
+
   /** Picks up the free space, and the snapshots and resize requests that other processes made. */
   private void refresh(boolean confirmClones) throws AshlarException {
     SharedLog.Bounds shared = new SharedLog(catalog, log.inode()).bounds(name, confirmClones);
     shared.applyTo(volume);
     bounds = shared;
+    followStore();
     // The policy may change while the volume is attached. Unlike a stat, this folds no journal.
     policy = catalog.attribute(log.inode(), "ashlar.policy").map(Policy::parse).orElse(policy);
     FreeSpace space = catalog.gauge.measure(policy);

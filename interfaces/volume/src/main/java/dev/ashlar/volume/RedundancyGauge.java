@@ -16,7 +16,7 @@ final class RedundancyGauge {
   /** Chunks count as degraded only after a much longer silence. */
   private static final long SILENCE_MS = 3_000;
 
-  private record Sample(boolean degraded, long takenNs) {}
+  private record Sample(boolean degraded, long lostChunks, long takenNs) {}
 
   private final AshlarFileSystem fs;
   private final World world;
@@ -34,10 +34,17 @@ final class RedundancyGauge {
   boolean isDegraded(long maxAgeNs) throws AshlarException {
     Sample sample = latest;
     if (sample == null || world.nanoTime() - sample.takenNs > maxAgeNs) {
-      sample = new Sample(isDegraded(fs.admin().status()), world.nanoTime());
+      ClusterStatus status = fs.admin().status();
+      sample = new Sample(isDegraded(status), status.redundancy().lost(), world.nanoTime());
       latest = sample;
     }
     return sample.degraded;
+  }
+
+  /** The number of lost chunks as of the last sample. */
+  long lostChunks() {
+    Sample sample = latest;
+    return sample == null ? 0 : sample.lostChunks;
   }
 
   /** Lost chunks, and servers whose blocks have been rebuilt, may stay for good. */

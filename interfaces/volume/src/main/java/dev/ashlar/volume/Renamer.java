@@ -3,8 +3,12 @@ package dev.ashlar.volume;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.internal.files.StoreLinks;
+import dev.ashlar.volume.internal.files.StoreName;
 import java.util.List;
 import java.util.Optional;
 
@@ -46,7 +50,7 @@ record Renamer(Catalog catalog, Attacher attacher) {
       catalog.setAttribute(log.inode(), RENAMED_FROM, from.toString());
       log.checkLease();
       try {
-        move(from.toString(), to.toString());
+        moveWithStores(from, to);
       } catch (AshlarException e) {
         if (Snapshots.isProtected(e)) {
           catalog.removeAttribute(log.inode(), RENAMED_FROM);
@@ -86,9 +90,16 @@ record Renamer(Catalog catalog, Attacher attacher) {
     if (catalog
         .find(former)
         .isEmpty()) { // otherwise the volume never moved, or the name was reused
-      for (MasterReply.Entry snapshot : catalog.snapshots(former)) {
-        move(snapshot.name(), name + snapshot.name().substring(former.toString().length()));
+      catalog.storeLinks(name).linkAll(former.volume()); // the job may have added a lane
+      for (MasterReply.Entry file : catalog.entries(former + "@")) {
+        String target = name + file.name().substring(former.toString().length());
+        if (!VolumeFiles.isReserved(file.name())) {
+          move(file.name(), target);
+        } else if (StoreName.parse(file.name()).filter(StoreName::isLinked).isEmpty()) {
+          Calls.attempt(() -> move(file.name(), target), ErrorCode.NOT_FOUND); // a log of the job
+        }
       }
+      catalog.storeLinks(former).unlinkAll();
       updateOrigins(former, name);
       catalog.moveSchedule(former, name);
     }
@@ -113,6 +124,19 @@ record Renamer(Catalog catalog, Attacher attacher) {
 
   private Optional<VolumeName> formerName(long inode) throws AshlarException {
     return catalog.attribute(inode, RENAMED_FROM).flatMap(VolumeName::tryParse);
+  }
+
+  /** The volume has the links of its stores under both names until its snapshots have moved. */
+  private void moveWithStores(VolumeName from, VolumeName to) throws AshlarException {
+    if (catalog.volumeDirectory().links(from.volume()).isEmpty()) {
+      move(from.toString(), to.toString());
+      return;
+    }
+    StoreLinks links = catalog.storeLinks(to);
+    links.whileProtected(() -> {
+      links.linkAll(from.volume());
+      move(from.toString(), to.toString());
+    });
   }
 
   private void move(String from, String to) throws AshlarException {

@@ -3,11 +3,11 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import java.util.Optional;
 import java.util.stream.LongStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Replaces a volume with a clone of its snapshot. It relies on nothing but that snapshot, because a
@@ -15,21 +15,25 @@ import org.jspecify.annotations.Nullable;
  */
 record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer renamer) {
   /**
-   * @param safety the name for a snapshot of the present state, or null for none
-   * @return whether that snapshot was taken; a deleted volume has no state to keep
+   * @param keeper takes a snapshot of the present state, unless the volume was deleted
+   * @return that snapshot
    */
-  boolean run(VolumeName snapshot, @Nullable VolumeName safety) throws AshlarException {
+  Optional<VolumeName> run(
+      VolumeName snapshot, Calls.Call<Optional<VolumeName>, AshlarException> keeper)
+      throws AshlarException {
     Policy policy = Policy.parse(catalog.get(snapshot).policy());
     VolumeName name = snapshot.withoutSnapshot();
     NodeType present = catalog.entry(name).map(NodeType::of).orElse(null);
     if (present == null) {
       renamer.requireFinished(name);
     }
-    boolean kept = false;
+    catalog.awaitAbsorbed(snapshot);
+    Optional<VolumeName> kept = Optional.empty();
     try (LeasedLog old =
             present == NodeType.FILE ? attacher.lease(name, Attacher.DETACH_WAIT) : null;
         UnfinishedLog file = new UnfinishedLog(catalog, name);
-        LeasedLog log = attacher.leaseNew(name, volumes.cloneLog(snapshot, file.name))) {
+        LeasedLog log =
+            attacher.leaseNew(name, volumes.derivation().derive(snapshot, name, file))) {
       // New writes must lie beyond the later snapshots, or the cleaner would take them for shared.
       Volume.open(
               log,
@@ -41,10 +45,7 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
         if (origin.isPresent()) {
           catalog.setAttribute(log.inode(), Catalog.ORIGIN, origin.get());
         }
-        if (safety != null) {
-          volumes.snapshot(safety);
-          kept = true;
-        }
+        kept = keeper.run();
         old.checkLease();
       } else if (present == NodeType.DIRECTORY) {
         catalog.fs.rename(
@@ -58,8 +59,11 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
       file.publish(name, present != null);
       return kept;
     } catch (AshlarException e) {
-      String message = e.getMessage() + "; the snapshot " + safety + " has the state before";
-      throw kept ? new AshlarException(e.code(), message, e) : e;
+      if (kept.isEmpty()) {
+        throw e;
+      }
+      throw new AshlarException(
+          e.code(), e.getMessage() + "; the snapshot " + kept.get() + " has the state before", e);
     }
   }
 

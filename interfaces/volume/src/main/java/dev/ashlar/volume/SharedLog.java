@@ -4,32 +4,21 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ExtentCommand;
-import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.Volume;
-import java.util.ArrayList;
-import java.util.Collections;
+import dev.ashlar.volume.internal.files.LogExtents;
+import dev.ashlar.volume.internal.files.LogHead;
+import dev.ashlar.volume.internal.files.StoreName;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Finds out how much of one volume's log other files share. A copy of shared blocks takes space
- * until all of these files are gone, so it pays only if they are snapshots that rotate.
+ * Finds out how much of one volume's log other files share. A copy of shared blocks would take
+ * space until all of these files are gone.
  */
 record SharedLog(Catalog catalog, long inode) {
   /** How much of the log clones may share: raised by cloning, and lowered once they are gone. */
   private static final String CLONED_BYTES = "system.volume.cloned-bytes";
-
-  /** The series of the first snapshots that were removed, one to a line. */
-  private static final String ROTATED = "system.volume.rotated";
-
-  /** After so many removals, the remaining snapshots of a series are expected to go too. */
-  private static final int MIN_ROTATIONS = 3;
-
-  /**
-   * After so many lines, the names evidently form no series, and all snapshots are expected to go.
-   */
-  private static final int MAX_LINES = 12;
 
   private static final long FIRST_WINDOW_BYTES = 32 << 20;
 
@@ -51,22 +40,22 @@ record SharedLog(Catalog catalog, long inode) {
    */
   Bounds bounds(VolumeName name, boolean confirm) throws AshlarException {
     // The snapshots come first: one may be cloned and removed meanwhile.
-    List<MasterReply.Entry> snapshots = catalog.snapshots(name);
+    long snapshots = snapshotBytes(name);
     // A rollback could bring back shared segments that this log no longer has.
-    long kept = snapshots.isEmpty() ? confirmedBytes(confirm) : clonedBytes();
-    long shared = Math.max(kept, catalog.frozenLogBytes(inode));
-    List<String> rotated = snapshots.isEmpty() ? List.of() : rotated();
-    if (snapshots.stream().anyMatch(snapshot -> rotates(snapshot.name(), rotated))) {
-      // Those hide whether clones of this volume still exist, and each new one would pin garbage.
-      kept = Math.min(kept, originBytes());
-    }
-    for (MasterReply.Entry snapshot : snapshots) {
-      shared = Math.max(shared, snapshot.attr().size());
-      if (!rotates(snapshot.name(), rotated)) {
-        kept = Math.max(kept, snapshot.attr().size());
-      }
-    }
-    return new Bounds(shared, kept);
+    long cloned = snapshots == 0 ? confirmedBytes(confirm) : clonedBytes();
+    long shared = Math.max(Math.max(cloned, snapshots), catalog.frozenLogBytes(inode));
+    // Without stores, nothing else would ever clean what each new snapshot takes over.
+    return new Bounds(shared, catalog.hasStores() ? Math.max(cloned, snapshots) : cloned);
+  }
+
+  /** The longest log that was taken from this one, and has not been replaced by a stub. */
+  private long snapshotBytes(VolumeName name) throws AshlarException {
+    return catalog.entries(name + "@").stream()
+        .filter(entry -> StoreName.parse(entry.name()).filter(StoreName::isLinked).isEmpty())
+        .mapToLong(entry -> entry.attr().size())
+        .filter(bytes -> !LogHead.isStub(bytes))
+        .max()
+        .orElse(0);
   }
 
   /** Searches the whole log if it has no record, because earlier releases cloned without one. */
@@ -131,40 +120,18 @@ record SharedLog(Catalog catalog, long inode) {
    * hide them.
    */
   void findClones(VolumeName name, long logBytes) throws AshlarException {
-    if (catalog.snapshots(name).isEmpty() && catalog.frozenLogBytes(inode) == 0) {
+    if (catalog.entries(name + "@").isEmpty() && catalog.frozenLogBytes(inode) == 0) {
       noteCloned(endOfShared(logBytes));
-    }
-  }
-
-  void noteRemoved(VolumeName snapshot) throws AshlarException {
-    List<String> lines = new ArrayList<>(rotated());
-    if (!rotates(snapshot.toString(), lines)) {
-      lines.add(series(snapshot.toString()));
-      catalog.setAttribute(inode, ROTATED, String.join("\n", lines));
     }
   }
 
   /** Gives these records to a log that replaces this one. */
   void passOn(long successor) throws AshlarException {
-    for (String name : List.of(Catalog.ORIGIN_BYTES, CLONED_BYTES, ROTATED)) {
+    for (String name : List.of(Catalog.ORIGIN_BYTES, CLONED_BYTES)) {
       Optional<String> value = catalog.attribute(inode, name);
       if (value.isPresent()) {
         catalog.setAttribute(successor, name, value.get());
       }
     }
-  }
-
-  private static boolean rotates(String snapshot, List<String> rotated) {
-    return rotated.size() >= MAX_LINES
-        || Collections.frequency(rotated, series(snapshot)) >= MIN_ROTATIONS;
-  }
-
-  private List<String> rotated() throws AshlarException {
-    return catalog.attribute(inode, ROTATED).orElse("").lines().toList();
-  }
-
-  /** What the names of a series have in common: all but their dates, counters and ids. */
-  private static String series(String snapshot) {
-    return snapshot.substring(snapshot.indexOf('@')).replaceAll("[0-9a-f]", "");
   }
 }

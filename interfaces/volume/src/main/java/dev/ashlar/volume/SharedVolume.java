@@ -90,7 +90,7 @@ final class SharedVolume implements BlockDevice {
     this.registration = registration;
     this.revoked = revoked;
     confirmedNs = attacher.catalog().world.nanoTime();
-    follower = new FollowingVolume(attacher.catalog(), inode, memoryBytes);
+    follower = new FollowingVolume(attacher.catalog(), name, inode, memoryBytes);
   }
 
   /** Learns the current size, and checks that the volume is readable. */

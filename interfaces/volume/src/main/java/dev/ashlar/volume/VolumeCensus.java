@@ -8,13 +8,17 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.files.PinnedLog;
 import dev.ashlar.volume.log.Footer;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +34,7 @@ final class VolumeCensus {
   private static final long REREAD_NS = Duration.ofSeconds(30).toNanos();
 
   private static final Duration MAX_UPDATE = Duration.ofSeconds(3);
+  static final long ABANDONED_NS = Duration.ofMinutes(10).toNanos();
   private static final long NEVER_READ = -1;
   private static final long READ_FAILED = Long.MIN_VALUE;
 
@@ -41,7 +46,11 @@ final class VolumeCensus {
     SharedLog.Bounds shared = SharedLog.Bounds.UNKNOWN;
 
     long sizeBytes;
+
+    /** The data of the log alone. */
     long usedBytes;
+
+    LogBase base = LogBase.NONE;
     long garbageBytes;
 
     /** Whether the log ends with a checkpoint, as after a clean detach. */
@@ -68,6 +77,13 @@ final class VolumeCensus {
       refreshedNs = now;
     }
 
+    /**
+     * Whether nobody writes it. A gateway that did not detach may be paused, with writes in memory.
+     */
+    boolean isAbandoned(long now) {
+      return isSettled() && (endsWithCheckpoint || now - unleasedNs > ABANDONED_NS);
+    }
+
     /** Whether the figures are up to date and the lease was free when they were read. */
     boolean isSettled() {
       return unleased && logSizeAtLastRead == file.size();
@@ -85,18 +101,29 @@ final class VolumeCensus {
     return entries.values();
   }
 
-  HealthReport.Provisioning totals() {
+  @Nullable Entry entry(long inode) {
+    return entries.get(inode);
+  }
+
+  /**
+   * @param usedBytes the data of a volume, including that of its base
+   */
+  HealthReport.Provisioning totals(ToLongFunction<Entry> usedBytes) {
     return new HealthReport.Provisioning(
         entries.size(),
         entries().stream().mapToLong(entry -> entry.sizeBytes).sum(),
-        entries().stream().mapToLong(entry -> entry.usedBytes).sum());
+        entries().stream().mapToLong(usedBytes).sum());
   }
 
-  /** Stops after a few seconds and leaves the remaining logs to the next update. */
-  void update() throws AshlarException {
+  /**
+   * Stops after a few seconds and leaves the remaining logs to the next update.
+   *
+   * @param mayClean whether to find out what the logs share, which is recorded on them
+   */
+  void update(List<MasterReply.Entry> listing, boolean mayClean) throws AshlarException {
     Map<Long, Entry> present = new LinkedHashMap<>();
     long allFiles = 0;
-    for (MasterReply.Entry listed : catalog.entries("")) {
+    for (MasterReply.Entry listed : listing) {
       Optional<VolumeName> name = VolumeName.tryParse(listed.name());
       Attr file = listed.attr();
       allFiles = 31 * allFiles + file.inode();
@@ -119,7 +146,7 @@ final class VolumeCensus {
         if (!entry.isSettled() && !deadline.expired()) {
           refresh(entry);
         }
-        if (entry.garbageBytes > 0 && entry.isSettled() && !deadline.expired()) {
+        if (mayClean && entry.garbageBytes > 0 && entry.isSettled() && !deadline.expired()) {
           long inputs =
               31 * (31 * allFiles + entry.file.size()) + catalog.frozenLogBytes(entry.file.inode());
           if (inputs != entry.sharedInputs) {
@@ -152,10 +179,11 @@ final class VolumeCensus {
   }
 
   private void read(Entry entry) throws AshlarException {
-    try (PinnedLog log = new PinnedLog(catalog, entry.file.inode())) {
+    try (PinnedLog log = catalog.pin(entry.name, entry.file.inode())) {
       log.checkEnd();
       Footer last = Footer.readLast(log);
 
+      entry.base = Footer.readBase(log, last.position());
       entry.sizeBytes = last.volumeBytes();
       entry.usedBytes = last.mappedBlocks() * BLOCK_BYTES;
       entry.garbageBytes = (last.logBlocks() - last.mappedBlocks()) * BLOCK_BYTES;

@@ -101,6 +101,9 @@ final class VolumeReceiver implements Replica.Receiver {
               + " exists and is another snapshot than the one that is sent; remove it first");
     }
     VolumeName base = header.base().isEmpty() ? null : findBase(snapshots);
+    if (base != null) {
+      catalog.awaitAbsorbed(base);
+    }
     LeasedLog left = catalog.find(marker).isEmpty() ? null : attacher.takeOver(marker);
     try {
       if (catalog.find(name).isPresent()) {
@@ -199,9 +202,7 @@ final class VolumeReceiver implements Replica.Receiver {
       inode =
           base == null
               ? catalog.fs.mknod(file.directory, file.name, Catalog.FILE_MODE, "").inode()
-              : base.withoutSnapshot().equals(name)
-                  ? replica.volumes().cloneLog(base, file.name)
-                  : replica.volumes().cloneForOtherVolume(base, file.name);
+              : replica.volumes().derivation().derive(base, name, file);
       // The volume may have been given another policy since its base was received.
       String policy = catalog.fs.getattr(old == null ? inode : old.inode()).policy();
       if (!policy.equals(catalog.fs.getattr(inode).policy())) {
@@ -285,7 +286,7 @@ final class VolumeReceiver implements Replica.Receiver {
         throw new AshlarException(
             ErrorCode.CONFLICT, "Another receive or replicate has taken over volume " + name);
       }
-      long received = replica.volumes().cloneLog(marker, file.name);
+      long received = replica.volumes().derivation().copy(marker, file);
       new SharedLog(catalog, inode).passOn(received);
       if (old != null) {
         old.checkLease();

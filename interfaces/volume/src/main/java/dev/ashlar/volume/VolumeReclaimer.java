@@ -7,10 +7,14 @@ import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.files.PinnedLog;
+import dev.ashlar.volume.internal.keeper.StoreKeeper;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -22,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reclaims the garbage of detached volumes, and defragments them. The cluster runs one. For one
- * thread.
+ * Maintains the stores of snapshots, reclaims the garbage of detached volumes, and defragments
+ * them. The cluster runs one. For one thread.
  *
  * <p>It takes a lease only if there is work, and only for a slice of time. Every other writer
  * breaks that lease; one that cannot, because it or the cluster is too old, gets it between slices.
@@ -40,13 +44,10 @@ public final class VolumeReclaimer {
   private static final Duration IDLE_PAUSE_PER_VOLUME = Duration.ofMillis(3);
   private static final long RETRY_NS = Duration.ofSeconds(20).toNanos();
 
-  /** A gateway that lost its lease without detaching may be paused, with writes in memory. */
-  private static final long ABANDONED_NS = Duration.ofMinutes(10).toNanos();
-
-  private static final long MEMORY_BYTES = 16 << 20;
+  static final long MEMORY_BYTES = 16 << 20;
 
   /** Enough for the log of a crashed gateway with the default memory. */
-  private static final long MAX_REPLAY_BYTES = 128 << 20;
+  static final long MAX_REPLAY_BYTES = 128 << 20;
 
   private static final long MIN_GARBAGE_BYTES = 1 << 20;
 
@@ -58,6 +59,8 @@ public final class VolumeReclaimer {
   private final World world;
   private final Attacher attacher;
   private final VolumeCensus census;
+  private final StoreKeeper stores;
+  private final SafetySnapshots safety;
 
   // By inode.
   private final Map<Long, Inputs> clean = new HashMap<>();
@@ -71,24 +74,31 @@ public final class VolumeReclaimer {
     catalog = new Catalog(fs, world);
     attacher = new Attacher(catalog, WriterToken.CLEANER, Duration.ZERO);
     census = new VolumeCensus(catalog);
+    safety = new SafetySnapshots(catalog);
+    stores = new StoreKeeper(fs, world, new DetachedVolumes(catalog, attacher, census));
   }
 
   /** The sizes of all volumes as of the last round. */
   public HealthReport.Provisioning totals() {
-    return census.totals();
+    return census.totals(this::usedBytes);
+  }
+
+  /** Counts an overwrite twice until it has been absorbed. */
+  private long usedBytes(VolumeCensus.Entry entry) {
+    return Math.min(entry.sizeBytes, entry.usedBytes + stores.mappedBytes(entry.name.volume()));
   }
 
   /** How much the volumes on SSDs can still grow, as of the last round. */
   public long unallocatedSsdBytes() {
     return census.entries().stream()
         .filter(entry -> Policy.parse(entry.file.policy()).ssd())
-        .mapToLong(entry -> entry.sizeBytes - entry.usedBytes)
+        .mapToLong(entry -> entry.sizeBytes - usedBytes(entry))
         .sum();
   }
 
   /** The volumes that could not be read or cleaned at the last attempt. */
   public Map<String, Exception> failures() {
-    Map<String, Exception> failures = new HashMap<>();
+    Map<String, Exception> failures = stores.failures();
     for (VolumeCensus.Entry entry : census.entries()) {
       if (entry.failure != null) {
         failures.put("volume " + entry.name, entry.failure);
@@ -102,7 +112,16 @@ public final class VolumeReclaimer {
    * the next round.
    */
   public Duration round() throws AshlarException {
-    census.update();
+    Attr directory = catalog.findDirectory().orElse(null);
+    List<MasterReply.Entry> listing = catalog.entries("");
+    boolean isCopy = !listing.isEmpty() && catalog.isCopy();
+    census.update(listing, !isCopy);
+    if (isCopy) {
+      stores.release();
+      return IDLE_PAUSE;
+    }
+    safety.expire(listing);
+    boolean busy = directory != null && stores.round(directory, listing);
     var inodes = census.entries().stream().map(e -> e.file.inode()).collect(Collectors.toSet());
     clean.keySet().retainAll(inodes);
     dueNs.keySet().retainAll(inodes);
@@ -110,13 +129,12 @@ public final class VolumeReclaimer {
     long now = world.nanoTime();
     List<VolumeCensus.Entry> candidates =
         census.entries().stream()
-            .filter(VolumeCensus.Entry::isSettled)
-            .filter(entry -> entry.endsWithCheckpoint || now - entry.unleasedNs > ABANDONED_NS)
+            .filter(entry -> entry.isAbandoned(now))
             .filter(entry -> dueIn(entry, now) <= 0)
             .sorted(Comparator.comparingLong(entry -> dueIn(entry, now)))
             .toList();
     degraded = !candidates.isEmpty() && catalog.redundancy.isDegraded();
-    boolean busy = false;
+
     Deadline deadline = new Deadline(world, MAX_ROUND);
     for (VolumeCensus.Entry entry : candidates) {
       busy |= deadline.expired() || visit(entry);
@@ -136,7 +154,8 @@ public final class VolumeReclaimer {
         passes.computeIfAbsent(
             inode, _ -> new DefragmentationPass(world::nanoTime, catalog.defragmentation));
     boolean starts =
-        world.nanoTime() - entry.unleasedNs >= DefragmentationPass.QUIET_NS
+        !entry.base.hasStore()
+            && world.nanoTime() - entry.unleasedNs >= DefragmentationPass.QUIET_NS
             && pass.startIfDue(entry.file.size(), entry.sizeBytes);
     boolean searches = pass.isRunning() && !degraded && catalog.defragmentation.isAvailable();
     if (!starts && !searches && entry.garbageBytes < MIN_GARBAGE_BYTES) {
@@ -189,7 +208,7 @@ public final class VolumeReclaimer {
       entry.failure = code == ErrorCode.LEASE_LOST ? null : e; // a gateway cleans it now
       // Data that is lost returns with its disks.
       boolean permanent = code == ErrorCode.TOO_LARGE || code == ErrorCode.INTERNAL;
-      dueNs.put(inode, world.nanoTime() + (permanent ? ABANDONED_NS : RETRY_NS));
+      dueNs.put(inode, world.nanoTime() + (permanent ? VolumeCensus.ABANDONED_NS : RETRY_NS));
       return false;
     }
   }
@@ -211,7 +230,7 @@ public final class VolumeReclaimer {
       boolean unused,
       DefragmentationPass pass)
       throws AshlarException {
-    try (PinnedLog log = new PinnedLog(catalog, entry.file.inode())) {
+    try (PinnedLog log = catalog.pin(entry.name, entry.file.inode())) {
       Volume volume = Volume.openReadOnly(log, config, MAX_REPLAY_BYTES);
       if (unused) {
         volume.markDetached();

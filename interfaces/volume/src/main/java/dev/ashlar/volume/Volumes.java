@@ -2,16 +2,13 @@ package dev.ashlar.volume;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Snapshots;
-import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
-import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -22,7 +19,6 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
-import dev.ashlar.volume.log.RangeSet;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -41,8 +37,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The volumes of a cluster. Each is one log file; a snapshot or clone is a clone of that file, and
- * the file's lease admits one writer. Thread-safe.
+ * The volumes of a cluster. Each is one log file, whose lease admits one writer. Snapshots and
+ * clones are logs too, which share their data through a store. Thread-safe.
  */
 public final class Volumes {
   private static final Logger LOG = LoggerFactory.getLogger(Volumes.class);
@@ -202,16 +198,16 @@ public final class Volumes {
    */
   public AttachedVolume attachReadOnly(
       VolumeName name, LongSupplier memoryBytes, boolean keepLaterWrites) throws AshlarException {
-    PinnedLog log = new PinnedLog(catalog, identity(name));
-    try {
-      log.checkEnd();
-      VolumeConfig config = VolumeConfig.standard(world, 0, memoryBytes, () -> {});
-      Volume volume = Volume.openWithFallback(log, config, keepLaterWrites);
-      return new AttachedVolume(volume, world, ioTimeout, log::close, null);
-    } catch (AshlarException | RuntimeException e) {
-      log.close();
-      throw e;
-    }
+    VolumeConfig config = VolumeConfig.standard(world, 0, memoryBytes, () -> {});
+    return catalog.open(
+        name,
+        log ->
+            new AttachedVolume(
+                Volume.openWithFallback(log, config, keepLaterWrites),
+                world,
+                ioTimeout,
+                log::close,
+                null));
   }
 
   /** Changes the size. An attached volume can only grow, and its gateway does that on request. */
@@ -287,7 +283,7 @@ public final class Volumes {
     if (name.isSnapshot()) {
       new SnapshotRecall(catalog).ofSnapshot(name);
       fs.unlink(catalog.directoryOf(name), name.toString());
-      noteInVolumeOf(name, log -> log.noteRemoved(name));
+
     } else {
       remove(name, false);
     }
@@ -301,7 +297,7 @@ public final class Volumes {
 
   private void remove(VolumeName name, boolean withSnapshots) throws AshlarException {
     try (LeasedLog _ = attacher.lease(name, Attacher.DETACH_WAIT)) {
-      if (withSnapshots) {
+      if (withSnapshots || new SafetySnapshots(catalog).areAllOf(name)) {
         new SnapshotRecall(catalog).ofSnapshots(name);
         // The protected ones come first, so that the masters refuse before anything is removed.
         Set<String> snapshots = new LinkedHashSet<>();
@@ -323,22 +319,10 @@ public final class Volumes {
           hidden.publish(name, false); // a removal that fails keeps the volume
           throw e;
         }
+        // The hidden file keeps the job from doing the same, which a new volume could not tell.
+        catalog.storeLinks(name).unlinkAll();
       }
     }
-  }
-
-  @FunctionalInterface
-  private interface Note {
-    void addTo(SharedLog log) throws AshlarException;
-  }
-
-  /** A snapshot may have outlived its volume, and a full cluster must still let it be removed. */
-  private void noteInVolumeOf(VolumeName snapshot, Note note) throws AshlarException {
-    Calls.attempt(
-        () -> note.addTo(new SharedLog(catalog, identity(snapshot.withoutSnapshot()))),
-        ErrorCode.NOT_FOUND,
-        ErrorCode.PERMISSION,
-        ErrorCode.NO_SPACE);
   }
 
   private void requireNoSnapshots(VolumeName name) throws AshlarException {
@@ -360,18 +344,7 @@ public final class Volumes {
 
   /** Takes a crash-consistent snapshot that contains every write flushed before this call. */
   public void snapshot(VolumeName snapshot) throws AshlarException {
-    requireKind(snapshot, true);
-    catalog.requireAbsent(snapshot);
-    var _ = catalog.get(snapshot.withoutSnapshot());
-    // A schedule runs with a master's rights, so a link under the name must not be followed.
-    var _ =
-        cloneLog(fs.lookup(catalog.directory(), snapshot.volume()).inode(), snapshot.toString());
-    if (catalog.find(snapshot.withoutSnapshot()).isEmpty()) {
-      fs.unlink(catalog.directory(), snapshot.toString());
-      throw new AshlarException(
-          ErrorCode.NOT_FOUND,
-          snapshot.withoutSnapshot().title() + " was removed or renamed during the snapshot");
-    }
+    new SnapshotTaker(catalog).take(List.of(snapshot));
   }
 
   /**
@@ -380,21 +353,17 @@ public final class Volumes {
    * @param lock zero for none
    */
   public void snapshot(VolumeName snapshot, Duration lock) throws AshlarException {
-    ReceiveMarker.requireOther(snapshot.snapshot());
-    fs.snapshots().checkLockTerm(lock);
-    snapshot(snapshot);
-    try {
-      if (!lock.isZero()) {
-        lock(snapshot, lock);
-      }
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.PERMISSION
-          || e.code() == ErrorCode.TOO_LARGE
-          || e.code() == ErrorCode.INVALID) {
-        remove(snapshot); // a refused command leaves nothing behind
-      }
-      throw e;
-    }
+    snapshot(List.of(snapshot), lock);
+  }
+
+  /**
+   * Takes snapshots of up to 64 volumes at one moment, as a power cut would leave them, and then
+   * locks them. More than one needs feature level 7.
+   *
+   * @param lock zero for none
+   */
+  public void snapshot(List<VolumeName> snapshots, Duration lock) throws AshlarException {
+    new SnapshotTaker(catalog).take(snapshots, lock);
   }
 
   /** See {@link Snapshots#lock}. */
@@ -474,17 +443,16 @@ public final class Volumes {
     requireKind(name, false);
     catalog.requireAbsent(name);
     renamer.requireFinished(name);
-    catalog.setAttribute(
-        cloneForOtherVolume(snapshot, name.toString()), Catalog.ORIGIN, snapshot.toString());
+    catalog.awaitAbsorbed(snapshot);
+    try (UnfinishedLog file = new UnfinishedLog(catalog, name)) {
+      catalog.setAttribute(
+          derivation().derive(snapshot, name, file), Catalog.ORIGIN, snapshot.toString());
+      file.publish(name, false);
+    }
   }
 
-  /** Clones a log, and records on both sides what they share. */
-  long cloneForOtherVolume(VolumeName snapshot, String target) throws AshlarException {
-    long bytes = catalog.get(snapshot).size();
-    long inode = cloneLog(snapshot, target);
-    catalog.setAttribute(inode, Catalog.ORIGIN_BYTES, Long.toString(bytes));
-    noteInVolumeOf(snapshot, log -> log.noteCloned(bytes));
-    return inode;
+  LogDerivation derivation() {
+    return new LogDerivation(catalog);
   }
 
   /**
@@ -493,7 +461,17 @@ public final class Volumes {
    */
   public void rollback(VolumeName snapshot) throws AshlarException {
     requireKind(snapshot, true);
-    var _ = new Rollback(this, catalog, attacher, renamer).run(snapshot, null);
+    var _ = new Rollback(this, catalog, attacher, renamer).run(snapshot, Optional::empty);
+  }
+
+  /**
+   * Like {@link #rollback}, but keeps the present state in a snapshot, which it returns. That is
+   * removed after three days, when the cluster is 95 % full, or with the volume.
+   */
+  public Optional<VolumeName> rollbackWithSafety(VolumeName snapshot) throws AshlarException {
+    requireKind(snapshot, true);
+    return new Rollback(this, catalog, attacher, renamer)
+        .run(snapshot, () -> new SafetySnapshots(catalog).take(snapshot.withoutSnapshot()));
   }
 
   /** Like {@link #rollback}, but keeps the present state in a new snapshot, which it returns. */
@@ -504,61 +482,30 @@ public final class Volumes {
         new VolumeName(
             snapshot.volume(),
             SnapshotNames.unused(Restorer.SAFETY_PREFIX, catalog.world.wallMs(), taken));
-    return new Rollback(this, catalog, attacher, renamer).run(snapshot, safety)
-        ? Optional.of(safety)
-        : Optional.empty();
+    return new Rollback(this, catalog, attacher, renamer)
+        .run(
+            snapshot,
+            () -> {
+              snapshot(safety);
+              return Optional.of(safety);
+            });
   }
 
   /** Gives up the lost part of a volume's journal, if there is one, and describes the outcome. */
   public Optional<String> salvageJournal(VolumeName name) throws AshlarException {
-    long inode = identity(name);
-    return Calls.attempt(() -> new PinnedLog(catalog, inode).close(), ErrorCode.DATA_LOST)
-        ? Optional.empty()
-        : Optional.of(fs.admin().salvageJournal(inode));
+    return new Salvager(catalog, attacher).salvageJournal(name);
   }
 
   /**
    * Atomically replaces a detached volume by its surviving data. Lost blocks become zeros.
    *
    * @param keepLaterWrites also keep writes that followed lost ones, at the cost of consistency
-   * @param progress receives the bytes read, which are all of the log
+   * @param progress receives the bytes read, which are all of the log and of its base
    * @return empty if nothing is lost, in which case nothing was changed
    */
   public Optional<Salvage.Report> salvage(
       VolumeName name, boolean keepLaterWrites, LongConsumer progress) throws AshlarException {
-    try (LeasedLog old = attacher.lease(name, Attacher.DETACH_WAIT);
-        PinnedLog source = new PinnedLog(catalog, old.inode())) {
-      source.checkEnd();
-      RangeSet suspect = Salvage.survey(source, progress);
-      if (suspect.isEmpty()) {
-        return Optional.empty();
-      }
-      long reserve = catalog.gauge.reserveBytes(Policy.parse(source.reader().attr().policy()));
-      VolumeConfig config =
-          VolumeConfig.standard(world, reserve, () -> DEFAULT_MEMORY_BYTES, () -> {});
-      try (UnfinishedLog file = new UnfinishedLog(catalog, name);
-          LeasedLog copy = attacher.leaseNew(name, cloneLog(name, file.name))) {
-        Salvage.Report report = Salvage.repair(source, copy, suspect, config, keepLaterWrites);
-        Optional<String> origin = catalog.attribute(old.inode(), Catalog.ORIGIN);
-        if (origin.isPresent()) {
-          catalog.setAttribute(copy.inode(), Catalog.ORIGIN, origin.get());
-        }
-        new SharedLog(catalog, old.inode()).passOn(copy.inode());
-        copy.endChunk();
-        old.checkLease();
-        file.publish(name, true);
-        return Optional.of(report);
-      }
-    }
-  }
-
-  long cloneLog(VolumeName source, String target) throws AshlarException {
-    return cloneLog(identity(source), target);
-  }
-
-  private long cloneLog(long source, String target) throws AshlarException {
-    StageOptions options = StageOptions.DEFAULT.withMode(Catalog.FILE_MODE).withReplace(false);
-    return fs.cloneFile(source, catalog.directory(), target, options).inode();
+    return new Salvager(catalog, attacher).salvage(name, keepLaterWrites, progress);
   }
 
   /** Fails with INVALID if a volume is named where a snapshot is needed, or the reverse. */

@@ -48,7 +48,7 @@ public record UnreadableData(Kind kind, long chunks, List<Long> files) {
             ? Problem.error(
                 "DATA_LOST",
                 "Too few blocks are left to decode " + count + examples,
-                "Reattach failed or missing disks if possible, and let running rebuilds finish, which may repair damaged blocks. Otherwise restore or delete the files that 'ashlar fsck' lists")
+                "Reattach failed or missing disks if possible, and let running rebuilds finish, which may repair damaged blocks. Otherwise restore or delete the files that 'ashlar fsck' lists. Never delete a file in /.volumes: run 'ashlar volume salvage' for the volumes that fsck names, and 'ashlar volume rm' for the snapshots")
             : Problem.error(
                 "DATA_UNAVAILABLE",
                 count + " cannot be read until servers or disks return" + examples,

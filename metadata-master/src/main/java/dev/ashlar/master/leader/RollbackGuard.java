@@ -254,7 +254,7 @@ public final class RollbackGuard {
       throw new AshlarException(
           ErrorCode.CONFLICT,
           missing
-              + " blocks are missing, and their rebuild may need the kept blocks. Wait for the rebuild and remove the files that 'ashlar fsck' still reports as lost, or use --force");
+              + " blocks are missing, and their rebuild may need the kept blocks. Wait for the rebuild, then salvage the volumes and remove the files outside /.volumes that 'ashlar fsck' still reports as lost, or use --force");
     }
     metadata.proposeAndWait(new HistoryCommand.Purge());
     refresh();

@@ -138,7 +138,7 @@ public record SpaceHolders(
   private String sentence() {
     List<String> all = new ArrayList<>();
     add(all, files, "files (delete some)");
-    add(all, volumes, "volumes (remove some, or run 'fstrim' in their guests)");
+    add(all, volumes, "volumes (remove some or their snapshots, or run 'fstrim' in their guests)");
     add(all, volumeSnapshots, "snapshots of volumes or overwritten data (remove some snapshots)");
     add(all, oldVersions, "old S3 versions (delete some by their ids, or with a lifecycle rule)");
     add(

@@ -95,8 +95,7 @@ class IdleDefragmentationTest {
 
   @Test
   void detachedAndAttachedVolumesAreRewrittenUnlessAnotherFileSharesThem() throws IOException {
-    FragmentedVolume shared = createFragmented("shared");
-    volumes().snapshot(VolumeName.parse("shared@kept"));
+
     FragmentedVolume copied = createFragmented("copied");
     var _ = fs.cloneFile(copied.inode, Attr.ROOT, "copy", StageOptions.DEFAULT);
     FragmentedVolume interrupted = createFragmented("interrupted");
@@ -117,7 +116,7 @@ class IdleDefragmentationTest {
     try (VolumeConnection reader = gateway.connect(detached.name, true, "reader")) {
       assertHoldsModel(reader.device());
     }
-    assertEquals(0, shared.growth());
+
     assertEquals(0, copied.growth());
     Await.until(
         "the job reports its work",

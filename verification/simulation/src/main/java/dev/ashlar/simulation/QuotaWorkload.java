@@ -2,10 +2,12 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.master.state.content.Holds;
+import dev.ashlar.master.state.extent.ExtentView;
 import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Origin;
 import dev.ashlar.master.state.table.PendingCharge;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -84,7 +86,17 @@ final class QuotaWorkload {
     }
   }
 
+  /** A frozen file counts in full, as a clone does. */
   private static long allocated(Tables t, long inode) {
+    Origin origin = Origin.of(t, inode);
+    if (origin != null && Origin.isFrozen(t, inode)) {
+      return new ExtentView(t)
+              .page(origin.inode(), origin.version(), 0, Long.MAX_VALUE, Integer.MAX_VALUE - 1)
+              .extents()
+              .stream()
+              .mapToLong(ExtentRow::length)
+              .sum();
+    }
     return t.all(ExtentRow.class, Table.EXTENTS.key(inode)).stream()
         .mapToLong(extent -> extent.row().length())
         .sum();

@@ -3,6 +3,7 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.ScheduleOptions;
+import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.cli.internal.ScheduleChange;
 import dev.ashlar.cli.transfer.SnapshotStreams;
 import dev.ashlar.protocol.access.VolumeFiles;
@@ -13,6 +14,7 @@ import dev.ashlar.volume.engine.MapComparison;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.apache.commons.cli.Option;
 
@@ -21,7 +23,7 @@ final class SnapshotActions {
   static final List<VolumeAction> ALL =
       List.of(
           VolumeAction.of(
-              "schedule NAME",
+              "schedule NAME...",
               "let the cluster take and remove snapshots",
               SnapshotActions::schedule,
               ScheduleOptions.options().toArray(Option[]::new)),
@@ -48,15 +50,58 @@ final class SnapshotActions {
 
   private SnapshotActions() {}
 
+  static void create(VolumeCall call) throws UsageException, IOException {
+    Duration lock = LockOptions.lock(call.invocation());
+    List<VolumeName> snapshots = new ArrayList<>();
+    for (int i = 0; i < call.operandCount(); i++) {
+      snapshots.add(call.snapshot(i));
+    }
+    call.volumes().snapshot(snapshots, lock);
+    if (lock.isPositive()) {
+      LockActions.printEnd(call);
+    }
+  }
+
+  static void rollback(VolumeCall call) throws UsageException, IOException {
+    if (call.has("discard")) {
+      call.volumes().rollback(call.snapshot(0));
+      return;
+    }
+    // Scripts that were written for earlier releases expect no output.
+    call.volumes()
+        .rollbackWithSafety(call.snapshot(0))
+        .ifPresent(kept ->
+            call.terminal()
+                .err()
+                .println(
+                    "The state before is kept for three days, unless the cluster gets 95 % full;"
+                        + " 'ashlar volume rollback "
+                        + kept
+                        + "' returns to it."));
+  }
+
   private static void schedule(VolumeCall call) throws UsageException, IOException {
     ScheduleChange change = ScheduleChange.of(call.invocation());
-    VolumeName volume = call.volume(0);
+    List<VolumeName> volumes = new ArrayList<>();
+    for (int i = 0; i < call.operandCount(); i++) {
+      volumes.add(call.volume(i));
+      if (!change.ends()) {
+        var _ = call.volumes().identity(volumes.getLast());
+      }
+    }
+    for (VolumeName volume : volumes) {
+      schedule(call, change, volume);
+    }
+  }
+
+  private static void schedule(VolumeCall call, ScheduleChange change, VolumeName volume)
+      throws UsageException, IOException {
     Volumes volumes = call.volumes();
     if (change.ends()) {
       volumes.schedule(volume, Duration.ZERO, 0);
       return;
     }
-    var _ = volumes.identity(volume);
+
     List<String> names =
         volumes.names().stream()
             .filter(name -> name.volume().equals(volume.volume()))

@@ -67,6 +67,10 @@ public final class VolumeCall implements AutoCloseable {
     return new Volumes(fs(), RealWorld.INSTANCE, process, IO_TIMEOUT);
   }
 
+  int operandCount() {
+    return in.operands().size() - 1;
+  }
+
   public String operand(int index) {
     return in.operands().get(index + 1);
   }

@@ -9,7 +9,6 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.internal.attachment.Attachments;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -54,15 +53,9 @@ public final class VolumeCommand extends CompoundCommand {
               },
               VolumeAction.flag("with-snapshots", "remove the volume's snapshots too")),
           VolumeAction.of(
-              "snapshot NAME@SNAP",
-              "take a crash-consistent snapshot, also while in use",
-              call -> {
-                Duration lock = LockOptions.lock(call.invocation());
-                call.volumes().snapshot(call.snapshot(0), lock);
-                if (lock.isPositive()) {
-                  LockActions.printEnd(call);
-                }
-              },
+              "snapshot NAME@SNAP...",
+              "take crash-consistent snapshots of volumes at one moment, also while in use",
+              SnapshotActions::create,
               LockOptions.lockOption()),
           VolumeAction.of(
               "snapshot list NAME",
@@ -89,8 +82,9 @@ public final class VolumeCommand extends CompoundCommand {
                               .println("The snapshot " + kept + " has the state before."))),
           VolumeAction.of(
               "rollback NAME@SNAP",
-              "return a detached volume to a snapshot, and discard its present state",
-              call -> call.volumes().rollback(call.snapshot(0))),
+              "return a detached volume to a snapshot, and keep its present state for three days",
+              SnapshotActions::rollback,
+              VolumeAction.flag("discard", "keep no snapshot of the present state")),
           VolumeAction.of(
               "rename NAME NEW",
               "rename a detached volume and its snapshots",

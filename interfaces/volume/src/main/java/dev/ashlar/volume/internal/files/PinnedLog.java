@@ -1,44 +1,92 @@
-package dev.ashlar.volume;
+package dev.ashlar.volume.internal.files;
 
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.BaseSource;
+import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.log.Blocks;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 
 /** One committed version of a log, which stays readable whatever happens to the file. */
-final class PinnedLog implements LogSource, AutoCloseable {
+public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
   private static final int RANGES_PER_REQUEST = 1_000;
 
+  private static final BaseSource NO_BASES =
+      (_, _) -> {
+        throw new IllegalStateException("The log was opened without its store");
+      };
+
+  private final AshlarFileSystem fs;
   private final FileReader reader;
   private final KnownLosses losses;
+  private final BaseSource bases;
   private volatile boolean damaged;
 
-  PinnedLog(Catalog catalog, long inode) throws AshlarException {
-    reader = catalog.fs.reader(inode);
-    losses = new KnownLosses(catalog.fs, catalog.world, reader.attr());
+  /** Opens a file whose base, if it has one, is not needed. */
+  public PinnedLog(AshlarFileSystem fs, World world, long inode) throws AshlarException {
+    this(fs, world, inode, NO_BASES);
   }
 
-  FileReader reader() {
+  /** Opens a file of a store, and shares the failed chunks with its other versions. */
+  PinnedLog(AshlarFileSystem fs, World world, long inode, FailedChunks failed)
+      throws AshlarException {
+    this(fs, world, inode, NO_BASES, failed.of(inode));
+  }
+
+  /** Takes over the bases. */
+  public PinnedLog(AshlarFileSystem fs, World world, long inode, BaseSource bases)
+      throws AshlarException {
+    this(fs, world, inode, bases, new HashSet<>());
+  }
+
+  private PinnedLog(
+      AshlarFileSystem fs, World world, long inode, BaseSource bases, Set<Long> failedChunks)
+      throws AshlarException {
+    this.fs = fs;
+    reader = fs.reader(inode);
+    losses = new KnownLosses(fs, world, reader.attr(), failedChunks);
+    damaged = !failedChunks.isEmpty();
+    this.bases = bases;
+  }
+
+  @Override
+  public BaseImage open(LogBase base, Resources resources) throws AshlarException {
+    return bases.open(base, resources);
+  }
+
+  @Override
+  public Optional<RecordedBase> recordedBase() throws AshlarException {
+    return BaseNotice.readState(fs, reader.attr().inode(), size())
+        .map(notice -> new RecordedBase(notice.base(), notice.volumeBytes()));
+  }
+
+  public FileReader reader() {
     return reader;
   }
 
   /** Marks the log as damaged if its last {@link Footer} is lost, so that reads fail fast. */
-  void checkEnd() throws AshlarException {
+  public void checkEnd() throws AshlarException {
     if (size() > 0 && losses.overlap(size() - 1, size())) {
       damaged = true;
     }
   }
 
   /** Records a lost chunk, so that its first read fails at once instead of after seconds. */
-  void noteLost(long chunk) {
+  public void noteLost(long chunk) {
     damaged = true;
     losses.noteLost(chunk);
   }
@@ -110,6 +158,7 @@ final class PinnedLog implements LogSource, AutoCloseable {
 
   @Override
   public void close() {
+    bases.release();
     reader.close();
   }
 }

@@ -1,4 +1,4 @@
-package dev.ashlar.volume;
+package dev.ashlar.volume.internal.files;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 

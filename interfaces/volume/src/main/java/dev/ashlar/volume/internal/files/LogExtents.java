@@ -1,4 +1,4 @@
-package dev.ashlar.volume;
+package dev.ashlar.volume.internal.files;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
@@ -8,13 +8,13 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import java.util.function.BiConsumer;
 
 /** Lists the chunks that hold a log. */
-final class LogExtents {
+public final class LogExtents {
   private static final int PAGE_EXTENTS = 1_000;
 
   private LogExtents() {}
 
   /** Visits the extents of a byte range, in a version that the caller has pinned. */
-  static void forEach(
+  public static void forEach(
       AshlarFileSystem fs,
       Attr file,
       long from,
@@ -24,7 +24,7 @@ final class LogExtents {
     forEach(fs, file.inode(), file.version(), from, Math.min(to, file.size()), visitor);
   }
 
-  static void forEach(
+  public static void forEach(
       AshlarFileSystem fs,
       long inode,
       long version,

@@ -1,4 +1,4 @@
-package dev.ashlar.volume;
+package dev.ashlar.volume.internal.files;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
@@ -11,7 +11,6 @@ import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.volume.log.RangeSet;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
@@ -21,7 +20,7 @@ import java.util.stream.IntStream;
  * Caches the ranges of one version of a volume's log that the masters know to be lost, so that
  * reads of them fail at once. The client would retry each for seconds. Thread-safe.
  */
-final class KnownLosses {
+public final class KnownLosses {
   private static final long WINDOW_BYTES = 32 << 20;
 
   /** How long a known loss is cached, because disks may come back. */
@@ -32,10 +31,11 @@ final class KnownLosses {
   private final Attr file;
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<Long, RangeSet> windows = new HashMap<>();
-  private final Set<Long> failedChunks = new HashSet<>();
+  private final Set<Long> failedChunks;
   private long loadedNs;
 
-  KnownLosses(AshlarFileSystem fs, World world, Attr file) {
+  KnownLosses(AshlarFileSystem fs, World world, Attr file, Set<Long> failedChunks) {
+    this.failedChunks = failedChunks;
     this.fs = fs;
     this.world = world;
     this.file = file;

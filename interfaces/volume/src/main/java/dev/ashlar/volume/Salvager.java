@@ -1,0 +1,69 @@
+package dev.ashlar.volume;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.volume.engine.DamagedLog;
+import dev.ashlar.volume.engine.Salvage;
+import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.files.BaseNotice;
+import dev.ashlar.volume.internal.files.BaseSurvey;
+import dev.ashlar.volume.internal.files.PinnedLog;
+import dev.ashlar.volume.log.Footer;
+import dev.ashlar.volume.log.RangeSet;
+import java.util.Optional;
+import java.util.function.LongConsumer;
+
+/** Gives up the lost data of a volume; see {@link Volumes#salvage}. */
+record Salvager(Catalog catalog, Attacher attacher) {
+  Optional<String> salvageJournal(VolumeName name) throws AshlarException {
+    long inode = catalog.get(name).inode();
+    return Calls.attempt(() -> catalog.pin(name, inode).close(), ErrorCode.DATA_LOST)
+        ? Optional.empty()
+        : Optional.of(catalog.fs.admin().salvageJournal(inode));
+  }
+
+  Optional<Salvage.Report> salvage(VolumeName name, boolean keepLaterWrites, LongConsumer progress)
+      throws AshlarException {
+    try (LeasedLog old = attacher.lease(name, Attacher.DETACH_WAIT);
+        PinnedLog source = catalog.pin(name, old.inode())) {
+      source.checkEnd();
+      RangeSet suspect = Salvage.survey(source, progress);
+      DamagedLog damaged = new DamagedLog(source);
+      RangeSet lostInBase =
+          BaseSurvey.readAll(catalog.volumeDirectory(), name.volume(), damaged.base(), progress);
+      long reserve = catalog.gauge.reserveBytes(Policy.parse(source.reader().attr().policy()));
+      VolumeConfig config =
+          VolumeConfig.standard(
+              catalog.world, reserve, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {});
+      if (suspect.isEmpty()
+          && (lostInBase.isEmpty()
+              || Salvage.inspect(damaged, suspect, lostInBase, config).lost().isEmpty())) {
+        return Optional.empty();
+      }
+      try (UnfinishedLog file = new UnfinishedLog(catalog, name);
+          LeasedLog copy = attacher.leaseNew(name, new LogDerivation(catalog).copy(name, file))) {
+        Salvage.Report report =
+            Salvage.repair(source, copy, suspect, lostInBase, config, keepLaterWrites);
+        passOnAttributes(old.inode(), copy.inode());
+        if (damaged.base().hasData()) {
+          BaseNotice.repeating(damaged.base(), Footer.readLast(copy).volumeBytes())
+              .write(catalog.fs, copy.inode());
+        }
+        copy.endChunk();
+        old.checkLease();
+        file.publish(name, true);
+        return Optional.of(report);
+      }
+    }
+  }
+
+  private void passOnAttributes(long old, long copy) throws AshlarException {
+    Optional<String> origin = catalog.attribute(old, Catalog.ORIGIN);
+    if (origin.isPresent()) {
+      catalog.setAttribute(copy, Catalog.ORIGIN, origin.get());
+    }
+    new SharedLog(catalog, old).passOn(copy);
+  }
+}

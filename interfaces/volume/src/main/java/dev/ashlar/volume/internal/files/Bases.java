@@ -1,0 +1,79 @@
+package dev.ashlar.volume.internal.files;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.BaseSource;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.store.PageCache;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Opens the bases of one log. Each replaces the one before, and inherits its cache. Thread-safe.
+ */
+public final class Bases implements BaseSource {
+  private final Calls.Call<VolumeDirectory, AshlarException> directory;
+  private final String volume;
+  private final boolean ofWriter;
+  private final AtomicReference<@Nullable StoredBase> current = new AtomicReference<>();
+  private @Nullable PageCache cache;
+  private long cachedStore;
+  private volatile LongSupplier memoryBytes = () -> 0;
+
+  /**
+   * @param directory finds the directory that has the log
+   * @param ofWriter whether the caller holds the lease of the log, and so decides about its base
+   */
+  public Bases(
+      Calls.Call<VolumeDirectory, AshlarException> directory, String volume, boolean ofWriter) {
+    this.directory = directory;
+    this.volume = volume;
+    this.ofWriter = ofWriter;
+  }
+
+  @Override
+  public BaseImage open(LogBase base, Resources resources) throws AshlarException {
+    VolumeDirectory found = directory.run();
+    memoryBytes = resources.memoryBytes();
+    FailedChunks failed = new FailedChunks();
+    StoredBase opened =
+        new StoredBase(
+            () -> PinnedStore.open(found, volume, base.store(), failed),
+            base,
+            cacheOf(base.store()),
+            resources,
+            ofWriter);
+    replace(opened);
+    return opened;
+  }
+
+  private synchronized PageCache cacheOf(long store) {
+    if (cache == null || cachedStore != store) {
+      cache = new PageCache(this::cacheBytes);
+      cachedStore = store;
+    }
+    return cache;
+  }
+
+  private long cacheBytes() {
+    StoredBase base = current.get();
+    return Math.max(0, memoryBytes.getAsLong() - (base == null ? 0 : base.readAheadBytes()));
+  }
+
+  private void replace(@Nullable StoredBase next) {
+    StoredBase old = current.getAndSet(next);
+    if (old != null) {
+      old.close();
+    }
+  }
+
+  @Override
+  public void release() {
+    replace(null);
+    synchronized (this) {
+      cache = null;
+    }
+  }
+}

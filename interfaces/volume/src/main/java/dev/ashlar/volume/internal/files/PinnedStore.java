@@ -1,0 +1,133 @@
+package dev.ashlar.volume.internal.files;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.internal.store.StoreImage;
+import dev.ashlar.volume.internal.store.StoreRoot;
+import dev.ashlar.volume.log.LogSource;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** One version of a store, which stays readable whatever happens to its files. Thread-safe. */
+public final class PinnedStore implements AutoCloseable {
+  /** A store that is being swept commits about once a second. */
+  private static final int ATTEMPTS = 20;
+
+  private final AshlarFileSystem fs;
+  private final FailedChunks failed;
+  private final List<PinnedLog> copies = new ArrayList<>();
+  private final Map<Integer, PinnedLog> lanes = new HashMap<>();
+  private StoreRoot root = new StoreRoot();
+
+  private PinnedStore(AshlarFileSystem fs, FailedChunks failed) {
+    this.failed = failed;
+    this.fs = fs;
+  }
+
+  /** Fails with VERSION_GONE if the directory does not have the store. */
+  static PinnedStore open(VolumeDirectory directory, String volume, long store, FailedChunks failed)
+      throws AshlarException {
+    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+      PinnedStore pinned = new PinnedStore(directory.fs(), failed);
+      boolean complete = false;
+      try {
+        complete =
+            Calls.orElse(() -> pinned.pin(directory, volume, store), false, ErrorCode.NOT_FOUND);
+        if (complete) {
+          return pinned;
+        }
+      } finally {
+        if (!complete) {
+          pinned.close();
+        }
+      }
+    }
+    throw new AshlarException(
+        ErrorCode.RETRY, "The store of volume " + volume + " keeps changing; try again");
+  }
+
+  /** Reads only the root of a store's present version. */
+  public static StoreRoot readRoot(VolumeDirectory directory, List<VolumeDirectory.Link> links)
+      throws AshlarException {
+    try (PinnedStore pinned = new PinnedStore(directory.fs(), new FailedChunks())) {
+      pinned.pinIndex(directory, links);
+      return StoreRoot.read(pinned.index());
+    }
+  }
+
+  /** The lanes change before and after the index, so it must be the same before and after them. */
+  private boolean pin(VolumeDirectory directory, String volume, long store) throws AshlarException {
+    List<VolumeDirectory.Link> links = directory.links(volume, store);
+    pinIndex(directory, links);
+    for (VolumeDirectory.Link link : links) {
+      if (link.name().kind() == StoreName.Kind.DATA) {
+        lanes.put(
+            (int) link.name().number(),
+            new PinnedLog(fs, directory.world(), link.file().inode(), failed));
+      }
+    }
+    List<VolumeDirectory.Link> after = directory.links(volume, store);
+    if (!names(after).equals(names(links)) || !isLatest()) {
+      return false;
+    }
+    root = StoreRoot.read(index());
+    return true;
+  }
+
+  private static List<StoreName> names(List<VolumeDirectory.Link> links) {
+    return links.stream().map(VolumeDirectory.Link::name).toList();
+  }
+
+  private void pinIndex(VolumeDirectory directory, List<VolumeDirectory.Link> links)
+      throws AshlarException {
+    for (VolumeDirectory.Link link :
+        links.stream()
+            .filter(link -> link.name().kind() == StoreName.Kind.INDEX)
+            .sorted(Comparator.comparingLong(link -> link.name().number()))
+            .toList()) {
+      copies.add(new PinnedLog(fs, directory.world(), link.file().inode(), failed));
+    }
+    if (copies.isEmpty()) {
+      throw StoreImage.released();
+    }
+  }
+
+  /** Asks the leader whether this is still the present version. */
+  public boolean isLatest() throws AshlarException {
+    Attr pinned = copies.getFirst().reader().attr();
+    return fs.getattr(pinned.inode()).version() == pinned.version();
+  }
+
+  public StoreRoot root() {
+    return root;
+  }
+
+  public LogSource index() {
+    return new MirroredIndex(copies);
+  }
+
+  public int laneCount() {
+    return lanes.size();
+  }
+
+  public PinnedLog lane(int lane) throws AshlarException {
+    PinnedLog file = lanes.get(lane);
+    if (file == null) {
+      throw new AshlarException(
+          ErrorCode.DATA_LOST, "A data file of the volume's store was removed from /.volumes");
+    }
+    return file;
+  }
+
+  @Override
+  public void close() {
+    copies.forEach(PinnedLog::close);
+    lanes.values().forEach(PinnedLog::close);
+  }
+}

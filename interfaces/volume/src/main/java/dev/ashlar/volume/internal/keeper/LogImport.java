@@ -1,0 +1,225 @@
+package dev.ashlar.volume.internal.keeper;
+
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FrozenFiles;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.replication.ChangedRanges;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.base.BaseImage;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.files.BaseNotice;
+import dev.ashlar.volume.internal.files.PinnedLog;
+import dev.ashlar.volume.internal.files.StoreName;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
+import dev.ashlar.volume.internal.store.Absorption;
+import dev.ashlar.volume.internal.store.LogDelta;
+import dev.ashlar.volume.internal.store.LogLayer;
+import dev.ashlar.volume.internal.store.StoreRoot;
+import dev.ashlar.volume.log.RangeSet;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Absorbs one snapshot, or a volume as it is now. It works on a frozen copy that only the job can
+ * change, and keeps that copy if later versions of the log will have to be compared with it.
+ */
+final class LogImport implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LogImport.class);
+  private static final long MEMORY_BYTES = 16 << 20;
+
+  /** Enough for the log of a gateway with the default memory. */
+  private static final long MAX_REPLAY_BYTES = 128 << 20;
+
+  final Inventory.Log source;
+  private final Inventory inventory;
+  private final VolumeDirectory directory;
+  private final OpenStore open;
+  private final StoreName copy;
+  private final long sourceVersion;
+  private final List<PinnedLog> pinned = new ArrayList<>();
+  private @Nullable Work work;
+  private boolean mayBeRecorded;
+  private int lane;
+
+  private record Work(
+      Volume volume,
+      LogDelta delta,
+      Absorption absorption,
+      StoreRoot.@Nullable AbsorbedLog predecessor) {}
+
+  LogImport(Inventory inventory, OpenStore open, Inventory.Log source) {
+    this.inventory = inventory;
+    this.open = open;
+    this.source = source;
+    directory = inventory.directory();
+    copy = name(StoreName.Kind.LOG, StoreName.random(directory.world()));
+    sourceVersion = source.file.version();
+  }
+
+  private StoreName name(StoreName.Kind kind, long number) {
+    return new StoreName(source.volume, kind, open.id, number);
+  }
+
+  /** Returns empty while there is more to do, and then the log's new base, which is committed. */
+  Optional<BaseNotice> step() throws AshlarException {
+    Work current = work == null ? begin() : work;
+    work = current;
+    if (current.absorption.step()) {
+      return Optional.empty();
+    }
+    LogLayer log = current.volume.layering();
+    long epoch = current.absorption.epoch();
+    StoreRoot.AbsorbedLog before = current.predecessor;
+    boolean known = before != null && before.epoch() == epoch && before.blocks() == log.blocks();
+    if (epoch != log.base().epoch() && !known) {
+      mayBeRecorded = true;
+      open.store.addLog(copy.number(), epoch, log, current.delta.onlyAdds() ? before : null);
+      open.store.commit();
+      open.noteLog(copy, pinned.getFirst().reader().attr());
+    }
+    return Optional.of(
+        new BaseNotice(
+            new LogBase(open.id, epoch, log.blocks()),
+            log.base().epoch(),
+            current.volume.size(),
+            BaseNotice.Pressure.NONE));
+  }
+
+  /** Whether it may have changed the store. */
+  boolean hasBegun() {
+    return work != null;
+  }
+
+  private Work begin() throws AshlarException {
+    long inode =
+        new FrozenFiles(directory.fs())
+            .freeze(
+                directory.inode(),
+                List.of(new FrozenFiles.Source(source.file.inode(), copy.toString())))
+            .getFirst()
+            .inode();
+    Volume volume = openLog(inode);
+    LogLayer log = volume.layering();
+    boolean recordsTrims = source.role == Inventory.Role.SNAPSHOT || log.base().store() == open.id;
+    if (!recordsTrims || (log.base().hasData() && log.base().store() != open.id)) {
+      throw new AshlarException(ErrorCode.CONFLICT, "Its log was replaced");
+    }
+    StoreRoot.AbsorbedLog before = null;
+    for (StoreRoot.AbsorbedLog each : open.store.root().logs()) {
+      if (open.logFile(source.volume, each) != null
+          && each.blocks() <= log.blocks()
+          && each.baseLike(log.base()).isPresent()
+          && (before == null || each.blocks() >= before.blocks())) {
+        before = each;
+      }
+    }
+    LogDelta delta = new LogDelta(log, before == null ? null : predecessor(before, log));
+    return new Work(volume, delta, new Absorption(open.store, delta, new Lane(inode)), before);
+  }
+
+  private Volume openLog(long inode) throws AshlarException {
+    PinnedLog file =
+        new PinnedLog(directory.fs(), directory.world(), inode, (_, _) -> BaseImage.EMPTY);
+    pinned.add(file);
+    file.checkEnd();
+    return Volume.openReadOnly(
+        file,
+        VolumeConfig.standard(directory.world(), 0, () -> MEMORY_BYTES, () -> {}),
+        MAX_REPLAY_BYTES);
+  }
+
+  private LogDelta.Predecessor predecessor(StoreRoot.AbsorbedLog before, LogLayer log)
+      throws AshlarException {
+    Volume earlier = openLog(Objects.requireNonNull(open.logFile(source.volume, before)).inode());
+    ChangedRanges ranges =
+        new ChangedRanges(
+            directory.fs(), pinned.getFirst().reader().attr(), pinned.getLast().reader().attr());
+    // The earlier log does not need its holes, but the later one may have data there.
+    RangeSet conflicts = RangeSet.of(before.blocks(), Long.MAX_VALUE);
+    for (ChangedRanges.Range range = ranges.next(); range != null; range = ranges.next()) {
+      if (range.hadData()) {
+        conflicts.add(range.offset() / BLOCK_BYTES, Math.ceilDiv(range.end(), BLOCK_BYTES));
+      }
+    }
+    long floor = before.baseLike(log.base()).orElseThrow().floor();
+    return new LogDelta.Predecessor(earlier.layering(), before.epoch(), floor, conflicts);
+  }
+
+  /**
+   * The lane of the volume. One that another volume links gets no new data, which it could read.
+   */
+  private final class Lane implements Absorption.Target {
+    private final long log;
+
+    Lane(long log) {
+      this.log = log;
+    }
+
+    @Override
+    public int lane() throws AshlarException {
+      if (lane == 0) {
+        lane = findOrCreate();
+      }
+      return lane;
+    }
+
+    private int findOrCreate() throws AshlarException {
+      AshlarFileSystem fs = directory.fs();
+      for (VolumeDirectory.Link link : directory.links(source.volume, open.id).reversed()) {
+        int number = (int) link.name().number();
+        if (link.name().kind() == StoreName.Kind.DATA
+            && link.file().links() == 1
+            && open.store.root().hasLane(number)
+            && open.files.lanes().contains(number)) {
+          return number;
+        }
+      }
+      int number = open.store.newLane();
+      StoreName name = name(StoreName.Kind.DATA, number);
+      Inventory.Log head = inventory.head(source.volume);
+      Attr file = fs.mknod(directory.inode(), name.toString(), 0600, source.file.policy());
+      open.files.addLane(number, file);
+      // A rename moves the volume before it lists the other files, so it would include the lane.
+      if (head == null
+          || fs.lookup(directory.inode(), source.volume).inode() != head.file.inode()) {
+        throw new AshlarException(ErrorCode.CONFLICT, "It was renamed or replaced");
+      }
+      StorePolicies.copyOwner(fs, head.file, file);
+      return number;
+    }
+
+    @Override
+    public void share(long logOffset, long laneOffset, long length) throws AshlarException {
+      open.files.lane(lane()).share(log, logOffset, laneOffset, length);
+    }
+  }
+
+  /** Gives the snapshot an empty log over its epoch. */
+  void replaceSnapshot(BaseNotice absorbed) throws AshlarException {
+    new SnapshotStub(directory, source, open.id)
+        .write(absorbed.base().epoch(), absorbed.volumeBytes(), sourceVersion);
+  }
+
+  /** A file that cannot be removed now is found by the next round. */
+  @Override
+  public void close() {
+    pinned.forEach(PinnedLog::close);
+    try {
+      if (!mayBeRecorded) {
+        directory.unlink(copy);
+      }
+    } catch (AshlarException e) {
+      LOG.debug("{} is left behind: {}", copy, e.getMessage());
+    }
+  }
+}

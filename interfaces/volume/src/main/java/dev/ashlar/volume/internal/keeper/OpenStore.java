@@ -1,0 +1,60 @@
+package dev.ashlar.volume.internal.keeper;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.internal.files.LeasedStore;
+import dev.ashlar.volume.internal.files.StoreName;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
+import dev.ashlar.volume.internal.store.Store;
+import dev.ashlar.volume.internal.store.StoreRoot;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** A store with the leases of its files, and the frozen copies of the logs it has absorbed. */
+final class OpenStore implements AutoCloseable {
+  private static final long CACHE_BYTES = 8 << 20;
+
+  final long id;
+  final LeasedStore files;
+  final Store store;
+  private final Map<StoreName, Attr> logs = new HashMap<>();
+
+  OpenStore(VolumeDirectory directory, long id, List<VolumeDirectory.Link> links)
+      throws AshlarException {
+    this.id = id;
+    files = new LeasedStore(directory, links);
+    try {
+
+      store =
+          new Store(files, CACHE_BYTES, Store.PAGE_ROWS, () -> directory.world().wallMs() / 1000);
+    } catch (AshlarException | RuntimeException e) {
+      files.close();
+      throw e;
+    }
+    update(links);
+  }
+
+  /** Takes the frozen logs from a new listing. */
+  void update(List<VolumeDirectory.Link> links) {
+    logs.clear();
+    links.stream()
+        .filter(link -> link.name().kind() == StoreName.Kind.LOG)
+        .forEach(link -> noteLog(link.name(), link.file()));
+  }
+
+  void noteLog(StoreName name, Attr file) {
+    logs.put(name, file);
+  }
+
+  /** The file of an absorbed log, if it is one of this volume. */
+  @Nullable Attr logFile(String volume, StoreRoot.AbsorbedLog log) {
+    return logs.get(new StoreName(volume, StoreName.Kind.LOG, id, log.token()));
+  }
+
+  @Override
+  public void close() {
+    files.close();
+  }
+}

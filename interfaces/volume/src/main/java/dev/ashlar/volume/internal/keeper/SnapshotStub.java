@@ -1,0 +1,36 @@
+package dev.ashlar.volume.internal.keeper;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.FrozenFiles;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.internal.files.BaseNotice;
+import dev.ashlar.volume.internal.files.OpenFile;
+import dev.ashlar.volume.internal.files.StoreName;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
+
+/** Writes the log of an absorbed snapshot, which adds nothing to an epoch of its store. */
+record SnapshotStub(VolumeDirectory directory, Inventory.Log snapshot, long store) {
+  private static final long MEMORY_BYTES = 16 << 20;
+
+  /** Fails with CONFLICT unless the snapshot still has the expected version. */
+  void write(long epoch, long volumeBytes, long expectedVersion) throws AshlarException {
+    AshlarFileSystem fs = directory.fs();
+    LogBase base = new LogBase(store, epoch, 0);
+    StoreName stub =
+        new StoreName(
+            snapshot.volume, StoreName.Kind.STUB, store, StoreName.random(directory.world()));
+    long inode = fs.mknod(directory.inode(), stub.toString(), 0600, snapshot.file.policy()).inode();
+    try (OpenFile file = new OpenFile(fs, inode)) {
+      VolumeConfig config =
+          VolumeConfig.standard(directory.world(), 0, () -> MEMORY_BYTES, () -> {});
+      var _ = Volume.create(file, volumeBytes, config, base);
+    }
+    byte[] notice = BaseNotice.repeating(base, volumeBytes).encode();
+    new FrozenFiles(fs)
+        .replace(snapshot.file.inode(), expectedVersion, inode, BaseNotice.ATTRIBUTE, notice);
+    directory.unlink(stub);
+  }
+}

@@ -1,0 +1,215 @@
+package dev.ashlar.volume.internal.keeper;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.engine.FreeSpace;
+import dev.ashlar.volume.internal.files.StoreName;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Gives a store to each volume that has snapshots, and maintains all stores. The cluster runs one,
+ * with the rights of a master. For one thread.
+ */
+public final class StoreKeeper {
+  private static final Logger LOG = LoggerFactory.getLogger(StoreKeeper.class);
+
+  private static final Duration MAX_ROUND = Duration.ofSeconds(3);
+
+  private static final long RETRY_NS = Duration.ofSeconds(5).toNanos();
+
+  /** The stores that are being swept stay open. Their segment tables take 3 MiB for each TiB. */
+  private static final long MAX_SWEPT_BYTES = 8L << 40;
+
+  private static final int MAX_SWEPT_STORES = 3;
+
+  /** After so many disturbed rounds, the cause is no coincidence. */
+  private static final int MAX_RACES = 60;
+
+  /** The result of {@link Cluster#update}. */
+  public enum Update {
+    /** The log has its newest base, and no obsolete segments. */
+    DONE,
+    /** It was changed, and may need more. */
+    ADVANCED,
+    /** Its writer is responsible, or may still return. */
+    WAITING
+  }
+
+  /** What the job needs from the code that attaches volumes. */
+  public interface Cluster {
+    /** Whether the masters can guard the files of stores. */
+    boolean hasStores() throws AshlarException;
+
+    FreeSpace space(Policy policy) throws AshlarException;
+
+    long reserveBytes(Policy policy) throws AshlarException;
+
+    /** Whether a copy might have less redundancy than its source. */
+    boolean isDegraded() throws AshlarException;
+
+    /** The number of lost chunks in the cluster, as of the last {@link #isDegraded}. */
+    long lostChunks();
+
+    /** Gives a detached volume its new base, in a short slice of time. */
+    Update update(String volume, long inode) throws AshlarException;
+  }
+
+  private record Failure(String subject, Exception cause, long retryNs) {}
+
+  private final AshlarFileSystem fs;
+  private final World world;
+  private final Cluster cluster;
+  private final PendingDeletions deletions;
+  private @Nullable Inventory inventory;
+
+  /** The family that has waited longest for its turn comes first. */
+  private final Map<Long, Family> families = new LinkedHashMap<>();
+
+  private final Map<Long, Failure> failures = new HashMap<>();
+
+  /** How many rounds in a row have been disturbed by a command or a writer. */
+  private final Map<Long, Integer> races = new HashMap<>();
+
+  public StoreKeeper(AshlarFileSystem fs, World world, Cluster cluster) {
+    this.fs = fs;
+    this.world = world;
+    this.cluster = cluster;
+    deletions = new PendingDeletions(world::nanoTime);
+  }
+
+  /** The volumes and snapshots on which the last attempt has failed. */
+  public Map<String, Exception> failures() {
+    Map<String, Exception> all = new HashMap<>();
+    failures.values().forEach(failure -> all.put(failure.subject, failure.cause));
+    for (Inventory.Log log : inventory == null ? List.<Inventory.Log>of() : inventory.logs()) {
+      if (log.failure != null && log.role != Inventory.Role.UNFINISHED) {
+        all.put("volume " + log.name, log.failure);
+      }
+    }
+    return all;
+  }
+
+  /** The data of the base of a volume, as of the last round. */
+  public long mappedBytes(String volume) {
+    Inventory.Log head = inventory == null ? null : inventory.head(volume);
+    Family family = head == null ? null : families.get(head.base().store());
+    return head == null || family == null ? 0 : family.mappedBytes(head);
+  }
+
+  /**
+   * Works for a few seconds, and returns whether there is more to do soon.
+   *
+   * @param directory the volume directory
+   */
+  public boolean round(Attr directory, List<MasterReply.Entry> entries) throws AshlarException {
+    Inventory current =
+        inventory == null
+            ? new Inventory(new VolumeDirectory(fs, world, directory.inode()))
+            : inventory;
+    inventory = current;
+    current.update(directory, entries);
+    boolean hasWork =
+        !current.stores().isEmpty()
+            || current.logs().stream().anyMatch(Inventory.Log::isUnabsorbedSnapshot);
+    if (!hasWork || !cluster.hasStores()) {
+      release();
+      return false;
+    }
+    boolean more = createStores(current);
+    for (long id : List.copyOf(families.keySet())) {
+      if (!current.stores().contains(id)) {
+        Objects.requireNonNull(families.remove(id)).abort();
+      }
+    }
+    failures.keySet().retainAll(current.stores());
+    races.keySet().retainAll(current.stores());
+    current
+        .stores()
+        .forEach(
+            id -> families.computeIfAbsent(id, _ -> new Family(id, current, cluster, deletions)));
+    Deadline deadline = new Deadline(world, MAX_ROUND);
+    for (long id : List.copyOf(families.keySet())) {
+      // A family may list the directory again, in which another may have disappeared.
+      more |= deadline.expired() || current.links(id).isEmpty() || visit(id, current);
+    }
+    return more;
+  }
+
+  /** Returns whether it has changed the directory. */
+  private boolean createStores(Inventory current) throws AshlarException {
+    boolean created = false;
+    for (String volume : current.volumes()) {
+      Inventory.Log head = current.head(volume);
+      if (head == null
+          || !current.storesOf(volume).isEmpty()
+          || current.logsOf(volume).stream().noneMatch(Inventory.Log::isUnabsorbedSnapshot)) {
+        continue;
+      }
+      current.readBases(List.of(head));
+      if (head.hasKnownBase() && !head.base().hasData()) {
+        long id = StoreName.random(world);
+        for (int copy = 0; copy < StoreName.INDEX_COPIES; copy++) {
+          String name = new StoreName(volume, StoreName.Kind.INDEX, id, copy).toString();
+          StorePolicies.copyOwner(
+              fs, head.file, fs.mknod(current.directory().inode(), name, 0600, head.file.policy()));
+        }
+        created = true;
+      }
+    }
+    return created;
+  }
+
+  private boolean visit(long id, Inventory current) {
+    Family family = Objects.requireNonNull(families.remove(id));
+    List<Family> sweeping = families.values().stream().filter(Family::isSweeping).toList();
+    families.put(id, family);
+    Failure last = failures.get(id);
+    if (last != null && world.nanoTime() - last.retryNs < 0) {
+      return false;
+    }
+    long sweptBytes = family.storedBytes() + sweeping.stream().mapToLong(Family::storedBytes).sum();
+    String subject = "the snapshots of volume " + current.links(id).getFirst().name().volume();
+    boolean maySweep =
+        sweeping.isEmpty() || (sweeping.size() < MAX_SWEPT_STORES && sweptBytes <= MAX_SWEPT_BYTES);
+    try {
+      boolean more = family.round(maySweep);
+      failures.remove(id);
+      races.remove(id);
+      return more;
+    } catch (AshlarException | RuntimeException e) {
+      family.abort();
+      if (e instanceof AshlarException known
+          && Family.isRace(known)
+          && races.merge(id, 1, Integer::sum) <= MAX_RACES) {
+        LOG.debug("The files of a store have changed: {}", e.getMessage());
+        return true;
+      }
+      if (last == null && e instanceof RuntimeException) {
+        LOG.error("Maintaining {} failed, will retry", subject, e);
+      }
+      failures.put(id, new Failure(subject, e, world.nanoTime() + RETRY_NS));
+      return false;
+    }
+  }
+
+  /** Releases the leases. The next round starts anew. */
+  public void release() {
+    families.values().forEach(Family::abort);
+    families.clear();
+    failures.clear();
+  }
+}
