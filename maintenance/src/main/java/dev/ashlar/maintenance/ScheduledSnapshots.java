@@ -3,16 +3,21 @@ package dev.ashlar.maintenance;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.ScheduledNames;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.TreeCommand.ConfigureSchedule;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.ScheduleDetails;
 import dev.ashlar.replication.internal.DirectoryRecall;
+import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,9 +25,12 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +59,9 @@ public final class ScheduledSnapshots implements Job {
   private final Map<ScheduleDetails, Long> dueMs = new HashMap<>();
   private final Map<ScheduleDetails, Exception> failures = new HashMap<>();
 
+  /** The last slot in which each volume was part of a group. */
+  private final Map<String, Long> groupedSlots = new HashMap<>();
+
   /**
    * @param anyScheduled whether any schedule exists; if not, no requests are sent
    */
@@ -71,6 +82,10 @@ public final class ScheduledSnapshots implements Job {
     }
     dueMs.keySet().retainAll(schedules);
     failures.keySet().retainAll(schedules);
+    groupedSlots
+        .keySet()
+        .retainAll(
+            schedules.stream().map(each -> each.settings().volume()).collect(Collectors.toSet()));
     schedules.forEach(schedule -> dueMs.putIfAbsent(schedule, 0L));
     turns.update(schedules);
     for (long endNs = world.nanoTime() + POLL.toNanos(); world.nanoTime() - endNs < 0; ) {
@@ -127,13 +142,70 @@ public final class ScheduledSnapshots implements Job {
                   files, world, settings.directory(), turns.share(schedule))
               : new ScheduledHistory.OfVolume(
                   files, world, volumes, settings.directory(), settings.volume());
+      Optional<AshlarException> apart =
+          settings.volume().isEmpty() ? Optional.empty() : takeTogether(settings, slotMs, nowMs);
       long resumeMs = follow(settings, history, slotMs, nowMs);
+      if (apart.isPresent()) {
+        throw apart.get();
+      }
       failures.remove(schedule);
       dueMs.put(schedule, Math.min(nextMs, resumeMs));
     } catch (AshlarException | RuntimeException e) {
       failures.put(schedule, e);
       dueMs.put(schedule, Math.min(nextMs, nowMs + RETRY_MS));
     }
+  }
+
+  /**
+   * Takes the slot's snapshots of the volumes that have the same interval, at one moment. Their own
+   * turns then lock them and remove the old ones. Returns why they have to be taken one by one.
+   */
+  private Optional<AshlarException> takeTogether(
+      ConfigureSchedule schedule, long slotMs, long nowMs) throws AshlarException {
+    List<String> peers =
+        dueMs.keySet().stream()
+            .map(ScheduleDetails::settings)
+            .filter(each -> each.directory() == schedule.directory() && !each.volume().isEmpty())
+            .filter(each -> each.everyMs() == schedule.everyMs())
+            .map(ConfigureSchedule::volume)
+            .sorted()
+            .toList();
+    if (peers.size() < 2 || Objects.equals(groupedSlots.get(schedule.volume()), slotMs)) {
+      return Optional.empty();
+    }
+    List<VolumeName> snapshots = new ArrayList<>();
+    for (String volume :
+        VolumeGroups.groupOf(schedule.volume(), peers, ExtentCommand.Freeze.MAX_FILES)) {
+      groupedSlots.put(volume, slotMs);
+      List<String> names =
+          new ScheduledHistory.OfVolume(files, world, volumes, schedule.directory(), volume)
+              .names();
+      Attr file =
+          Calls.orNull(() -> files.lookup(schedule.directory(), volume), ErrorCode.NOT_FOUND);
+      if (file != null && NodeType.of(file) == NodeType.FILE && !isTaken(names, slotMs, nowMs)) {
+        snapshots.add(
+            new VolumeName(volume, SnapshotNames.unused(ScheduledNames.PREFIX, slotMs, names)));
+      }
+    }
+    try {
+      if (snapshots.size() > 1 && files.featureLevel() >= FeatureLevel.VOLUME_STORES) {
+        volumes.snapshot(snapshots, Duration.ZERO);
+        snapshotsDone.addAndGet(snapshots.size());
+      }
+      return Optional.empty();
+    } catch (AshlarException e) {
+      String message = "It was not taken at one moment with the other volumes: " + e.getMessage();
+      return Optional.of(new AshlarException(e.code(), message, e));
+    }
+  }
+
+  private static boolean isTaken(List<String> names, long slotMs, long nowMs) {
+    long newestMs = newestMs(names);
+    return newestMs >= slotMs - slotMs % 1_000 && newestMs <= nowMs + SKEW_MS;
+  }
+
+  private static long newestMs(List<String> names) {
+    return names.isEmpty() ? Long.MIN_VALUE : ScheduledNames.time(names.getLast()).toEpochMilli();
   }
 
   /**
@@ -145,9 +217,8 @@ public final class ScheduledSnapshots implements Job {
     List<String> names = new ArrayList<>(history.names());
     Map<String, TreeReply.Protection> protections = history.protections();
     Duration lock = Duration.ofMillis(schedule.lockMs());
-    long newestMs =
-        names.isEmpty() ? Long.MIN_VALUE : ScheduledNames.time(names.getLast()).toEpochMilli();
-    boolean taken = newestMs >= slotMs - slotMs % 1_000 && newestMs <= nowMs + SKEW_MS;
+    long newestMs = newestMs(names);
+    boolean taken = isTaken(names, slotMs, nowMs);
     if (!taken) {
       names.add(SnapshotNames.unused(ScheduledNames.PREFIX, slotMs, names));
     }
