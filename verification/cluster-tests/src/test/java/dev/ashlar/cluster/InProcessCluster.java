@@ -128,6 +128,10 @@ final class InProcessCluster implements AutoCloseable {
     return masters.keySet().stream().filter(i -> masters.get(i).leads()).findFirst().orElseThrow();
   }
 
+  List<ChunkServer> servers() {
+    return List.copyOf(servers.values());
+  }
+
   String serverAddress(int number) {
     return servers.get(number).advertised();
   }
@@ -263,6 +267,21 @@ final class InProcessCluster implements AutoCloseable {
             config.credentials(),
             Duration.ofHours(1),
             Duration.ZERO));
+  }
+
+  /** The arguments with which another process can run as the only master. */
+  String[] masterArguments() {
+    MasterConfig.Peer only = peers.getFirst();
+    return new String[] {
+      "master",
+      "--name=" + only.name(),
+      "--dir=" + masterDir(1),
+      "--client=" + only.clientAddress(),
+      "--raft=" + only.raftAddress(),
+      "--policy=" + policy,
+      "--backup-every=off",
+      "--http=off"
+    };
   }
 
   Path masterDir(int number) {

@@ -1,15 +1,17 @@
 package dev.ashlar.cluster;
 
+import static dev.ashlar.cluster.Releases.MAIN;
+import static dev.ashlar.cluster.Releases.command;
+import static dev.ashlar.cluster.Releases.jars;
+import static dev.ashlar.cluster.Releases.java;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.testing.Ports;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
@@ -35,7 +37,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Tag("extended")
 final class ReleasedClientTest {
-  private static final String MAIN = "dev.ashlar.launcher.Main";
   private static final Pattern JSON_FIELD = Pattern.compile("\"\\w+\":");
 
   @TempDir static Path dir;
@@ -86,9 +87,7 @@ final class ReleasedClientTest {
   @Test
   @Tag("slow")
   void releasedClientReadsSupportedFilesAndRefusesOthers() throws Exception {
-    Path testClasses =
-        Path.of(FixtureFiles.class.getProtectionDomain().getCodeSource().getLocation().toURI());
-    String released = jars("0.1.0") + ":" + testClasses;
+    String released = Releases.withTestClasses("0.1.0");
     java(released, FixtureFiles.class.getName(), cluster.address(), "write", "1").mustSucceed();
     byte[] content = FixtureFiles.bytes(9, 4_500_000);
     try (AshlarFileSystem fs = cluster.connect()) {
@@ -139,9 +138,7 @@ final class ReleasedClientTest {
       "--peers",
       "m=" + raft + "/" + client
     };
-    // That master replaces a class of Ratis, so its jar must come first.
-    String released = jars("0.1.0").replace("*", "metadata-master-0.1.0.jar:") + jars("0.1.0");
-    awaitRemedy(command(released, MAIN, master), client, "Upgrade the masters");
+    awaitRemedy(command(jars("0.1.0"), MAIN, master), client, "Upgrade the masters");
     awaitRemedy(Shell.command(master), client, "Start 'ashlar chunk-server'");
   }
 
@@ -240,24 +237,5 @@ final class ReleasedClientTest {
     String out =
         java(classPath, source.toString(), cluster.address().split(",", -1)[0]).mustSucceed().out();
     assertTrue(out.contains("released API holds"), out);
-  }
-
-  private static String jars(String version) {
-    Path jars = Path.of(System.getenv().getOrDefault("ASHLAR_RELEASES", ""), version);
-    String reason = "Set ASHLAR_RELEASES to the output of .ci/build-release " + version;
-    assertTrue(Files.isDirectory(jars) || !"true".equals(System.getenv("CI")), reason);
-    assumeTrue(Files.isDirectory(jars), reason);
-    return jars + "/*";
-  }
-
-  private static Shell.Result java(String classPath, String main, String... arguments) {
-    return Shell.run(Duration.ofMinutes(2), command(classPath, main, arguments));
-  }
-
-  private static List<String> command(String classPath, String main, String... arguments) {
-    List<String> command = JavaProcess.command(main, "-XX:TieredStopAtLevel=1");
-    command.set(command.indexOf("-cp") + 1, classPath);
-    command.addAll(List.of(arguments));
-    return command;
   }
 }

@@ -13,7 +13,6 @@ import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.VolumeReclaimer;
 import dev.ashlar.volume.Volumes;
-import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,15 +29,7 @@ class VolumeCleanerTest {
   private volatile long skippedNs;
   private volatile boolean cleanerHasBug;
   private final AtomicLong cleanerClockReads = new AtomicLong();
-  private final World world =
-      (World)
-          Proxy.newProxyInstance(
-              getClass().getClassLoader(),
-              new Class<?>[] {World.class},
-              (_, method, arguments) ->
-                  method.getName().equals("nanoTime")
-                      ? nanoTime()
-                      : method.invoke(RealWorld.INSTANCE, arguments));
+  private final World world = ShiftedWorld.of(this::nanoTime);
 
   private long nanoTime() {
     if (Thread.currentThread().getName().startsWith("volume-cleaner-")) {

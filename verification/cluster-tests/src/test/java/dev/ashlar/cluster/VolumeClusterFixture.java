@@ -30,7 +30,7 @@ abstract class VolumeClusterFixture {
   private final Deque<AutoCloseable> opened = new ArrayDeque<>();
 
   /** Changes the cluster before it starts. */
-  void configure() {}
+  void configure() throws IOException {}
 
   @BeforeAll
   void startCluster(@TempDir Path home) throws IOException {
@@ -44,7 +44,9 @@ abstract class VolumeClusterFixture {
   @AfterAll
   void stopCluster() {
     try (var _ = cluster) {
-      fs.close();
+      if (fs != null) {
+        fs.close();
+      }
     }
   }
 

@@ -1,0 +1,401 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.AttrChange;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.maintenance.ScheduledSnapshots;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.WriteTuning;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.testing.Seed;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeInfo;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.VolumeReclaimer;
+import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.engine.BlockDevice;
+import dev.ashlar.volume.engine.Volume;
+import dev.ashlar.volume.internal.files.BaseNotice;
+import dev.ashlar.volume.internal.files.LogHead;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** How the stores of volumes meet the other features of a real cluster. */
+@Tag("extended")
+class VolumeStoreTest extends StoreFixture {
+  private static final int BLOCKS = 2_048;
+
+  private String ashlar(String words) {
+    var result = cluster.run(words.split(" ", -1)).mustSucceed();
+    return result.out() + result.err();
+  }
+
+  /** Creates a volume whose first snapshot, s1, has been absorbed. */
+  private int[] createWithStore(String volume) throws IOException {
+    int[] tags = createFilled(volume, BLOCKS);
+    volumes.snapshot(name(volume + "@s1"));
+    absorbAll();
+    return tags;
+  }
+
+  private void awaitFreed(String prefix, int blocks) throws IOException {
+    roundsUntil(
+        "the space", () -> allocatedBytes(prefix + "@.data") <= 1.15 * blocks * BLOCK + (1 << 20));
+  }
+
+  @Test
+  void differencesAreExactAtEveryStepOfTheJob() throws IOException {
+    int[] tags = createFilled("exact", BLOCKS);
+    Random random = Seed.random();
+    long defragmented = WriteTuning.DEFRAGMENTATION.bytes();
+    try (AttachedVolume volume = volumes.attach(name("exact"), MEMORY)) {
+      volumes.snapshot(name("exact@s0"));
+      for (int number = 1; number <= 6; number++) {
+        int[] before = tags.clone();
+        for (int i = 0; i < 100; i++) {
+          write(volume, tags, random.nextInt(BLOCKS), 1, 1 + number);
+        }
+        volume.flush();
+        volumes.snapshot(name("exact@s" + number));
+        if (number > 1) {
+          absorbAll();
+        }
+        assertEquals(
+            differences(before, tags), changes("exact@s" + (number - 1), "exact@s" + number));
+      }
+      BitSet last = changes("exact@s5", "exact@s6");
+
+      roundsUntil("defragmentation", () -> WriteTuning.DEFRAGMENTATION.bytes() > defragmented);
+      assertEquals(last, changes("exact@s5", "exact@s6"));
+      assertEquals(new BitSet(), changes("exact@s6", "exact"));
+      verify(volume, tags, "exact");
+    }
+  }
+
+  @Test
+  void infoSaysWhatEachSnapshotHolds() throws IOException {
+    int[] tags = createWithStore("info");
+    overwrite("info", tags, 0, 300, 2);
+    volumes.snapshot(name("info@s2"));
+    try (AttachedVolume volume = volumes.attach(name("info"), MEMORY)) {
+      volume.trim(0, 100L * BLOCK);
+    }
+    assertEquals((BLOCKS - 100L) * BLOCK, volumes.info(name("info")).usedBytes());
+    roundsUntil(
+        "the figures",
+        () ->
+            volumes.infoWithSavings(name("info")).snapshots().stream()
+                .map(VolumeInfo.Snapshot::freesBytes)
+                .toList()
+                .equals(List.of(300L * BLOCK, 100L * BLOCK)));
+    assertEquals((BLOCKS - 100L) * BLOCK, volumes.info(name("info")).usedBytes());
+    assertEquals((long) BLOCKS * BLOCK, volumes.info(name("info@s2")).usedBytes());
+    volumes.cloneSnapshot(name("info@s1"), name("info-clone"));
+    assertEquals(0, volumes.infoWithSavings(name("info")).snapshots().getFirst().freesBytes());
+  }
+
+  @Test
+  void cloneOutlivesItsOriginAndLinksNoLaterLane() throws IOException {
+    int[] tags = createWithStore("origin");
+    int[] cloned = tags.clone();
+    volumes.cloneSnapshot(name("origin@s1"), name("child"));
+    Set<Long> linked = inodes("child@.data");
+    overwrite("origin", tags, 0, BLOCKS, 2);
+    volumes.snapshot(name("origin@s2"));
+    absorbAll();
+    assertEquals(linked, inodes("child@.data"));
+    assertTrue(allocatedBytes("child@.data") < 1.1 * BLOCKS * BLOCK);
+
+    volumes.removeWithSnapshots(name("origin"));
+    roundsUntil("the origin's files to go", () -> inodes("origin").isEmpty());
+    verify("child", cloned);
+  }
+
+  private Set<Long> inodes(String prefix) throws AshlarException {
+    return entries().stream()
+        .filter(entry -> entry.name().startsWith(prefix))
+        .map(entry -> entry.attr().inode())
+        .collect(Collectors.toSet());
+  }
+
+  @Test
+  void snapshotOfTheDirectoryOutlivesWhatTheStoreHasReleased() throws IOException {
+    int[] tags = createWithStore("frozen");
+    int[] kept = tags.clone();
+    ashlar("snapshot create /.volumes@all");
+    volumes.remove(name("frozen@s1"));
+    overwrite("frozen", tags, 0, BLOCKS, 2);
+    roundsUntil(
+        "the old data to be released",
+        () ->
+            changes("frozen@all", "frozen").cardinality() == BLOCKS
+                && fs.getattr(volumes.identity(name("frozen"))).size() > 64 << 20);
+    awaitFreed("frozen", BLOCKS);
+    verify("frozen@all", kept);
+
+    volumes.cloneSnapshot(name("frozen@all"), name("thawed"));
+    ashlar("cp /.volumes/.snapshots/all/frozen /.volumes/copied");
+
+    volumes.snapshot(name("frozen@s2"));
+    volumes.rollback(name("frozen@all"));
+    ashlar("snapshot rm /.volumes@all");
+    absorbAll();
+    for (String volume : List.of("thawed", "copied", "frozen")) {
+      verify(volume, kept);
+    }
+    verify("frozen@s2", tags);
+  }
+
+  @Test
+  void fileCopyOfAVolumeOutlivesItsSource() throws IOException {
+    int[] tags = createWithStore("first");
+    ashlar("cp /.volumes/first /.volumes/second");
+    volumes.removeWithSnapshots(name("first"));
+    assertEquals(Set.of(), inodes("first"));
+    round();
+    verify("second", tags);
+  }
+
+  @Test
+  void spaceIsFreedWhileOtherVolumesKeepChangingTheDirectory() throws IOException {
+    Map<String, int[]> states = new TreeMap<>();
+    for (String volume : List.of("busy1", "busy2", "busy3")) {
+      states.put(volume, createWithStore(volume));
+    }
+    for (int number = 2; number <= 9; number++) {
+      for (String volume : states.keySet()) {
+        overwrite(volume, states.get(volume), 0, BLOCKS, number);
+        volumes.snapshot(name(volume + "@s" + number));
+        volumes.remove(name(volume + "@s" + (number - 1)));
+      }
+      round();
+    }
+    for (String volume : states.keySet()) {
+      assertTrue(allocatedBytes(volume + "@.data") < 4L * BLOCKS * BLOCK, volume);
+    }
+  }
+
+  @Test
+  void shrunkenVolumeGrowsWithZeros() throws IOException {
+    int[] tags = createWithStore("shrunk");
+    volumes.resize(name("shrunk"), 256L * BLOCK, true);
+    overwrite("shrunk", tags, 0, 1, 2);
+    volumes.snapshot(name("shrunk@s2"));
+    absorbAll();
+    volumes.resize(name("shrunk"), (long) BLOCKS * BLOCK, false);
+    Arrays.fill(tags, 256, BLOCKS, 0);
+    verify("shrunk", tags);
+  }
+
+  @Test
+  void rollbackIsNotComparedWithALogThatHasForgottenItsWrites() throws IOException {
+    int[] tags = createWithStore("late");
+    int[] first = tags.clone();
+    long inode = volumes.identity(name("late"));
+    overwrite("late", tags, 0, 10, 2);
+    roundsUntil("a new base", () -> isBehind(inode));
+    byte[] notice = fs.getxattr(inode, BaseNotice.ATTRIBUTE);
+    fs.removexattr(inode, BaseNotice.ATTRIBUTE); // the writer has not seen it yet
+    overwrite("late", tags, 100, 10, 3);
+    volumes.snapshot(name("late@s2"));
+    fs.setxattr(inode, BaseNotice.ATTRIBUTE, notice, false, false);
+    roundsUntil("the next base", () -> isStub("late@s2") && isBehind(inode));
+    volumes.rollback(name("late@s1"));
+    volumes.snapshot(name("late@s3"));
+    absorbAll();
+    verify("late", first);
+    verify("late@s3", first);
+  }
+
+  private boolean isBehind(long inode) throws AshlarException {
+    LogHead log = LogHead.read(fs, RealWorld.INSTANCE, inode);
+    return BaseNotice.read(fs, inode)
+        .filter(notice -> notice.appliesTo(log.base(), log.bytes()))
+        .isPresent();
+  }
+
+  @Test
+  void logWithADamagedEndKeepsItsStore() throws IOException {
+    int[] tags = createWithStore("torn");
+    volumes.remove(name("torn@s1"));
+    long inode = volumes.identity(name("torn"));
+    long bytes = fs.getattr(inode).size();
+    try (FileHandle file = fs.open(inode, OpenMode.WRITE)) {
+      var _ = fs.write(file, bytes, ByteBuffer.allocate(1));
+      fs.flush(file);
+      restartJob();
+      round();
+      round();
+      assertTrue(jobFailures().containsKey("volume torn"));
+      var _ = fs.truncate(file, bytes);
+    }
+    verify("torn", tags);
+  }
+
+  @Test
+  void snapshotThatCannotBeReplacedHoldsUpNoOther() throws IOException {
+    int[] tags = createWithStore("linked");
+    overwrite("linked", tags, 0, 1, 2);
+    volumes.snapshot(name("linked@s2"));
+    fs.link(volumes.identity(name("linked@s2")), Attr.ROOT, "hard-link");
+    overwrite("linked", tags, 1, 1, 3);
+    volumes.snapshot(name("linked@s3"));
+    roundsUntil("the later snapshot", () -> isStub("linked@s3"));
+    assertEquals(Set.of("volume linked@s2"), jobFailures().keySet());
+    fs.unlink(Attr.ROOT, "hard-link");
+    volumes.remove(name("linked@s2"));
+  }
+
+  @Test
+  void replicaOfTheRootHasWholeVolumes(@TempDir Path dir) throws IOException {
+    int[] tags = createWithStore("whole");
+    int[] first = tags.clone();
+    volumes.cloneSnapshot(name("whole@s1"), name("whole2"));
+    try (InProcessCluster second = new InProcessCluster(dir, 1, 3).empty();
+        AshlarFileSystem there = second.connect()) {
+      second.start();
+      Volumes copies = new Volumes(there, RealWorld.INSTANCE, "test", Duration.ofSeconds(30));
+      for (int number = 2; number <= 3; number++) {
+        overwrite("whole", tags, 10 * number, 500, number);
+        volumes.snapshot(name("whole@s" + number));
+        ashlar("replicate / --to " + second.address());
+        var _ = new VolumeReclaimer(there, RealWorld.INSTANCE).round(); // must leave the copy alone
+        for (var state :
+            Map.of("whole", tags, "whole@s" + number, tags, "whole@s1", first, "whole2", first)
+                .entrySet()) {
+          try (AttachedVolume volume = copies.attachReadOnly(name(state.getKey()), MEMORY)) {
+            verify(volume, state.getValue(), state.getKey());
+          }
+        }
+        assertEquals(
+            2,
+            there
+                .resolve(
+                    "/.volumes/"
+                        + entries().stream()
+                            .map(MasterReply.Entry::name)
+                            .filter(each -> each.startsWith("whole2@.index"))
+                            .findFirst()
+                            .orElseThrow())
+                .attr()
+                .links());
+        absorbAll();
+      }
+    }
+    for (TreeReply.Snapshot snapshot : fs.snapshots().list(Attr.ROOT)) {
+      for (String holder :
+          fs.snapshots().protections(Attr.ROOT).values().stream()
+              .flatMap(each -> each.holders().stream())
+              .toList()) {
+        var _ = fs.snapshots().release(Attr.ROOT, snapshot.name(), holder);
+      }
+      fs.snapshots().delete(Attr.ROOT, snapshot.name());
+    }
+  }
+
+  @Test
+  void rollbackKeepsASafetySnapshotThatBlocksNothing() throws IOException {
+    int[] tags = createWithStore("undo");
+    int[] first = tags.clone();
+    overwrite("undo", tags, 0, 10, 2);
+    String said = ashlar("volume rollback undo@s1");
+    verify("undo", first);
+    String safety = volumes.names("undo@before-rollback-").getFirst().toString();
+    assertTrue(said.contains("'ashlar volume rollback " + safety + "'"), said);
+    assertEquals("", ashlar("volume rollback --discard " + safety));
+    verify("undo", tags);
+
+    volumes.snapshot(name("undo@before-rollback-mine"));
+    ashlar("volume rm undo@s1");
+    assertEquals(1, cluster.run("volume", "rm", "undo").exit());
+    ashlar("volume rm undo@before-rollback-mine");
+    ashlar("volume rm undo");
+    assertEquals(List.of(), volumes.names("undo"));
+  }
+
+  @Test
+  void safetySnapshotExpiresUnlessItIsHeld() throws IOException {
+    var _ = createWithStore("expiry");
+    volumes.snapshot(name("expiry@before-rollback-mine"));
+    VolumeName held = volumes.rollbackWithSafety(name("expiry@s1")).orElseThrow();
+    VolumeName expired = volumes.rollbackWithSafety(name("expiry@s1")).orElseThrow();
+    volumes.hold(held, "me", "");
+    absorbAll();
+    assertEquals(3, volumes.names("expiry@before-").size());
+    long oldNs = Instant.now().minus(Duration.ofDays(4)).toEpochMilli() * 1_000_000;
+    for (VolumeName each : volumes.names("expiry@")) {
+      var _ = fs.setattr(volumes.identity(each), AttrChange.NONE.modifiedNs(oldNs));
+    }
+    round();
+    assertEquals(3, volumes.names("expiry@").size());
+    assertFalse(volumes.names("expiry@").contains(expired));
+  }
+
+  @Test
+  void severalVolumesGetOneSnapshotOrNone() throws IOException {
+    for (String volume : List.of("disk1", "disk2")) {
+      volumes.create(name(volume), 1 << 20, "");
+    }
+    ashlar("volume snapshot create disk2@taken");
+    assertEquals(
+        1, cluster.run("volume", "snapshot", "create", "disk1@taken", "disk2@taken").exit());
+    assertEquals(List.of(), volumes.names("disk1@"));
+    ashlar("volume snapshot create disk1@both disk2@both");
+    assertOneMoment("both");
+
+    ashlar("volume schedule disk1 disk2 --every 1d");
+    ScheduledSnapshots schedules = new ScheduledSnapshots(() -> true, fs, RealWorld.INSTANCE);
+    schedules.run();
+    assertEquals(Map.of(), schedules.failures());
+    assertOneMoment(volumes.names("disk1@auto-").getFirst().snapshot());
+  }
+
+  /** The files of one command have the same time. */
+  private void assertOneMoment(String snapshot) throws AshlarException {
+    assertEquals(
+        fs.getattr(volumes.identity(name("disk1@" + snapshot))).modifiedNs(),
+        fs.getattr(volumes.identity(name("disk2@" + snapshot))).modifiedNs());
+  }
+
+  @Test
+  void discardingAllOfALargeVolumeWithAStoreCostsAFewBlocks() throws IOException {
+    volumes.create(name("huge"), Volume.MAX_BYTES, "");
+    overwrite("huge", new int[8], 0, 8, 1);
+    volumes.snapshot(name("huge@s1"));
+    absorbAll();
+    try (AttachedVolume volume = volumes.attach(name("huge"), MEMORY)) {
+      for (long at = 0; at < Volume.MAX_BYTES; at += 2L << 30) {
+        volume.trim(at, 2L << 30);
+      }
+      assertEquals(
+          new BlockDevice.Allocation(Volume.MAX_BYTES, false),
+          volume.allocation(0, Volume.MAX_BYTES));
+    }
+    volumes.snapshot(name("huge@s2"));
+    absorbAll();
+    assertEquals(0, volumes.info(name("huge@s2")).usedBytes());
+    assertTrue(allocatedBytes("huge") < 2 << 20);
+  }
+}
