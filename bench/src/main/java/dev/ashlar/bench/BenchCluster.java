@@ -27,7 +27,7 @@ sealed class BenchCluster extends Testbed permits HostCluster, ReferenceCluster 
   private static final double MIB = 1 << 20;
 
   /** The maximum number of ports that a cluster uses. */
-  private static final int PORTS = 60;
+  static final int PORTS = 60;
 
   /** Credentials poll their directory until they are collected, and would warn of its removal. */
   private static final Logger CREDENTIALS_LOG = Logger.getLogger(Credentials.class.getName());

@@ -61,6 +61,8 @@ public final class Main {
              ashlar bench scale [OPTIONS]          measure masters with 1 and 10 million files; needs 60 GB
              ashlar bench scale --fraction F       measure that fraction of the reference cluster and a tenth of it, and extrapolate;
                                                    exits with 1 if a cost outgrows its data, or a process its memory
+             ashlar bench scale --volumes          measure the snapshots of a volume of --size, and of a tenth of it;
+                                                   exits with 1 if their space, metadata or reads exceed their bounds
              ashlar bench snapshots [OPTIONS]      measure snapshots of a million files, work below them, and send
              ashlar bench reencode [OPTIONS]       measure re-encoding after an outage, and mkdir beside it
              ashlar bench s3 [OPTIONS]             measure the S3 gateway, and with --peer another server beside it
@@ -79,7 +81,7 @@ public final class Main {
       per seek and moves 180 MB/s. A figure in B/B is bytes on the disks or the link per byte of data.
 
         --size MIB       size of the large file or the volume, default 1024; for volume 2048; for s3 256;
-                         for mappings 100
+                         for mappings 100; for scale --volumes 320
         --files N        number of small files, default 2000; scale: the larger size, default 10000000;
                          snapshots, and keys of the s3 listing: default 1000000; mappings: volumes, default 30;
                          sync: default 100000; compare: default 1000
@@ -104,6 +106,7 @@ public final class Main {
         --update         compare: rewrite the tables in the manual, and redraw their chart
         --fraction F     scale: from 0.0001 to 1 of 20 million files and 30 volumes with 66 snapshots each, in 2.7 million
                          chunks on 3 hosts with 4 disks and an SSD; 1 needs about 350 GB
+        --volumes        scale: measure only the snapshots of volumes
         --no-fsck        scale: do not measure fsck
         --json           one object per line
 
@@ -154,6 +157,7 @@ public final class Main {
     return options
         .addOption(null, "json", false, "")
         .addOption(null, "no-fsck", false, "")
+        .addOption(null, "volumes", false, "")
         .addOption(null, "update", false, "")
         .addOption(null, "ssd", false, "");
   }
@@ -180,6 +184,7 @@ public final class Main {
     boolean json;
     boolean fsck;
     boolean ssd;
+    boolean volumeSnapshots;
     ShapedNetwork network;
     S3Connection.Endpoint peer;
     ReferenceSize reference;
@@ -193,6 +198,7 @@ public final class Main {
               number(line, "link", ShapedNetwork.DEFAULT_MEGABITS),
               number(line, "queue", ShapedNetwork.DEFAULT_QUEUE_MS));
       reference = line.hasOption("fraction") ? referenceSize(line) : null;
+      volumeSnapshots = wantsVolumeSnapshots(line);
       if (line.getArgList().equals(List.of("planner"))) {
         return planner(line);
       }
@@ -263,7 +269,9 @@ public final class Main {
                               ? VolumeCase.DEFAULT_MIB
                               : s3
                                   ? S3Case.DEFAULT_MIB
-                                  : mappings ? MappingsCase.DEFAULT_MIB : 1024)
+                                  : mappings
+                                      ? MappingsCase.DEFAULT_MIB
+                                      : scale ? VolumeSnapshotCase.DEFAULT_MIB : 1024)
                   << 20,
               number(
                   line,
@@ -293,8 +301,14 @@ public final class Main {
     }
     Consumer<Result> out = r -> System.out.println(json ? r.json() : r.text());
     try {
-      if (reference != null) {
-        ReferenceCase.run(settings, reference, fsck, out);
+      if (reference != null || volumeSnapshots) {
+        List<String> failures =
+            reference != null
+                ? ReferenceCase.run(settings, reference, fsck, out)
+                : VolumeSnapshotCase.run(settings, out);
+        if (!failures.isEmpty()) {
+          throw new IOException("Requirements are not met:\n  " + String.join("\n  ", failures));
+        }
         return 0;
       }
       return run(settings, cases, out, fsck, ssd, network, peer);
@@ -302,6 +316,20 @@ public final class Main {
       System.err.println("ashlar bench: " + e.getMessage());
       return 1;
     }
+  }
+
+  private static boolean wantsVolumeSnapshots(CommandLine line) throws ParseException {
+    if (!line.hasOption("volumes")) {
+      return false;
+    }
+    if (!line.getArgList().equals(List.of(SCALE)) || line.hasOption("fraction")) {
+      throw new ParseException("--volumes is an option of the case 'scale', without --fraction");
+    }
+    if (number(line, "size", VolumeSnapshotCase.DEFAULT_MIB) < VolumeSnapshotCase.MIN_MIB) {
+      throw new ParseException(
+          "--volumes needs a --size of at least " + VolumeSnapshotCase.MIN_MIB);
+    }
+    return true;
   }
 
   private static ReferenceSize referenceSize(CommandLine line) throws ParseException {

@@ -38,6 +38,9 @@ final class ReferenceCase {
 
   private static final Duration CHECKPOINT_INTERVAL = Duration.ofSeconds(2);
 
+  /** Longer than the pause between two rounds of the job that absorbs snapshots. */
+  private static final Duration JOB_PAUSE = Duration.ofSeconds(3);
+
   @FunctionalInterface
   private interface Condition {
     boolean holds() throws IOException, InterruptedException;
@@ -49,6 +52,7 @@ final class ReferenceCase {
   private final Consumer<Result> out;
   private final ScaleCase steps;
   private final ScaleVolumes volumes;
+  private final VolumeCosts costs;
   private final int files;
 
   private ReferenceCase(
@@ -63,21 +67,20 @@ final class ReferenceCase {
     this.out = out;
     steps = new ScaleCase(settings, cluster, out);
     volumes = new ScaleVolumes(fs, size);
+    costs = new VolumeCosts(fs);
     files = size.files();
   }
 
-  /** Fails, after printing all figures, if a requirement is not met. */
-  static void run(Settings settings, ReferenceSize size, boolean withFsck, Consumer<Result> out)
+  /** Prints all figures, and returns the requirements that are not met. */
+  static List<String> run(
+      Settings settings, ReferenceSize size, boolean withFsck, Consumer<Result> out)
       throws IOException, InterruptedException {
     ReferenceSize nearlyEmpty = ReferenceSize.nearlyEmpty();
     Map<String, Result> empty = measure(settings, nearlyEmpty, withFsck, out);
     Map<String, Result> small =
         size.tenth().equals(nearlyEmpty) ? empty : measure(settings, size.tenth(), withFsck, out);
     Map<String, Result> large = measure(settings, size, withFsck, out);
-    List<String> failures = new ScaleReport(size.fraction(), empty, small, large).print(out);
-    if (!failures.isEmpty()) {
-      throw new IOException("Requirements are not met:\n  " + String.join("\n  ", failures));
-    }
+    return new ScaleReport(size.fraction(), empty, small, large).print(out);
   }
 
   /** Returns the results by the name of their step. */
@@ -148,10 +151,14 @@ final class ReferenceCase {
     volumes.fill(cluster, cluster.startGateway(ProcessKind.NBD_GATEWAY, "nbd"));
     double fillSeconds = ScaleCase.secondsSince(startNs);
     volumes.takeSnapshots();
+    double snapshotSeconds = ScaleCase.secondsSince(startNs) - fillSeconds;
+    costs.awaitRest(Duration.ZERO);
     out.accept(
         result("load-volumes")
             .with("fill-s", fillSeconds)
-            .with("snapshots-s", ScaleCase.secondsSince(startNs) - fillSeconds));
+            .with("snapshots-s", snapshotSeconds)
+            .with("absorption-s", ScaleCase.secondsSince(startNs) - fillSeconds - snapshotSeconds));
+    costs.awaitRest(JOB_PAUSE);
     awaitQuietMasters();
     double allMb = storeMb();
     out.accept(
@@ -159,7 +166,7 @@ final class ReferenceCase {
             .with("files", files)
             .with("chunks", ScaleCase.chunks(fs.admin().status()))
             .with("volume-snapshots", volumes.count() * ReferenceSize.SNAPSHOTS_PER_VOLUME)
-            .with("volume-extents", (double) volumes.extents()));
+            .with("volume-extents", (double) costs.extents()));
     out.accept(
         result("store")
             .with("files-MB", filesMb)
@@ -171,7 +178,7 @@ final class ReferenceCase {
     return ScaleCase.bytesBelow(steps.leaderDirectory(fs.admin().status()).resolve("live")) / 1e6;
   }
 
-  /** One hour's work of the snapshot schedules, until the removed snapshots are purged. */
+  /** One hour's work of the snapshot schedules, until the stores have absorbed it. */
   private Result snapshotRound() throws IOException, InterruptedException {
     ResourceUsage before = syncedUsage();
     long startNs = System.nanoTime();
@@ -181,6 +188,7 @@ final class ReferenceCase {
         Duration.ofMillis(250),
         () -> volumes.unrotated() == 0);
     double seconds = ScaleCase.secondsSince(startNs);
+    costs.awaitRest(JOB_PAUSE);
     awaitQuietMasters();
     ResourceUsage used = syncedUsage().since(before);
     Result round =

@@ -1,10 +1,12 @@
 package dev.ashlar.bench;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -116,19 +118,9 @@ final class ScaleVolumes {
     int left = 0;
     for (int volume = 0; volume < count(); volume++) {
       String oldest = snapshot(volume, 0).toString();
-      String first = fs.readdir(directory, name(volume) + "@", 1).entries().getFirst().name();
-      left += first.equals(oldest) ? 1 : 0;
+      left += Calls.attempt(() -> fs.lookup(directory, oldest), ErrorCode.NOT_FOUND) ? 1 : 0;
     }
     return left;
-  }
-
-  /** The extents of all volumes and their snapshots. */
-  long extents() throws IOException {
-    long extents = 0;
-    for (VolumeName name : volumes.names()) {
-      extents += fs.usage(volumes.identity(name)).usage().extents();
-    }
-    return extents;
   }
 
   /** Fails unless the start of each volume reads back through the gateway as it was written. */

@@ -132,6 +132,15 @@ final class BenchTest {
 
   @Test
   @Tag("slow")
+  void snapshotsOfVolumesStayWithinTheirBounds(@TempDir Path dir) throws Exception {
+    String text = run(dir, 24, List.of("scale", "--volumes", "--masters=1", "--size=160"));
+    for (String step : List.of("16 MiB space-at-rest", "160 MiB flush with snapshots")) {
+      assertTrue(text.contains("\"volume " + step + "\""), text);
+    }
+  }
+
+  @Test
+  @Tag("slow")
   void s3CaseReportsEveryJob(@TempDir Path dir) throws Exception {
     String text = measure(dir, "s3");
     for (String job : List.of("PUT 16 KiB", "GET 16 KiB", "MB/s", "listing", "peak-MiB")) {

@@ -98,13 +98,16 @@ final class ScaleReportTest {
   }
 
   @Test
-  void badFractionsAreUsageErrors() throws Exception {
+  void badOptionsAreUsageErrors() throws Exception {
     for (String arguments :
         List.of(
             "scale --fraction=0",
             "scale --fraction=1.5",
             "scale --fraction=NaN",
             "scale --fraction=0.1 --files=5",
+            "scale --volumes --fraction=0.1",
+            "scale --volumes --size=9",
+            "meta --volumes",
             "meta --fraction=0.1")) {
       assertEquals(2, Main.measure(arguments.split(" ", -1)), arguments);
     }
