@@ -95,6 +95,24 @@ class VolumeStoreTest extends StoreFixture {
   }
 
   @Test
+  void blocksThatAlternateBetweenTwoLanesAreReadInFewRequests() throws IOException {
+    int[] tags = createWithStore("striped");
+    volumes.cloneSnapshot(name("striped@s1"), name("striped-clone"));
+    try (AttachedVolume volume = volumes.attach(name("striped-clone"), MEMORY)) {
+      for (int block = 0; block < BLOCKS; block += 4) {
+        write(volume, tags, block, 1, 2);
+      }
+    }
+    volumes.snapshot(name("striped-clone@s2"));
+    absorbAll();
+
+    long before = fs.stats().blockReads();
+    verify("striped-clone@s2", tags);
+    long requests = fs.stats().blockReads() - before;
+    assertTrue(requests <= BLOCKS / 16, requests + " requests");
+  }
+
+  @Test
   void infoSaysWhatEachSnapshotHolds() throws IOException {
     int[] tags = createWithStore("info");
     overwrite("info", tags, 0, 300, 2);

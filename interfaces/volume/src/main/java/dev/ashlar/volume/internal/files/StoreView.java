@@ -5,6 +5,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.internal.base.BaseImage;
 import dev.ashlar.volume.internal.base.BaseSource;
+import dev.ashlar.volume.internal.files.LaneRead.Fragment;
 import dev.ashlar.volume.internal.read.Prefetcher;
 import dev.ashlar.volume.internal.store.PageCache;
 import dev.ashlar.volume.internal.store.StoreImage;
@@ -12,7 +13,6 @@ import dev.ashlar.volume.internal.store.Version;
 import dev.ashlar.volume.log.LogSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,8 +33,6 @@ final class StoreView {
 
   /** A lookup covers nearby targets too, because they are likely in the same leaf. */
   private static final int NEAR_BLOCKS = 256;
-
-  private record Fragment(long laneOffset, ByteBuffer target) {}
 
   final PinnedStore store;
   final StoreImage image;
@@ -83,8 +81,9 @@ final class StoreView {
       }
       locate(targets.subList(from, to), byLane);
     }
+    long requestBytes = targets.stream().mapToLong(each -> each.buffer().remaining()).sum();
     for (Map.Entry<Integer, List<Fragment>> lane : byLane.entrySet()) {
-      fetch(lane.getKey(), lane.getValue());
+      fetch(lane.getKey(), lane.getValue(), requestBytes);
     }
   }
 
@@ -124,23 +123,20 @@ final class StoreView {
     BaseImage.EMPTY.read(zeros);
   }
 
-  private void fetch(int lane, List<Fragment> fragments) throws AshlarException {
+  private void fetch(int lane, List<Fragment> fragments, long requestBytes) throws AshlarException {
     LogSource file = store.lane(lane);
-    long bytes = fragments.stream().mapToLong(part -> part.target.remaining()).sum();
+    long bytes = fragments.stream().mapToLong(part -> part.target().remaining()).sum();
     Prefetcher prefetcher = prefetcher(lane, file, bytes >= LONG_READ_BYTES);
     List<Fragment> missing = new ArrayList<>();
     for (Fragment part : fragments) {
       long rest =
-          prefetcher == null ? part.laneOffset : prefetcher.read(part.laneOffset, part.target);
-      if (part.target.hasRemaining()) {
-        missing.add(new Fragment(rest, part.target.slice()));
+          prefetcher == null ? part.offset() : prefetcher.read(part.offset(), part.target());
+      if (part.target().hasRemaining()) {
+        missing.add(new Fragment(rest, part.target().slice()));
       }
     }
     if (!missing.isEmpty()) {
-      missing.sort(Comparator.comparingLong(Fragment::laneOffset));
-      file.read(
-          missing.stream().mapToLong(Fragment::laneOffset).toArray(),
-          missing.stream().map(Fragment::target).toArray(ByteBuffer[]::new));
+      LaneRead.run(file, missing, requestBytes);
     }
   }
 

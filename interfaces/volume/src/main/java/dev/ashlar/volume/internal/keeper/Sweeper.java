@@ -145,7 +145,6 @@ final class Sweeper {
     }
     workedNs += running.hasMoved() ? 0 : now - beganNs;
     if (!more) {
-
       restEndNs = now + Math.max(MIN_REST_NS, REST_FACTOR * Math.max(0, workedNs - QUICK_SWEEP_NS));
       defragmentedNs = running.isDefragmenting() ? now : defragmentedNs;
       sweep = null;
@@ -165,7 +164,6 @@ final class Sweeper {
   private @Nullable Sweep start(OpenStore open, SweepPolicy current, Inputs inputs)
       throws AshlarException {
     long now = clockNs.getAsLong();
-
     boolean defragment =
         WriteTuning.DEFRAGMENTATION.isOn()
             && inputs.rested
