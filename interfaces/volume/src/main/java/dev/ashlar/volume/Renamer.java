@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.internal.files.StoreLinks;
 import dev.ashlar.volume.internal.files.StoreName;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
 import java.util.List;
 import java.util.Optional;
 
@@ -90,6 +91,7 @@ record Renamer(Catalog catalog, Attacher attacher) {
     if (catalog
         .find(former)
         .isEmpty()) { // otherwise the volume never moved, or the name was reused
+      List<VolumeDirectory.Link> links = catalog.storeLinks(former).list();
       catalog.storeLinks(name).linkAll(former.volume()); // the job may have added a lane
       for (MasterReply.Entry file : catalog.entries(former + "@")) {
         String target = name + file.name().substring(former.toString().length());
@@ -99,7 +101,7 @@ record Renamer(Catalog catalog, Attacher attacher) {
           Calls.attempt(() -> move(file.name(), target), ErrorCode.NOT_FOUND); // a log of the job
         }
       }
-      catalog.storeLinks(former).unlinkAll();
+      catalog.storeLinks(former).unlinkAll(links);
       updateOrigins(former, name);
       catalog.moveSchedule(former, name);
     }

@@ -19,6 +19,7 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -311,6 +312,7 @@ public final class Volumes {
       requireNoSnapshots(name);
       // A concurrent snapshot either appears in the second check, or finds the volume gone.
       try (UnfinishedLog hidden = new UnfinishedLog(catalog, name)) {
+        List<VolumeDirectory.Link> links = catalog.storeLinks(name).list();
         fs.rename(hidden.directory, name.toString(), hidden.directory, hidden.name, true, false);
         try {
           requireNoSnapshots(name);
@@ -320,7 +322,7 @@ public final class Volumes {
           throw e;
         }
         // The hidden file keeps the job from doing the same, which a new volume could not tell.
-        catalog.storeLinks(name).unlinkAll();
+        catalog.storeLinks(name).unlinkAll(links);
       }
     }
   }

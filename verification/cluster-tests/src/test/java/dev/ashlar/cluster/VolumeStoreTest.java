@@ -25,6 +25,9 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.internal.files.BaseNotice;
 import dev.ashlar.volume.internal.files.LogHead;
+import dev.ashlar.volume.internal.files.StoreLinks;
+import dev.ashlar.volume.internal.files.StoreName;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -110,6 +113,36 @@ class VolumeStoreTest extends StoreFixture {
     verify("striped-clone@s2", tags);
     long requests = fs.stats().blockReads() - before;
     assertTrue(requests <= BLOCKS / 16, requests + " requests");
+  }
+
+  @Test
+  void storeWhoseCreationWasInterruptedGetsBothCopiesOfItsIndex() throws IOException {
+    int[] tags = createFilled("half", BLOCKS);
+    var _ =
+        fs.mknod(
+            directory().inode(),
+            new StoreName("half", StoreName.Kind.INDEX, 7, 0).toString(),
+            0600,
+            "");
+    volumes.snapshot(name("half@s1"));
+    absorbAll();
+    assertEquals(StoreName.INDEX_COPIES, inodes("half@.index").size());
+    verify("half@s1", tags);
+  }
+
+  @Test
+  void lateRemovalLeavesTheStoreOfTheNextVolumeWithThatName() throws IOException {
+    int[] tags = createWithStore("reused");
+    StoreLinks links = new StoreLinks(directory(), "reused");
+    List<VolumeDirectory.Link> listed = links.list();
+    volumes.rename(name("reused"), name("reused-away"));
+    volumes.rename(name("reused-away"), name("reused"));
+    links.unlinkAll(listed);
+    verify("reused@s1", tags);
+  }
+
+  private VolumeDirectory directory() throws AshlarException {
+    return new VolumeDirectory(fs, RealWorld.INSTANCE, fs.resolve("/.volumes").attr().inode());
   }
 
   @Test

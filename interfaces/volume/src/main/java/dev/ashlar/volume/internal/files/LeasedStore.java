@@ -23,7 +23,7 @@ import java.util.stream.Collectors;
  */
 public final class LeasedStore implements StoreFiles, AutoCloseable {
   private final AshlarFileSystem fs;
-
+  private final Map<Long, Long> indexes = new TreeMap<>();
   private final List<OpenFile> copies = new ArrayList<>();
   private final Map<Integer, Attr> lanes = new TreeMap<>();
   private final Map<Integer, OpenFile> open = new TreeMap<>();
@@ -37,8 +37,6 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
   public LeasedStore(VolumeDirectory directory, List<VolumeDirectory.Link> links)
       throws AshlarException {
     fs = directory.fs();
-
-    Map<Long, Long> indexes = new TreeMap<>();
     for (VolumeDirectory.Link link : links) {
       if (link.name().kind() == StoreName.Kind.INDEX) {
         indexes.put(link.name().number(), link.file().inode());
@@ -60,9 +58,10 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
     lanes.put(lane, file);
   }
 
-  /** Whether the store has exactly these files for its lanes. */
-  public boolean hasLanes(Set<Long> inodes) {
-    return lanes.values().stream().map(Attr::inode).collect(Collectors.toSet()).equals(inodes);
+  /** Whether the store has exactly these files. */
+  public boolean hasFiles(Set<Long> indexInodes, Set<Long> laneInodes) {
+    return indexInodes.equals(Set.copyOf(indexes.values()))
+        && lanes.values().stream().map(Attr::inode).collect(Collectors.toSet()).equals(laneInodes);
   }
 
   @Override

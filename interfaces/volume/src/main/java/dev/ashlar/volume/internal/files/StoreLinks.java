@@ -11,6 +11,8 @@ import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.internal.store.StoreImage;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Gives a volume the files of the store that a log of it builds on. A log is never read through the
@@ -42,8 +44,30 @@ public record StoreLinks(VolumeDirectory directory, String volume) {
     }
     if (source.inode() == directory.inode()) {
       link(links);
+      requireLinked(links, base);
     } else {
       cloneStore(links, log, base);
+    }
+  }
+
+  /** Fails if the origin was removed, with a file that the store needs, while it was linked. */
+  private void requireLinked(List<VolumeDirectory.Link> wanted, LogBase base)
+      throws AshlarException {
+    Set<Long> linked =
+        directory.links(volume, base.store()).stream()
+            .map(link -> link.file().inode())
+            .collect(Collectors.toSet());
+    for (VolumeDirectory.Link link : wanted) {
+      StoreName name = link.name();
+      if (name.isLinked()
+          && !linked.contains(link.file().inode())
+          && (name.kind() == StoreName.Kind.INDEX
+              || PinnedStore.readRoot(directory, directory.links(volume, base.store()))
+                  .hasLane((int) name.number()))) {
+        throw new AshlarException(
+            ErrorCode.VERSION_GONE,
+            "The volume " + name.volume() + " was removed or renamed while it was being copied");
+      }
     }
   }
 
@@ -65,9 +89,21 @@ public record StoreLinks(VolumeDirectory directory, String volume) {
     }
   }
 
-  /** Removes all files of stores under the volume's name, those of the index first. */
-  public void unlinkAll() throws AshlarException {
-    for (VolumeDirectory.Link link : directory.links(volume).reversed()) {
+  /** All files of stores under the volume's name. */
+  public List<VolumeDirectory.Link> list() throws AshlarException {
+    return directory.links(volume);
+  }
+
+  /**
+   * Removes the files that a volume had when it gave up its name, those of the index first. If the
+   * name is in use again, the job decides which of them are needed.
+   */
+  public void unlinkAll(List<VolumeDirectory.Link> links) throws AshlarException {
+    if (Calls.attempt(
+        () -> directory.fs().lookup(directory.inode(), volume), ErrorCode.NOT_FOUND)) {
+      return;
+    }
+    for (VolumeDirectory.Link link : links.reversed()) {
       directory.unlink(link.name());
     }
   }

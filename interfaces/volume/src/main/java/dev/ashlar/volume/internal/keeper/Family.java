@@ -21,6 +21,7 @@ import dev.ashlar.volume.log.Blocks;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
@@ -118,22 +119,38 @@ final class Family {
           .store
           .setCurrent(
               heads.keySet().stream().map(log -> log.base().epoch()).collect(Collectors.toSet()));
-      boolean proceed;
-      do {
-        proceed = losses.sweep(() -> sweeper.step(open(), conditions));
-      } while (proceed && !deadline.expired());
-      more |= proceed || sweeper.isRunning();
+      more |= sweep(conditions, deadline);
     }
-    BaseNotice.Pressure pressure = pressure();
-    for (Head head : heads.values()) {
-      Calls.unlessMissing(head.log.file.inode(), () -> head.setPressure(pressure));
-      more |= head.isAwaited();
-    }
+    setPressure(pressure());
+    more |= heads.values().stream().anyMatch(Head::isAwaited);
     if (running == null && !sweeper.isRunning()) {
       close();
       new StorePolicies(inventory, id).follow();
     }
     return more || listingIsStale;
+  }
+
+  /** Returns whether the sweep has more to do. */
+  private boolean sweep(SweepPolicy.Conditions conditions, Deadline deadline)
+      throws AshlarException {
+    try {
+      boolean proceed;
+      do {
+        proceed = losses.sweep(() -> sweeper.step(open(), conditions));
+      } while (proceed && !deadline.expired());
+      return proceed || sweeper.isRunning();
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.DATA_LOST) {
+        setPressure(BaseNotice.Pressure.NONE); // writers must not wait for a sweep that cannot end
+      }
+      throw e;
+    }
+  }
+
+  private void setPressure(BaseNotice.Pressure pressure) throws AshlarException {
+    for (Head head : heads.values()) {
+      Calls.unlessMissing(head.log.file.inode(), () -> head.setPressure(pressure));
+    }
   }
 
   /** Reads the root and the bases, and lets the volumes catch up with their notices. */
@@ -142,7 +159,8 @@ final class Family {
     requireShared(links);
     if (open != null
         && running == null
-        && !open.files.hasLanes(inodes(links, StoreName.Kind.DATA))) {
+        && !open.files.hasFiles(
+            inodes(links, StoreName.Kind.INDEX), inodes(links, StoreName.Kind.DATA))) {
       close();
     }
     long version =
@@ -311,6 +329,11 @@ final class Family {
       store.commit();
       sweeper.noteChange();
     }
+    // A commit can take long, and a rename may have come to need the links in the meantime.
+    if (removesLinks && !isStillGarbage(garbage.files())) {
+      close();
+      return false;
+    }
     for (StoreName name : garbage.files()) {
       inventory.directory().unlink(name);
     }
@@ -324,6 +347,12 @@ final class Family {
       close();
     }
     return !removesLinks;
+  }
+
+  private boolean isStillGarbage(Collection<StoreName> files) throws AshlarException {
+    return inventory.confirm(id)
+        && !inventory.links(id).isEmpty()
+        && garbage().files().containsAll(files.stream().filter(StoreName::isLinked).toList());
   }
 
   private Needs.Garbage garbage() {

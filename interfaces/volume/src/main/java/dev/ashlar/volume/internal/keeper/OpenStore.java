@@ -26,7 +26,6 @@ final class OpenStore implements AutoCloseable {
     this.id = id;
     files = new LeasedStore(directory, links);
     try {
-
       store =
           new Store(files, CACHE_BYTES, Store.PAGE_ROWS, () -> directory.world().wallMs() / 1000);
     } catch (AshlarException | RuntimeException e) {

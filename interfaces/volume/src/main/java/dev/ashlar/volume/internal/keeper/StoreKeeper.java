@@ -154,23 +154,43 @@ public final class StoreKeeper {
     boolean created = false;
     for (String volume : current.volumes()) {
       Inventory.Log head = current.head(volume);
-      if (head == null
-          || !current.storesOf(volume).isEmpty()
+      if (head == null) {
+        continue;
+      }
+      for (long id : current.storesOf(volume)) {
+        if (isHalfCreated(current.links(id))) {
+          createIndex(current, head, id, 1);
+          created = true;
+        }
+      }
+      if (!current.storesOf(volume).isEmpty()
           || current.logsOf(volume).stream().noneMatch(Inventory.Log::isUnabsorbedSnapshot)) {
         continue;
       }
       current.readBases(List.of(head));
       if (head.hasKnownBase() && !head.base().hasData()) {
-        long id = StoreName.random(world);
-        for (int copy = 0; copy < StoreName.INDEX_COPIES; copy++) {
-          String name = new StoreName(volume, StoreName.Kind.INDEX, id, copy).toString();
-          StorePolicies.copyOwner(
-              fs, head.file, fs.mknod(current.directory().inode(), name, 0600, head.file.policy()));
-        }
+        createIndex(current, head, StoreName.random(world), 0);
         created = true;
       }
     }
     return created;
+  }
+
+  /** Whether a job was interrupted after it had created the first copy of the index. */
+  private static boolean isHalfCreated(List<VolumeDirectory.Link> links) {
+    return links.size() == 1
+        && links.getFirst().name().kind() == StoreName.Kind.INDEX
+        && links.getFirst().name().number() == 0
+        && links.getFirst().file().size() == 0;
+  }
+
+  private void createIndex(Inventory current, Inventory.Log head, long id, int firstCopy)
+      throws AshlarException {
+    for (int copy = firstCopy; copy < StoreName.INDEX_COPIES; copy++) {
+      String name = new StoreName(head.volume, StoreName.Kind.INDEX, id, copy).toString();
+      StorePolicies.copyOwner(
+          fs, head.file, fs.mknod(current.directory().inode(), name, 0600, head.file.policy()));
+    }
   }
 
   private boolean visit(long id, Inventory current) {
