@@ -34,15 +34,16 @@ final class LaneRead {
    */
   static void run(LogSource lane, List<Fragment> fragments, long maxExtraBytes)
       throws AshlarException {
-    List<Fragment> sorted =
-        fragments.stream().sorted(Comparator.comparingLong(Fragment::offset)).toList();
-    List<List<Fragment>> groups = group(sorted, maxExtraBytes);
-    if (groups.size() == sorted.size() || !tryReadGroups(lane, groups)) {
-      read(lane, sorted);
+    List<List<Fragment>> groups = group(fragments, maxExtraBytes);
+    if (groups.size() == fragments.size() || !tryReadGroups(lane, groups)) {
+      read(lane, groups.stream().flatMap(List::stream).toList());
     }
   }
 
-  private static List<List<Fragment>> group(List<Fragment> sorted, long maxExtraBytes) {
+  /** The fragments of each request, in the order of the lane. */
+  static List<List<Fragment>> group(List<Fragment> fragments, long maxExtraBytes) {
+    List<Fragment> sorted =
+        fragments.stream().sorted(Comparator.comparingLong(Fragment::offset)).toList();
     List<List<Fragment>> groups = new ArrayList<>();
     long extraBytes = 0;
     for (int from = 0, to; from < sorted.size(); from = to) {
@@ -79,10 +80,16 @@ final class LaneRead {
     return true;
   }
 
+  static int spanBytes(List<Fragment> group) {
+    return (int) (group.getLast().end() - group.getFirst().offset);
+  }
+
   private static Fragment span(List<Fragment> group) {
     Fragment first = group.getFirst();
-    int bytes = (int) (group.getLast().end() - first.offset);
-    return group.size() == 1 ? first : new Fragment(first.offset, ByteBuffer.allocate(bytes));
+
+    return group.size() == 1
+        ? first
+        : new Fragment(first.offset, ByteBuffer.allocate(spanBytes(group)));
   }
 
   /** Leaves the positions of the targets unchanged, so that a failed read can be repeated. */

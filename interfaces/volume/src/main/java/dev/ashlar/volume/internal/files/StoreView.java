@@ -127,10 +127,15 @@ final class StoreView {
     LogSource file = store.lane(lane);
     long bytes = fragments.stream().mapToLong(part -> part.target().remaining()).sum();
     Prefetcher prefetcher = prefetcher(lane, file, bytes >= LONG_READ_BYTES);
+    if (prefetcher != null) { // the gaps would be read anyway, so they do not end a run
+      for (List<Fragment> group : LaneRead.group(fragments, requestBytes)) {
+        prefetcher.noteRead(group.getFirst().offset(), LaneRead.spanBytes(group));
+      }
+    }
     List<Fragment> missing = new ArrayList<>();
     for (Fragment part : fragments) {
       long rest =
-          prefetcher == null ? part.offset() : prefetcher.read(part.offset(), part.target());
+          prefetcher == null ? part.offset() : prefetcher.copy(part.offset(), part.target());
       if (part.target().hasRemaining()) {
         missing.add(new Fragment(rest, part.target().slice()));
       }

@@ -93,9 +93,19 @@ public final class Prefetcher {
    * @return the offset of the first byte that is still to be read
    */
   public long read(long offset, ByteBuffer target) {
-    if (beginPlanning(offset, target.remaining()) && !tryStart(this::startWindows)) {
+    noteRead(offset, target.remaining());
+    return copy(offset, target);
+  }
+
+  /** Notes a read of committed bytes, and reads ahead if it continues a run. */
+  public void noteRead(long offset, int length) {
+    if (beginPlanning(offset, length) && !tryStart(this::startWindows)) {
       endPlanning();
     }
+  }
+
+  /** Like {@link #read}, for a part of a range that has been noted. */
+  public long copy(long offset, ByteBuffer target) {
     long at = offset;
     for (Window window = acquire(at, target); window != null; window = acquire(at, target)) {
       try {
