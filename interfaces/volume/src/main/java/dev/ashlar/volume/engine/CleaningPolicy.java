@@ -1,5 +1,7 @@
 package dev.ashlar.volume.engine;
 
+import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
+
 import dev.ashlar.volume.log.SegmentTable;
 import java.util.Set;
 
@@ -27,6 +29,11 @@ final class CleaningPolicy {
   /** A large volume collects so many dead segments, because a checkpoint interrupts an upload. */
   private static final int SEGMENTS_PER_CHECKPOINT = 8;
 
+  /** The job absorbs a log when it has half of this share of the store, or within seconds. */
+  private static final int UNABSORBED_DIVISOR = 16;
+
+  private static final int UNABSORBED_SEGMENTS = 4;
+
   private final double garbageRatio;
   private final int segmentFill;
   private final long free;
@@ -36,6 +43,12 @@ final class CleaningPolicy {
   private final long pendingRelease;
   private final long checkpointBlocks;
   private final SegmentTable.Usage usage;
+
+  /**
+   * The garbage that is left to the job of the store. Blocks that the log moves would be changes
+   * for a snapshot that it has not heard of yet, so it cleans only if the job falls behind.
+   */
+  private final long leftToJob;
 
   /** Call with the volume's lock held. */
   CleaningPolicy(VolumeState state, boolean full, long sharedEnd, Set<Long> unreadable) {
@@ -61,6 +74,11 @@ final class CleaningPolicy {
     freeShareAfterWrites = full ? 0 : state.space.freeShareAfterWrites();
     pendingRelease = state.space.pendingRelease();
     checkpointBlocks = state.checkpointBlocks();
+    long unabsorbed =
+        Math.max(
+            state.image.storedBytes() / BLOCK_BYTES / UNABSORBED_DIVISOR,
+            (long) UNABSORBED_SEGMENTS * segmentFill);
+    leftToJob = state.tail.base().hasStore() ? Math.clamp(free / 4, 0, unabsorbed) : 0;
     // A copy that exhausted the reserve would block the trims behind it.
     long keptEnd =
         isShortOfSpace() || !copyShared ? Math.max(sharedEnd, state.keptEnd()) : state.keptEnd();
@@ -84,7 +102,7 @@ final class CleaningPolicy {
     long minGarbage = Math.clamp(free / 4, segmentFill / 2, 3L * segmentFill);
     long limit =
         Math.max((long) (usage.live() * Math.min(MAX_GARBAGE_RATIO, 4 * freeShare)), minGarbage);
-    return limit - usage.garbage() - usage.reclaimable();
+    return limit + leftToJob - usage.garbage() - usage.reclaimable();
   }
 
   boolean shouldCopy(boolean idle) {
@@ -92,7 +110,7 @@ final class CleaningPolicy {
         idle
             ? Math.max(16, segmentFill / 32)
             : Math.clamp(free / 8, segmentFill / 4, 2L * segmentFill);
-    return usage.victim() >= 0 && usage.garbage() > Math.max(minGarbage, target());
+    return usage.victim() >= 0 && usage.garbage() > leftToJob + Math.max(minGarbage, target());
   }
 
   private long target() {

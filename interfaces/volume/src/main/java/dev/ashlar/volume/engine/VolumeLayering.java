@@ -7,6 +7,7 @@ import dev.ashlar.volume.internal.base.BaseImage;
 import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.internal.store.Layering;
 import dev.ashlar.volume.log.LogFile;
+import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.SegmentTable;
 import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
@@ -41,6 +42,11 @@ record VolumeLayering(Volume volume, @Nullable LogFile file) implements Layering
   @Override
   public int segmentBlocks() {
     return state().segments.segmentBlocks();
+  }
+
+  @Override
+  public LogSource data() {
+    return state().source;
   }
 
   @Override

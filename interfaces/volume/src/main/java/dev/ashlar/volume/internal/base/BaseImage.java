@@ -49,6 +49,11 @@ public interface BaseImage {
     return now.answer() ? now : earlier.allocation(block, now.blocks());
   }
 
+  /** The data in the whole store, with that of all snapshots and clones, when it was last read. */
+  default long storedBytes() {
+    return 0;
+  }
+
   /** Releases memory and outdated versions of the store. Call it about once a second. */
   default void maintain() {}
 }

@@ -37,6 +37,7 @@ final class StoredBase implements BaseImage {
   private volatile @Nullable StoreView view;
   private volatile long checkedNs;
   private volatile long usedNs;
+  private volatile long storedBytes;
   private boolean closed;
 
   /** Whether later versions lack the epoch. */
@@ -73,7 +74,14 @@ final class StoredBase implements BaseImage {
 
   private StoreView open() throws AshlarException {
     checkedNs = now();
-    return new StoreView(store.run(), base.epoch(), cache, resources);
+    StoreView opened = new StoreView(store.run(), base.epoch(), cache, resources);
+    storedBytes = opened.store.root().storedBytes();
+    return opened;
+  }
+
+  @Override
+  public long storedBytes() {
+    return storedBytes;
   }
 
   @Override

@@ -2,6 +2,7 @@ package dev.ashlar.volume.internal.store;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.internal.base.LogBase;
+import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.map.BlockMap;
 import dev.ashlar.volume.map.Extent;
 import java.util.function.LongPredicate;
@@ -14,6 +15,9 @@ public interface LogLayer {
   long blocks();
 
   int segmentBlocks();
+
+  /** The file with the data that the map points to. */
+  LogSource data();
 
   /** The end of what was written to the segment of a position; 0 if it has been punched. */
   long segmentEnd(long position) throws AshlarException;
