@@ -9,6 +9,7 @@ import dev.ashlar.volume.log.LogSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -26,6 +27,7 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
   private final Map<Long, Long> indexes = new TreeMap<>();
   private final List<OpenFile> copies = new ArrayList<>();
   private final Map<Integer, Attr> lanes = new TreeMap<>();
+  private final Map<Integer, Integer> homes = new HashMap<>();
   private final Map<Integer, OpenFile> open = new TreeMap<>();
 
   /** The length of each lane in the newest snapshot of a directory above it. */
@@ -56,6 +58,25 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
 
   public void addLane(int lane, Attr file) {
     lanes.put(lane, file);
+  }
+
+  /** Notes which volumes link each lane. */
+  public void noteLinks(List<VolumeDirectory.Link> links) {
+    Map<Integer, Set<String>> volumes = new TreeMap<>();
+    for (VolumeDirectory.Link link : links) {
+      int lane = (int) link.name().number();
+      if (link.name().kind() == StoreName.Kind.DATA && lanes.containsKey(lane)) {
+        volumes.computeIfAbsent(lane, _ -> new HashSet<>()).add(link.name().volume());
+      }
+    }
+    Map<Set<String>, Integer> oldest = new HashMap<>();
+    homes.clear();
+    volumes.forEach((lane, names) -> homes.put(lane, oldest.computeIfAbsent(names, _ -> lane)));
+  }
+
+  @Override
+  public int home(int lane) {
+    return homes.getOrDefault(lane, lane);
   }
 
   /** Whether the store has exactly these files. */

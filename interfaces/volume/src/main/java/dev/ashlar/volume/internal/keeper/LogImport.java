@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -175,14 +176,14 @@ final class LogImport implements AutoCloseable {
 
     private int findOrCreate() throws AshlarException {
       AshlarFileSystem fs = directory.fs();
-      for (VolumeDirectory.Link link : directory.links(source.volume, open.id).reversed()) {
-        int number = (int) link.name().number();
-        if (link.name().kind() == StoreName.Kind.DATA
-            && link.file().links() == 1
-            && open.store.root().hasLane(number)
-            && open.files.lanes().contains(number)) {
-          return number;
-        }
+      OptionalInt oldest =
+          directory.links(source.volume, open.id).stream()
+              .filter(link -> link.name().kind() == StoreName.Kind.DATA && link.file().links() == 1)
+              .mapToInt(link -> (int) link.name().number())
+              .filter(each -> open.store.root().hasLane(each) && open.files.lanes().contains(each))
+              .min();
+      if (oldest.isPresent()) {
+        return oldest.getAsInt();
       }
       int number = open.store.newLane();
       StoreName name = name(StoreName.Kind.DATA, number);

@@ -35,8 +35,9 @@ final class OpenStore implements AutoCloseable {
     update(links);
   }
 
-  /** Takes the frozen logs from a new listing. */
+  /** Takes the links and the frozen logs from a new listing. */
   void update(List<VolumeDirectory.Link> links) {
+    files.noteLinks(links);
     logs.clear();
     links.stream()
         .filter(link -> link.name().kind() == StoreName.Kind.LOG)

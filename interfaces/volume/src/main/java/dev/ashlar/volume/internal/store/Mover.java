@@ -16,8 +16,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Copies versions to new segments of their own lanes, in address order. The data that volumes read
- * and the data that only snapshots keep go to separate segments. For one thread.
+ * Copies versions to new segments of their {@linkplain Store#homeOf home lanes}, in address order.
+ * The data that volumes read and the data that only snapshots keep go to separate segments. For one
+ * thread.
  */
 final class Mover {
   /** About one request for each disk. Concurrent requests would make it seek between them. */
@@ -44,7 +45,7 @@ final class Mover {
   Map<Viewers.Piece, List<Version>> move(List<Viewers.Piece> pieces) throws AshlarException {
     Map<Stream, List<Viewers.Piece>> streams = new LinkedHashMap<>();
     for (Viewers.Piece piece : pieces) {
-      Stream stream = new Stream(Version.lane(piece.version().position()), piece.current());
+      Stream stream = new Stream(store.homeOf(piece.version().position()), piece.current());
       streams.computeIfAbsent(stream, _ -> new ArrayList<>()).add(piece);
     }
     Map<Version, ByteBuffer> data = read(pieces.stream().map(Viewers.Piece::version).toList());

@@ -83,6 +83,12 @@ public final class Store {
     return lane;
   }
 
+  /** The lane to which the data of a position moves. One without data is about to be removed. */
+  int homeOf(long position) {
+    int home = files.home(Version.lane(position));
+    return root.hasLane(home) ? home : Version.lane(position);
+  }
+
   long newEpoch(long parent) {
     return root.lineage.extend(parent, unixSeconds.getAsLong());
   }

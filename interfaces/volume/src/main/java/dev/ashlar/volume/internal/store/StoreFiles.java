@@ -28,6 +28,12 @@ public interface StoreFiles {
   /** The lanes that exist. A lane disappears with the last volume that needs it. */
   Set<Integer> lanes();
 
+  /**
+   * The oldest lane that exactly the same volumes link as this one. Data can move there, because
+   * whoever is linking the younger lane at this moment has listed the older one too.
+   */
+  int home(int lane);
+
   /** The length of a lane at its last sync. */
   long laneBytes(int lane) throws AshlarException;
 

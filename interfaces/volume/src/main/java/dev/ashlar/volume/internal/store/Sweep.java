@@ -202,7 +202,9 @@ public final class Sweep {
             piece.soleViewer(), version.end() - Math.max(block, version.block()), Long::sum);
       }
       long segment = Segments.startOf(version.position());
-      boolean scattered = drained.contains(segment) && version.count() < Fragmentation.UNIT_BLOCKS;
+      boolean scattered =
+          (drained.contains(segment) && version.count() < Fragmentation.UNIT_BLOCKS)
+              || (defragments && isAwayFromHome(segment));
       // Many long versions may begin in one unit. The next sweep takes the rest.
       if ((scattered || victims.contains(segment))
           && policy.isReadable(segment)
@@ -213,13 +215,18 @@ public final class Sweep {
     }
   }
 
+  /** Each clone starts a new lane for its origin, so lanes must be merged when clones are gone. */
+  private boolean isAwayFromHome(long segment) throws AshlarException {
+    return store.homeOf(segment) != Version.lane(segment) && !policy.isShared(segment);
+  }
+
   /** The segments in which the current data of a unit is scattered. Its older data moves too. */
   private Set<Long> scatteredSegments(List<Viewers.Piece> unit, long blocks)
       throws AshlarException {
     Map<Integer, List<Version>> byLane = new HashMap<>();
     for (Viewers.Piece piece : unit) {
       if (piece.current()) {
-        int lane = Version.lane(piece.version().position());
+        int lane = store.homeOf(piece.version().position());
         byLane.computeIfAbsent(lane, _ -> new ArrayList<>()).add(piece.version());
       }
     }

@@ -36,6 +36,9 @@ final class MemoryFamily implements StoreFiles {
   /** Whether every change of the epochs is followed by a sweep, as in a small store. */
   boolean alwaysRecounts = true;
 
+  /** Whether the same volumes link all lanes. */
+  boolean mergesLanes;
+
   private final int pageRows;
   private final PageCache cache = new PageCache(() -> 1 << 20);
   private StoreRoot root = new StoreRoot();
@@ -281,6 +284,11 @@ final class MemoryFamily implements StoreFiles {
   @Override
   public Set<Integer> lanes() {
     return lanes.keySet();
+  }
+
+  @Override
+  public int home(int lane) {
+    return mergesLanes ? 1 : lane;
   }
 
   @Override

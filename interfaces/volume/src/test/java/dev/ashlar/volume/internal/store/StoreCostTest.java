@@ -38,7 +38,7 @@ final class StoreCostTest {
   private record Snapshot(int hour, long epoch, Tags tags) {}
 
   private final class Guest {
-    final int lane = guests.size() + 1;
+    int lane = guests.size() + 1;
     final MemoryFile file;
     final Volume volume;
     final Tags tags;
@@ -159,6 +159,24 @@ final class StoreCostTest {
           before.tags.blocks()[block] != after.tags.blocks()[block],
           maps.run((long) block * BLOCK_BYTES, BLOCK_BYTES).changed());
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {512, 1024})
+  void youngerLaneIsMergedUnlessTheOlderOneIsEmpty(int overwritten) throws AshlarException {
+    Guest guest = filled(1024);
+    var _ = guest.snapshot(0);
+    guest.lane = 2;
+    guest.tags.write(guest.volume, 0, overwritten, ++lastTag);
+    var _ = guest.snapshot(1);
+    settle(0.5, false);
+
+    family.mergesLanes = true;
+    settle(0.5, true);
+
+    assertEquals(overwritten < 1024, family.store.root().hasLane(1));
+    assertEquals(overwritten == 1024, family.store.root().hasLane(2));
+    guest.tags.verify(guest.volume);
   }
 
   private int seeksOfScan(Guest guest) throws AshlarException {

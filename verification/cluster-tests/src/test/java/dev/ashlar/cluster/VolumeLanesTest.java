@@ -1,0 +1,51 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.ashlar.volume.AttachedVolume;
+import java.io.IOException;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Clones divide the data of a volume among lanes, which must not make it slow to read. */
+@Tag("extended")
+class VolumeLanesTest extends StoreFixture {
+
+  private long lanes(String volume) throws IOException {
+    return entries().stream().filter(entry -> entry.name().startsWith(volume + "@.data-")).count();
+  }
+
+  /** Overwrites every so many blocks, and absorbs them. */
+  private void change(String volume, int[] tags, int first, int stride, int tag)
+      throws IOException {
+    try (AttachedVolume attached = volumes.attach(name(volume), MEMORY)) {
+      for (int block = first; block < tags.length; block += stride) {
+        write(attached, tags, block, 1, tag);
+      }
+    }
+    volumes.snapshot(name(volume + "@s" + tag));
+    absorbAll();
+  }
+
+  @Test
+  void lanesOfRemovedClonesAreMerged() throws IOException {
+    int[] tags = createFilled("nightly", 1024);
+    volumes.snapshot(name("nightly@s1"));
+    absorbAll();
+    int[] cloned = tags;
+    for (int night = 1; night <= 4; night++) {
+      cloned = tags.clone();
+      volumes.cloneSnapshot(name("nightly@s" + night), name("copy-" + night));
+      change("nightly", tags, night, 100, night + 1);
+      if (night > 1) {
+        volumes.remove(name("copy-" + (night - 1)));
+      }
+    }
+
+    roundsUntil("one lane before the clone, and one after it", () -> lanes("nightly") == 2);
+    assertEquals(1, lanes("copy-4"));
+    verify("copy-4", cloned);
+    verify("nightly@s4", cloned);
+    verify("nightly", tags);
+  }
+}
