@@ -40,6 +40,9 @@ final class VolumeSnapshotCase {
   /** Longer than the pause between two rounds of the job. */
   private static final Duration QUIET = Duration.ofMillis(2500);
 
+  /** The masters keep the replaced versions of a file for a lease term after its last reader. */
+  private static final Duration RECLAIMED = Duration.ofSeconds(15);
+
   private final AshlarFileSystem fs;
   private final Volumes volumes;
   private final VolumeCosts costs;
@@ -128,7 +131,7 @@ final class VolumeSnapshotCase {
         volumes.snapshot(snapshot("kept", number));
       }
     }
-    costs.awaitRest(QUIET);
+    costs.awaitRest(RECLAIMED);
     VolumeCosts.Metadata all = costs.metadata();
     out.accept(
         Result.of("metadata")
