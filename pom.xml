@@ -147,6 +147,7 @@
           <excludes>
             <exclude>dev.ashlar.protocol.Lmdb*</exclude>
             <exclude>dev.ashlar.cli.internal</exclude>
+            <exclude>dev.ashlar.client.AshlarFileSystem#commandChannel(int,java.lang.String)</exclude>
             <exclude>dev.ashlar.client.internal</exclude>
             <exclude>dev.ashlar.protocol.internal</exclude>
             <exclude>dev.ashlar.replication.internal</exclude>

@@ -26,6 +26,7 @@ import dev.ashlar.client.internal.session.KeepAlive;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.client.internal.session.MasterFeed;
 import dev.ashlar.client.internal.session.ServerHealth;
+import dev.ashlar.client.internal.session.SessionChannel;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
@@ -36,6 +37,7 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RevocationFeed;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
@@ -706,6 +708,18 @@ public final class AshlarFileSystem implements AutoCloseable {
   public void detach(Command.Detach command) throws AshlarException {
     services.level().require(FeatureLevel.CONDITIONAL_DETACH, "Detaching a volume from a node");
     masters.run(command);
+  }
+
+  /**
+   * For the volume engine only. This method is no part of the API, and may change in any release.
+   *
+   * @param level the feature level that the commands need
+   * @param feature names them in the error if the cluster's level is lower
+   * @hidden
+   */
+  public CommandChannel commandChannel(int level, String feature) throws AshlarException {
+    services.level().require(level, feature);
+    return new SessionChannel(masters, config.uid(), config.gid());
   }
 
   /** The cluster's {@link FeatureLevel}, or the highest that this client knows if that is lower. */

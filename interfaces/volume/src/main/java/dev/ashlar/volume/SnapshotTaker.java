@@ -1,12 +1,12 @@
 package dev.ashlar.volume;
 
-import dev.ashlar.client.FrozenFiles;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.volume.internal.files.FrozenFiles;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;

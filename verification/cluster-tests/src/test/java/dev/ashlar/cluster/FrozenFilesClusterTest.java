@@ -8,8 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
-import dev.ashlar.client.FrozenFiles;
-import dev.ashlar.client.FrozenFiles.Source;
 import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.client.VolumeGuard;
@@ -20,6 +18,8 @@ import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.volume.internal.files.FrozenFiles;
+import dev.ashlar.volume.internal.files.FrozenFiles.Source;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

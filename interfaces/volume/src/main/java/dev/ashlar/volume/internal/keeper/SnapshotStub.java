@@ -1,12 +1,12 @@
 package dev.ashlar.volume.internal.keeper;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.FrozenFiles;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.internal.files.BaseNotice;
+import dev.ashlar.volume.internal.files.FrozenFiles;
 import dev.ashlar.volume.internal.files.OpenFile;
 import dev.ashlar.volume.internal.files.StoreName;
 import dev.ashlar.volume.internal.files.VolumeDirectory;

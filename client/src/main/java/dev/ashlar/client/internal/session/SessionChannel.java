@@ -1,0 +1,14 @@
+package dev.ashlar.client.internal.session;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.CommandChannel;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MasterReply;
+
+/** Passes commands to the session of a client. */
+public record SessionChannel(MasterClient masters, int uid, int gid) implements CommandChannel {
+  @Override
+  public <T extends MasterReply> T submit(Command command, Class<T> reply) throws AshlarException {
+    return masters.submit(command, reply);
+  }
+}
