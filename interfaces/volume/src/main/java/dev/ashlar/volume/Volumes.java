@@ -310,9 +310,9 @@ public final class Volumes {
         }
       }
       requireNoSnapshots(name);
+      List<VolumeDirectory.Link> links = catalog.storeLinks(name).list();
       // A concurrent snapshot either appears in the second check, or finds the volume gone.
       try (UnfinishedLog hidden = new UnfinishedLog(catalog, name)) {
-        List<VolumeDirectory.Link> links = catalog.storeLinks(name).list();
         fs.rename(hidden.directory, name.toString(), hidden.directory, hidden.name, true, false);
         try {
           requireNoSnapshots(name);
@@ -321,9 +321,8 @@ public final class Volumes {
           hidden.publish(name, false); // a removal that fails keeps the volume
           throw e;
         }
-        // The hidden file keeps the job from doing the same, which a new volume could not tell.
-        catalog.storeLinks(name).unlinkAll(links);
       }
+      catalog.storeLinks(name).unlinkAll(links);
     }
   }
 

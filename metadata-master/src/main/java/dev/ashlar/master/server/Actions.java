@@ -110,14 +110,15 @@ record Actions(Metadata metadata) {
           "deleted the old version " + path(m.parent()) + "/" + m.name();
       case Command.Unlink m -> volume("removed", m.parent(), m.name());
       case Command.Rename m -> renameOfVolume(m);
-      case ExtentCommand.Freeze m -> {
-        String text =
-            m.files().stream()
-                .limit(ExtentCommand.Freeze.MAX_FILES)
-                .flatMap(file -> Stream.ofNullable(volume("created", m.directory(), file.name())))
-                .collect(Collectors.joining(", "));
-        yield text.isEmpty() ? null : text;
-      }
+      case ExtentCommand.Freeze m ->
+          volumes(
+              "created",
+              m.directory(),
+              m.files().stream()
+                  .limit(ExtentCommand.Freeze.MAX_FILES)
+                  .map(ExtentCommand.Freeze.File::name));
+      case ExtentCommand.UnlinkStoreFiles m ->
+          volumes("removed", m.directory(), m.unlinks().stream().map(Command.Unlink::name));
       case CommitFiles m when !m.isPack() -> {
         CommitFiles.Name name = m.files().getFirst().name();
         yield name == null ? null : volume("created", name.parent(), name.name());
@@ -142,6 +143,14 @@ record Actions(Metadata metadata) {
             + " to "
             + (m.newParent() == m.parent() ? "" : path(m.newParent()) + "/")
             + m.newName();
+  }
+
+  private @Nullable String volumes(String verb, long directory, Stream<String> names) {
+    String text =
+        names
+            .flatMap(name -> Stream.ofNullable(volume(verb, directory, name)))
+            .collect(Collectors.joining(", "));
+    return text.isEmpty() ? null : text;
   }
 
   /** Returns null for other files. */
@@ -169,6 +178,7 @@ record Actions(Metadata metadata) {
       case Command.Unlink m when isOldVersion(m) -> "deleted further versions (%d)";
       case Command.Unlink m when VolumeFiles.isReserved(m.name()) ->
           "removed further store files (%d)";
+      case ExtentCommand.UnlinkStoreFiles _ -> "removed further sets of store files (%d)";
       case Command.Rename m when VolumeFiles.isReserved(m.name()) ->
           "renamed further store files (%d)";
       case ObjectCommand.SetLegalHold _ -> "lifted further legal holds (%d)";

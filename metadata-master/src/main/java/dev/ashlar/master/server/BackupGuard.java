@@ -148,6 +148,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           ExtentCommand.Freeze _,
           Command.HardLink _,
           Command.Unlink _,
+          ExtentCommand.UnlinkStoreFiles _,
           Command.Rmdir _,
           Command.Rename _,
           Command.SetAttr _,

@@ -76,6 +76,11 @@ public final class Footprints {
               .checking(tree -> tree.unlink(m.parent(), m.name()))
               .recalling(targets -> targets.directory(m.parent()))
               .awaiting(MAY_DELETE);
+      case ExtentCommand.UnlinkStoreFiles
+              m -> // checks the quotas for each name where it is applied
+          NONE.changing(m.directory())
+              .recalling(targets -> targets.directory(m.directory()))
+              .awaiting(MAY_DELETE);
       case Command.Detach m ->
           NONE.changing(m.link().parent(), m.log())
               .checking(tree -> tree.unlink(m.link().parent(), m.link().name()))

@@ -180,6 +180,7 @@ public final class MetadataState {
           case Command.Truncate m -> writers.truncate(client, m);
           case ExtentCommand.Freeze m -> new Freezing(c, names).freeze(m);
           case ExtentCommand.ReplaceSnapshot m -> new Freezing(c, names).replace(m);
+          case ExtentCommand.UnlinkStoreFiles m -> namespace.unlinkStoreFiles(m);
           case ExtentCommand m -> new ExtentCommands(c).apply(client, m);
           case JournalCommand.OpenJournal m -> new JournalCommands(c).open(client, m);
           case Command.Unlink m -> namespace.unlink(m);

@@ -29,6 +29,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.security.IdentityRole;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -227,6 +228,50 @@ class StoreGuardTest {
     assertEquals(2 * UNIT, moved(MASTER, data));
     v.write(data, 0, 1);
     allowed(MASTER, link(other, "vm@.index-2"), new Command.Unlink(dir, DATA));
+  }
+
+  private Command unlinking(String... names) {
+    return new ExtentCommand.UnlinkStoreFiles(dir, v.attr(dir).version(), List.of(names));
+  }
+
+  private boolean exists(String name) {
+    return w.tables(t -> t.entry(dir, name) != null);
+  }
+
+  @Test
+  void conditionalUnlinkFailsAfterTheSameFileGotItsNameAgain() {
+    Command late = unlinking(DATA);
+    allowed(MASTER, rename(DATA, "vm2@.data-1-1"), rename("vm2@.data-1-1", DATA));
+    refused(ErrorCode.CONFLICT, w.client(MASTER, late));
+    assertTrue(exists(DATA));
+  }
+
+  @Test
+  void conditionalUnlinkAnswersWithTheVersionForTheNext() {
+    allowed(MASTER, link(data, "vm2@.data-1-1"), link(data, "vm3@.data-1-1"));
+    long version = StateFixture.attr(w.client(GUEST, unlinking(DATA, "vm2@.data-1-1"))).version();
+    assertEquals(1, v.attr(data).links());
+    allowed(GUEST, new ExtentCommand.UnlinkStoreFiles(dir, version, List.of("vm3@.data-1-1")));
+    assertFalse(exists("vm3@.data-1-1"));
+  }
+
+  @Test
+  void conditionalUnlinkChecksEachNameAndRemovesAllOrNone() {
+    String own = "vm2@.data-1-1";
+    allowed(MASTER, link(data, own), link(data, "other@.data-1-1"));
+    refused(ErrorCode.NOT_FOUND, w.client(GUEST, unlinking(own, "vm2@.data-1-2")));
+    assertTrue(w.client(GUEST, unlinking(own, "other@.data-1-1")) instanceof Failure);
+    v.lock("vm@s");
+    denied(GUEST, unlinking(own, DATA));
+    denied(ADMIN, unlinking(own, DATA));
+    String[] tooMany =
+        Collections.nCopies(ExtentCommand.UnlinkStoreFiles.MAX_NAMES + 1, own)
+            .toArray(String[]::new);
+    for (Command bad : List.of(unlinking(), unlinking(own, "vm"), unlinking(tooMany))) {
+      refused(ErrorCode.INVALID, w.client(MASTER, bad));
+    }
+    assertEquals(3, v.attr(data).links());
+    allowed(MASTER, unlinking(own, DATA));
   }
 
   @Test

@@ -120,6 +120,16 @@ class VolumeStoreSecurityTest extends StoreFixture {
   }
 
   @Test
+  void credentialsOfAVolumeRemoveItsStoreWithIt() throws IOException {
+    var _ = createFilled("gone", 16);
+    volumes.snapshot(name("gone@s1"));
+    absorbAll();
+    new Volumes(guest("gone"), RealWorld.INSTANCE, "guest", Duration.ofSeconds(30))
+        .removeWithSnapshots(name("gone"));
+    assertTrue(entries().stream().noneMatch(entry -> entry.name().startsWith("gone")));
+  }
+
+  @Test
   void ownerOfAVolumeCanReadItsStore() throws IOException {
     int[] tags = createFilled("owned", BLOCKS);
     long directory = fs.resolve("/.volumes").attr().inode();

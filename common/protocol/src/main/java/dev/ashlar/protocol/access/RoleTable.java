@@ -132,6 +132,7 @@ public final class RoleTable {
         ExtentCommand.CommitExtents.class,
         ExtentCommand.CloneRange.class,
         ExtentCommand.Freeze.class,
+        ExtentCommand.UnlinkStoreFiles.class,
         ExtentCommand.Relocate.class,
         ExtentCommand.SetFilePolicy.class,
         TreeCommand.CreateSnapshot.class,

@@ -246,4 +246,26 @@ public sealed interface ExtentCommand extends Command.Extension {
   @Tag(6501)
   record ReplaceSnapshot(long inode, long expectedVersion, long source, CommitFiles.Xattr xattr)
       implements ExtentCommand {}
+
+  /**
+   * Removes reserved names, all or none, each under the rules of {@link Command.Unlink}. It needs
+   * feature level 7, and is answered by the directory's {@link MasterReply.AttrReply}, whose
+   * version lets the sender go on with further names.
+   *
+   * @param expectedVersion CONFLICT if an entry was added, removed or renamed after this version of
+   *     the directory
+   */
+  @Tag(6502)
+  record UnlinkStoreFiles(long directory, long expectedVersion, List<String> names)
+      implements ExtentCommand {
+    public static final int MAX_NAMES = 16;
+
+    /** The removals, without those beyond the limit. */
+    public List<Command.Unlink> unlinks() {
+      return names.stream()
+          .limit(MAX_NAMES)
+          .map(name -> new Command.Unlink(directory, name))
+          .toList();
+    }
+  }
 }

@@ -47,7 +47,7 @@ class RoleTableTest {
       WriteBlock SealBlock Mkdir Create Stage AcquireLease Allocate Commit ReleaseLease Truncate
       Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
       AllocateChunks StageEdits KeepPart ResumePart CommitExtents CommitFiles CloneRange Relocate SetFilePolicy MakeSpecial
-      Freeze BreakLease Detach CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
+      Freeze UnlinkStoreFiles BreakLease Detach CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion

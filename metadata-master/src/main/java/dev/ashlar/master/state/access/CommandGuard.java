@@ -180,6 +180,8 @@ public final class CommandGuard {
       }
       case Command.HardLink m -> entries.hardLink(m);
       case Command.Unlink m -> entries.remove(m.parent(), m.name());
+      case ExtentCommand.UnlinkStoreFiles m ->
+          m.unlinks().forEach(unlink -> entries.remove(unlink.parent(), unlink.name()));
       case Command.Rmdir m -> entries.remove(m.parent(), m.name());
       case Command.Rename m -> entries.rename(m);
       case Command.AcquireLease m -> permissions.require(m.inode(), Mode.WRITE);

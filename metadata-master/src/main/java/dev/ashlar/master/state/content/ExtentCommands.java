@@ -57,7 +57,10 @@ public final class ExtentCommands {
       case SetFilePolicy m -> setPolicy(m, c.nowNs());
       case ExtentCommand.Transition m ->
           setPolicy(m.change(), 0); // the ctime is its age for the lifecycle
-      case CommitExtents _, ExtentCommand.Freeze _, ExtentCommand.ReplaceSnapshot _ ->
+      case CommitExtents _,
+          ExtentCommand.Freeze _,
+          ExtentCommand.ReplaceSnapshot _,
+          ExtentCommand.UnlinkStoreFiles _ ->
           throw new IllegalArgumentException("This command is applied elsewhere");
     };
   }

@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.tree.DirectorySettings;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.Schedules;
+import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
@@ -19,6 +20,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
+import dev.ashlar.protocol.message.ExtentCommand.UnlinkStoreFiles;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.AttrReply;
@@ -118,6 +120,27 @@ public record Namespace(Changes c, DirectoryEntries names) {
     ProtectionGuard.requireChangeable(c, u.parent(), u.name());
     names.remove(u.parent(), u.name(), entry);
     return new Done();
+  }
+
+  /** A refusal of a later name rolls back the earlier ones. */
+  public MasterReply unlinkStoreFiles(UnlinkStoreFiles m) {
+    c.requireLevel(FeatureLevel.VOLUME_STORES, "Removing the files of a store");
+    if (m.names().isEmpty()
+        || m.names().size() > UnlinkStoreFiles.MAX_NAMES
+        || !m.names().stream().allMatch(VolumeFiles::isReserved)) {
+      throw new Refusal(
+          ErrorCode.INVALID,
+          "The command needs 1 to " + UnlinkStoreFiles.MAX_NAMES + " names of a store's files");
+    }
+    if (Inodes.directory(c, m.directory()).attr().version() != m.expectedVersion()) {
+      throw new Refusal(
+          ErrorCode.CONFLICT, Inodes.path(c, m.directory()) + ": has changed since it was listed");
+    }
+    for (Command.Unlink each : m.unlinks()) {
+      new TreeGuard(c).check(tree -> tree.unlink(each.parent(), each.name()));
+      var _ = unlink(each);
+    }
+    return attr(m.directory());
   }
 
   public MasterReply detach(Command.Detach d) {

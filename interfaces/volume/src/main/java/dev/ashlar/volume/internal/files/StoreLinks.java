@@ -4,12 +4,15 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.internal.store.StoreImage;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -20,6 +23,7 @@ import java.util.stream.Collectors;
  */
 public record StoreLinks(VolumeDirectory directory, String volume) {
   private static final long MEMORY_BYTES = 64 << 20;
+  private static final Duration UNLINK_PATIENCE = Duration.ofSeconds(2);
 
   /**
    * Links the store of a log that was just copied. A log from the snapshot of a directory gets a
@@ -95,17 +99,36 @@ public record StoreLinks(VolumeDirectory directory, String volume) {
   }
 
   /**
-   * Removes the files that a volume had when it gave up its name, those of the index first. If the
-   * name is in use again, the job decides which of them are needed.
+   * Removes the files that a volume had when it gave up its name, those of the index first. It
+   * leaves them to the job if the name is in use again, or if the directory keeps changing.
    */
   public void unlinkAll(List<VolumeDirectory.Link> links) throws AshlarException {
-    if (Calls.attempt(
-        () -> directory.fs().lookup(directory.inode(), volume), ErrorCode.NOT_FOUND)) {
-      return;
+    if (links.isEmpty() || directory.fs().featureLevel() < FeatureLevel.VOLUME_STORES) {
+      return; // a replica can have stores at a lower level
     }
-    for (VolumeDirectory.Link link : links.reversed()) {
-      directory.unlink(link.name());
-    }
+    Set<StoreName> former =
+        links.stream().map(VolumeDirectory.Link::name).collect(Collectors.toSet());
+    Deadline deadline = new Deadline(directory.world(), UNLINK_PATIENCE);
+    do {
+      long version = directory.version();
+      List<StoreName> names =
+          list().reversed().stream()
+              .map(VolumeDirectory.Link::name)
+              .filter(former::contains)
+              .toList();
+      if (hasLogs() || directory.unlinkIfUnchanged(version, names) == names.size()) {
+        return;
+      }
+    } while (deadline.pause());
+  }
+
+  /** Whether there is a volume of this name, a snapshot of it, or an unfinished log. */
+  private boolean hasLogs() throws AshlarException {
+    return Calls.attempt(
+            () -> directory.fs().lookup(directory.inode(), volume), ErrorCode.NOT_FOUND)
+        || !directory.entries(VolumeFiles.temporaryPrefix(volume)).isEmpty()
+        || directory.entries(volume + "@").stream()
+            .anyMatch(entry -> !VolumeFiles.isReserved(entry.name()));
   }
 
   /** Runs an action while a temporary file keeps the job from removing the volume's links. */

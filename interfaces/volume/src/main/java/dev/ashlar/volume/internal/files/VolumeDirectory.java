@@ -3,11 +3,13 @@ package dev.ashlar.volume.internal.files;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentCommand.UnlinkStoreFiles;
 import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.List;
@@ -66,8 +68,50 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
         .collect(Collectors.joining(" "));
   }
 
-  /** Removes an entry unless it is gone. */
+  /** A number that grows whenever an entry is added, removed or renamed. */
+  public long version() throws AshlarException {
+    return fs.getattr(inode).version();
+  }
+
+  /**
+   * Removes a frozen log or a stub unless it is gone. That needs no condition, because no other
+   * file ever gets its name, and no volume's data depends on it.
+   */
   public void unlink(StoreName name) throws AshlarException {
+    if (name.isLinked()) {
+      throw new IllegalArgumentException(name + " can be removed only under a condition");
+    }
     Calls.attempt(() -> fs.unlink(inode, name.toString()), ErrorCode.NOT_FOUND);
+  }
+
+  /**
+   * Removes entries in order, for as long as nobody else changes the directory.
+   *
+   * @param version the {@link #version} from before the listing that showed them to be unneeded
+   * @return how many were removed
+   */
+  public int unlinkIfUnchanged(long version, List<StoreName> names) throws AshlarException {
+    long expected = version;
+    for (int done = 0; done < names.size(); done += UnlinkStoreFiles.MAX_NAMES) {
+      List<String> next =
+          names.stream()
+              .skip(done)
+              .limit(UnlinkStoreFiles.MAX_NAMES)
+              .map(StoreName::toString)
+              .toList();
+      try {
+        expected =
+            fs.commandChannel(FeatureLevel.VOLUME_STORES, "Removing the files of a store")
+                .submit(new UnlinkStoreFiles(inode, expected, next), MasterReply.AttrReply.class)
+                .attr()
+                .version();
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.CONFLICT) {
+          throw e;
+        }
+        return done;
+      }
+    }
+    return names.size();
   }
 }

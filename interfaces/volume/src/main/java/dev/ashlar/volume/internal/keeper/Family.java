@@ -21,7 +21,6 @@ import dev.ashlar.volume.log.Blocks;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
@@ -329,30 +328,24 @@ final class Family {
       store.commit();
       sweeper.noteChange();
     }
-    // A commit can take long, and a rename may have come to need the links in the meantime.
-    if (removesLinks && !isStillGarbage(garbage.files())) {
-      close();
-      return false;
-    }
+    // The commit has shown that this job still had the lease when it listed the directory.
+    List<StoreName> links = garbage.files().stream().filter(StoreName::isLinked).toList();
+    int unlinked = inventory.directory().unlinkIfUnchanged(inventory.version(), links);
     for (StoreName name : garbage.files()) {
-      inventory.directory().unlink(name);
+      if (!name.isLinked()) {
+        inventory.directory().unlink(name);
+      }
     }
-    if (open != null) {
+    listingIsStale |= removesLinks;
+    if (unlinked > 0) {
+      close();
+    } else if (open != null) {
       open.update(
           inventory.links(id).stream()
               .filter(link -> !garbage.files().contains(link.name()))
               .toList());
     }
-    if (removesLinks) {
-      close();
-    }
-    return !removesLinks;
-  }
-
-  private boolean isStillGarbage(Collection<StoreName> files) throws AshlarException {
-    return inventory.confirm(id)
-        && !inventory.links(id).isEmpty()
-        && garbage().files().containsAll(files.stream().filter(StoreName::isLinked).toList());
+    return unlinked == 0;
   }
 
   private Needs.Garbage garbage() {

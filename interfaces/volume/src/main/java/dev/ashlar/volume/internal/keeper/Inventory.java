@@ -91,6 +91,7 @@ final class Inventory {
   private Map<String, Set<Long>> storesByVolume = Map.of();
 
   private VolumeDirectory directory;
+  private long version;
 
   Inventory(VolumeDirectory directory) {
     this.directory = directory;
@@ -102,9 +103,17 @@ final class Inventory {
     return directory;
   }
 
-  void update(Attr listed, List<MasterReply.Entry> entries) {
+  /** The version that the directory had before it was last listed. */
+  long version() {
+    return version;
+  }
 
+  /**
+   * @param listed the directory before it was listed
+   */
+  void update(Attr listed, List<MasterReply.Entry> entries) {
     directory = new VolumeDirectory(fs, world, listed.inode());
+    version = listed.version();
     Map<String, Log> present = new LinkedHashMap<>();
     byVolume = new LinkedHashMap<>();
     byStore = new LinkedHashMap<>();
@@ -279,10 +288,8 @@ final class Inventory {
   /** Returns whether the listing is that of one moment. */
   private boolean listAgain() throws AshlarException {
     Attr before = fs.getattr(directory.inode());
-    List<MasterReply.Entry> entries = directory.entries("");
-    Attr after = fs.getattr(directory.inode());
-    update(before, entries);
-    return after.changedNs() == before.changedNs() && after.size() == before.size();
+    update(before, directory.entries(""));
+    return directory.version() == version;
   }
 
   /** A volume gets the links of a store while its new log is unfinished, or is its only file. */

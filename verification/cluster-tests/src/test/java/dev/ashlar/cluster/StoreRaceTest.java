@@ -1,0 +1,167 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.NullMarked;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A process stops just before one of its commands, and others change the volumes meanwhile. */
+@NullMarked
+@Tag("extended")
+class StoreRaceTest extends StoreFixture {
+  private static final int BLOCKS = 64;
+
+  private InterceptedClient slowClient;
+  private Volumes slow;
+
+  @BeforeEach
+  void connect() throws AshlarException {
+    slowClient = own(new InterceptedClient(ClientConfig.of(cluster.address())));
+    slow = new Volumes(slowClient.files(), RealWorld.INSTANCE, "slow", Duration.ofSeconds(30));
+  }
+
+  @Override
+  AshlarFileSystem jobClient() {
+    return slowClient.files();
+  }
+
+  /** Creates a volume with the snapshot s1 in a store, and a clone with the suffix -clone. */
+  private int[] createWithClone(String volume) throws IOException {
+    int[] tags = createFilled(volume, BLOCKS);
+    volumes.snapshot(name(volume + "@s1"));
+    absorbAll();
+    volumes.cloneSnapshot(name(volume + "@s1"), name(volume + "-clone"));
+    return tags;
+  }
+
+  /**
+   * Runs an action before each of the next commands that name an entry with this prefix.
+   *
+   * @return the number of those commands so far
+   */
+  private AtomicInteger before(String prefix, int times, Calls.Action<IOException> action) {
+    AtomicInteger seen = new AtomicInteger();
+    slowClient.intercept((request, forward) -> {
+      if (request instanceof Command
+          && request.toString().contains(prefix)
+          && seen.getAndIncrement() < times) {
+        try {
+          action.run();
+        } catch (IOException e) {
+          throw new UncheckedIOException(e);
+        }
+      }
+      return forward.get();
+    });
+    return seen;
+  }
+
+  private AtomicInteger giveNameToCloneBeforeUnlink(String volume) {
+    return before(
+        volume + "@.index", 1, () -> volumes.rename(name(volume + "-clone"), name(volume)));
+  }
+
+  private long directory() throws AshlarException {
+    return fs.resolve("/.volumes").attr().inode();
+  }
+
+  private void changeDirectory() throws AshlarException {
+    var _ = fs.mkdir(directory(), "noise", 0700);
+    fs.rmdir(directory(), "noise");
+  }
+
+  private List<String> names(String prefix) throws AshlarException {
+    return entries().stream()
+        .map(MasterReply.Entry::name)
+        .filter(name -> name.startsWith(prefix))
+        .toList();
+  }
+
+  /** Leaves the links of a volume behind, as a removal does that is killed. */
+  private void unlinkLogs(String volume) throws AshlarException {
+    fs.unlink(directory(), volume + "@s1");
+    fs.unlink(directory(), volume);
+  }
+
+  @Test
+  void lateJobLeavesTheLinksOfTheNextVolumeWithThatName() throws IOException {
+    int[] tags = createWithClone("job");
+    unlinkLogs("job");
+    AtomicInteger unlinks = giveNameToCloneBeforeUnlink("job");
+    roundsUntil("the job to remove the links", () -> unlinks.get() > 0);
+    verify("job", tags);
+  }
+
+  @Test
+  void lateRemovalLeavesTheLinksOfTheNextVolumeWithThatName() throws IOException {
+    int[] tags = createWithClone("removed");
+    var _ = giveNameToCloneBeforeUnlink("removed");
+    slow.removeWithSnapshots(name("removed"));
+    verify("removed", tags);
+  }
+
+  @Test
+  void lateRenameLeavesTheLinksOfTheNextVolumeWithThatName() throws IOException {
+    int[] tags = createWithClone("renamed");
+    var _ = giveNameToCloneBeforeUnlink("renamed");
+    slow.rename(name("renamed"), name("elsewhere"));
+    verify("renamed", tags);
+    verify("elsewhere@s1", tags);
+  }
+
+  @Test
+  void removalTriesAgainAfterAnUnrelatedChange() throws IOException {
+    var _ = createWithClone("retried");
+    // With a clock that stands still, a slow machine cannot end the attempts.
+    Volumes patient =
+        new Volumes(slowClient.files(), ShiftedWorld.of(() -> 0), "slow", Duration.ofSeconds(30));
+    var _ = before("retried@.index", 2, this::changeDirectory);
+    patient.removeWithSnapshots(name("retried"));
+    assertEquals(List.of(), names("retried@"));
+  }
+
+  @Test
+  void jobAbsorbsWhileChangesKeepItFromRemovingLinks() throws IOException {
+    int[] tags = createWithClone("noisy");
+    unlinkLogs("noisy");
+    AtomicInteger unlinks = before("noisy@.index", Integer.MAX_VALUE, this::changeDirectory);
+    overwrite("noisy-clone", tags, 0, 1, 2);
+    volumes.snapshot(name("noisy-clone@s2"));
+    absorbAll();
+    assertTrue(unlinks.get() > 0 && !names("noisy@.index").isEmpty());
+
+    slowClient.intercept(InterceptedClient.Interceptor.NONE);
+    roundsUntil("the links to go", () -> names("noisy@").isEmpty());
+    verify("noisy-clone@s2", tags);
+  }
+
+  @Test
+  void cloneFailsIfItsOriginGoesBeforeItHasTheLinks() throws IOException {
+    var _ = createWithClone("origin");
+    volumes.remove(name("origin-clone"));
+    var _ = before("orphan@.", 1, () -> volumes.removeWithSnapshots(name("origin")));
+    AshlarException failure =
+        assertThrows(
+            AshlarException.class, () -> slow.cloneSnapshot(name("origin@s1"), name("orphan")));
+    assertEquals(ErrorCode.VERSION_GONE, failure.code());
+    assertEquals(List.of(), names("orphan"));
+  }
+}
