@@ -6,16 +6,12 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.internal.files.BaseNotice;
-import dev.ashlar.volume.internal.files.PinnedStore;
 import dev.ashlar.volume.internal.files.StoreName;
-import dev.ashlar.volume.internal.files.VolumeDirectory;
 import dev.ashlar.volume.internal.store.Store;
-import dev.ashlar.volume.internal.store.StoreRoot;
 import dev.ashlar.volume.internal.store.SweepPolicy;
 import dev.ashlar.volume.log.Blocks;
 import java.time.Duration;
@@ -23,7 +19,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -50,7 +45,6 @@ final class Family {
           ErrorCode.VERSION_GONE);
 
   private static final Duration TURN = Duration.ofSeconds(1);
-  private static final long STALE_LEASE_NS = Duration.ofSeconds(10).toNanos();
 
   private final long id;
   private final Inventory inventory;
@@ -58,15 +52,10 @@ final class Family {
   private final Sweeper sweeper;
   private final PendingDeletions deletions;
   private final LossRepair losses;
+  private final StoreHandle handle;
+  private final Tidier tidier;
   private final Map<Inventory.Log, Head> heads = new LinkedHashMap<>();
-  private StoreRoot root = new StoreRoot();
-  private long rootVersion = -1;
-  private @Nullable OpenStore open;
   private @Nullable LogImport running;
-  private @Nullable Long refusedSinceNs;
-
-  /** Whether this round has changed the directory, so that its listing is out of date. */
-  private boolean listingIsStale;
 
   Family(long id, Inventory inventory, StoreKeeper.Cluster cluster, PendingDeletions deletions) {
     this.deletions = deletions;
@@ -75,10 +64,12 @@ final class Family {
     this.cluster = cluster;
     sweeper = new Sweeper(inventory.directory().world()::nanoTime, deletions);
     losses = new LossRepair(id, inventory, sweeper);
+    handle = new StoreHandle(id, inventory, sweeper);
+    tidier = new Tidier(id, inventory, handle, sweeper);
   }
 
   long storedBytes() {
-    return root.storedBytes();
+    return handle.root().storedBytes();
   }
 
   boolean isSweeping() {
@@ -87,7 +78,7 @@ final class Family {
 
   /** The data of the base of a volume, as of the last round. */
   long mappedBytes(Inventory.Log volume) {
-    return root.state(volume.base().epoch()).mappedBlocks() * BLOCK_BYTES;
+    return handle.root().state(volume.base().epoch()).mappedBlocks() * BLOCK_BYTES;
   }
 
   /**
@@ -96,14 +87,15 @@ final class Family {
    * @param maySweep whether the process has the memory to keep one more store open
    */
   boolean round(boolean maySweep) throws AshlarException {
-    listingIsStale = false;
     Needs needs = survey();
     SweepPolicy.Conditions conditions = conditions();
-    if (running == null && !tidy()) {
+    Tidier.Result tidied = running == null ? tidier.run(announcedEpochs()) : Tidier.Result.DONE;
+    if (tidied == Tidier.Result.LINKS_REMOVED) {
       return true;
     }
+    boolean postponed = tidied == Tidier.Result.POSTPONED;
     if (inventory.logs().stream().noneMatch(needs::covers)) {
-      return listingIsStale;
+      return postponed;
     }
     if (running == null && losses.run(needs, cluster.lostChunks())) {
       return true;
@@ -114,7 +106,8 @@ final class Family {
     // Absorbing makes the garbage, so it must not take the time that removes it.
     Deadline deadline = new Deadline(world, TURN.plusNanos(2 * (world.nanoTime() - beganNs)));
     if (running == null && (sweeper.isRunning() || (maySweep && sweeper.mayHaveWork(conditions)))) {
-      open()
+      handle
+          .open()
           .store
           .setCurrent(
               heads.keySet().stream().map(log -> log.base().epoch()).collect(Collectors.toSet()));
@@ -123,10 +116,10 @@ final class Family {
     setPressure(pressure());
     more |= heads.values().stream().anyMatch(Head::isAwaited);
     if (running == null && !sweeper.isRunning()) {
-      close();
+      handle.close();
       new StorePolicies(inventory, id).follow();
     }
-    return more || listingIsStale;
+    return more || postponed;
   }
 
   /** Returns whether the sweep has more to do. */
@@ -135,7 +128,7 @@ final class Family {
     try {
       boolean proceed;
       do {
-        proceed = losses.sweep(() -> sweeper.step(open(), conditions));
+        proceed = losses.sweep(() -> sweeper.step(handle.open(), conditions));
       } while (proceed && !deadline.expired());
       return proceed || sweeper.isRunning();
     } catch (AshlarException e) {
@@ -154,29 +147,8 @@ final class Family {
 
   /** Reads the root and the bases, and lets the volumes catch up with their notices. */
   private Needs survey() throws AshlarException {
-    List<VolumeDirectory.Link> links = inventory.links(id);
-    requireShared(links);
-    if (open != null
-        && running == null
-        && !open.files.hasFiles(
-            inodes(links, StoreName.Kind.INDEX), inodes(links, StoreName.Kind.DATA))) {
-      close();
-    }
-    long version =
-        links.stream()
-            .filter(link -> link.name().kind() == StoreName.Kind.INDEX)
-            .mapToLong(link -> link.file().version())
-            .max()
-            .orElse(-1);
-    if (open != null) {
-      open.update(links);
-    } else if (version != rootVersion || version < 0) {
-      StoreRoot read = version < 0 ? null : readRoot(links);
-      root = read == null ? new StoreRoot() : read;
-      version = read == null ? -1 : version;
-    }
-    rootVersion = version;
-    Needs needs = new Needs(inventory, id, root);
+    handle.refresh(running != null);
+    Needs needs = handle.needs();
     Set<Inventory.Log> present = new HashSet<>();
     for (String volume : needs.members()) {
       inventory.readBases(inventory.logsOf(volume));
@@ -190,47 +162,6 @@ final class Family {
     return needs;
   }
 
-  /** Volumes with copies of one store would each need their own changes of it. */
-  private static void requireShared(List<VolumeDirectory.Link> links) throws AshlarException {
-    Map<StoreName, VolumeDirectory.Link> files = new HashMap<>();
-    for (VolumeDirectory.Link link : links) {
-      VolumeDirectory.Link other = files.putIfAbsent(link.name().of("", 0), link);
-      if (other != null && other.file().inode() != link.file().inode()) {
-        throw new AshlarException(
-            ErrorCode.INVALID,
-            "%s and %s must be hard links of one file; copy %s again with 'ashlar cp -r', or with a tool that keeps hard links"
-                .formatted(other.name(), link.name(), VolumeFiles.DIRECTORY));
-      }
-    }
-  }
-
-  /** Returns null if the root is lost and no log needs the store, which can then be removed. */
-  private @Nullable StoreRoot readRoot(List<VolumeDirectory.Link> links) throws AshlarException {
-    try {
-      return PinnedStore.readRoot(inventory.directory(), distinct(links));
-    } catch (AshlarException e) {
-      if (e.code() == ErrorCode.DATA_LOST) {
-        inventory.readBases(inventory.logs());
-        if (new Needs(inventory, id, root).unneededLinks().size() == links.size()) {
-          return null;
-        }
-      }
-      throw e;
-    }
-  }
-
-  private static Set<Long> inodes(List<VolumeDirectory.Link> links, StoreName.Kind kind) {
-    return links.stream()
-        .filter(link -> link.name().kind() == kind)
-        .map(link -> link.file().inode())
-        .collect(Collectors.toSet());
-  }
-
-  private static List<VolumeDirectory.Link> distinct(List<VolumeDirectory.Link> links) {
-    Set<Long> seen = new HashSet<>();
-    return links.stream().filter(link -> seen.add(link.file().inode())).toList();
-  }
-
   private void follow(Inventory.Log log) throws AshlarException {
     Head head = heads.get(log);
     if (head == null) {
@@ -241,7 +172,7 @@ final class Family {
       head.prepare(id);
     }
     try {
-      head.follow(cluster, root);
+      head.follow(cluster, handle.root());
     } catch (AshlarException e) {
       if (!BAD_LOG.contains(e.code())) {
         throw e;
@@ -267,91 +198,8 @@ final class Family {
         heads.values().stream().allMatch(Head::isIdle));
   }
 
-  private OpenStore open() throws AshlarException {
-    if (open == null) {
-      try {
-        open = new OpenStore(inventory.directory(), id, inventory.links(id));
-      } catch (AshlarException e) {
-        if (e.code() == ErrorCode.LEASE_LOST) {
-          breakStaleLeases();
-        }
-        throw e;
-      }
-      refusedSinceNs = null;
-      root = open.store.root();
-    }
-    return open;
-  }
-
-  /** A process that no longer runs this job keeps the leases of the sweeps that it had begun. */
-  @SuppressWarnings("deprecation")
-  private void breakStaleLeases() throws AshlarException {
-    long now = inventory.directory().world().nanoTime();
-    refusedSinceNs = refusedSinceNs == null ? now : refusedSinceNs;
-    if (now - refusedSinceNs >= STALE_LEASE_NS) {
-      for (VolumeDirectory.Link link : distinct(inventory.links(id)).reversed()) {
-        if (link.name().isLinked()) {
-          inventory.directory().fs().breakLease(link.file().inode());
-        }
-      }
-    }
-  }
-
-  /**
-   * Gives up the frozen logs, epochs, lanes and links that are no longer needed. Returns false if
-   * the round cannot go on with its listing.
-   */
-  private boolean tidy() throws AshlarException {
-    if (garbage().isEmpty()) {
-      return true;
-    }
-    // The lease of the index keeps a second job, whose files would look like garbage, away.
-    Store store = rootVersion < 0 ? null : open().store;
-    boolean confirmed = inventory.confirm(id);
-    if (inventory.links(id).isEmpty()) {
-      close();
-      return false;
-    }
-    if (!confirmed) {
-      if (open != null) {
-        open.update(inventory.links(id));
-      }
-      listingIsStale = true;
-      return true;
-    }
-    Needs.Garbage garbage = garbage();
-    boolean removesLinks = garbage.files().stream().anyMatch(StoreName::isLinked);
-    if (store != null
-        && (removesLinks || !garbage.epochs().isEmpty() || !garbage.logs().isEmpty())) {
-      garbage.logs().forEach(store::removeLog);
-      store.release(garbage.epochs());
-      store.commit();
-      sweeper.noteChange();
-    }
-    // The commit has shown that this job still had the lease when it listed the directory.
-    List<StoreName> links = garbage.files().stream().filter(StoreName::isLinked).toList();
-    int unlinked = inventory.directory().unlinkIfUnchanged(inventory.version(), links);
-    for (StoreName name : garbage.files()) {
-      if (!name.isLinked()) {
-        inventory.directory().unlink(name);
-      }
-    }
-    listingIsStale |= removesLinks;
-    if (unlinked > 0) {
-      close();
-    } else if (open != null) {
-      open.update(
-          inventory.links(id).stream()
-              .filter(link -> !garbage.files().contains(link.name()))
-              .toList());
-    }
-    return unlinked == 0;
-  }
-
-  private Needs.Garbage garbage() {
-    Set<Long> announced =
-        heads.values().stream().map(Head::announcedEpoch).collect(Collectors.toSet());
-    return new Needs(inventory, id, root).garbage(announced, rootVersion >= 0);
+  private Set<Long> announcedEpochs() {
+    return heads.values().stream().map(Head::announcedEpoch).collect(Collectors.toSet());
   }
 
   /** Absorbs the waiting snapshots, shortest first, and then the volumes that are due. */
@@ -364,7 +212,9 @@ final class Family {
     boolean worked = running != null || !waiting.isEmpty();
     while (running != null || !waiting.isEmpty()) {
       LogImport current =
-          running != null ? running : new LogImport(inventory, open(), waiting.removeFirst());
+          running != null
+              ? running
+              : new LogImport(inventory, handle.open(), waiting.removeFirst());
       running = current;
       step(current);
       if (deadline.expired()) {
@@ -375,7 +225,7 @@ final class Family {
   }
 
   private List<Inventory.Log> dueLogs(SweepPolicy.Conditions conditions) {
-    Needs needs = new Needs(inventory, id, root);
+    Needs needs = handle.needs();
     Set<String> compared =
         needs.neededLogs().values().stream().map(StoreName::volume).collect(Collectors.toSet());
     List<Inventory.Log> due = new ArrayList<>();
@@ -400,7 +250,7 @@ final class Family {
           && !inventory.isFailing(own)
           && (!snapshots.isEmpty()
               || compared.contains(volume)
-              || head.hasBacklog(root.storedBytes(), conditions.freeShare()))) {
+              || head.hasBacklog(handle.root().storedBytes(), conditions.freeShare()))) {
         due.add(own);
       }
     }
@@ -475,15 +325,6 @@ final class Family {
       running.close();
       running = null;
     }
-    close();
-    rootVersion = -1;
-  }
-
-  private void close() {
-    if (open != null) {
-      open.close();
-      open = null;
-    }
-    sweeper.abandon();
+    handle.forget();
   }
 }
