@@ -170,6 +170,18 @@ class FrozenFilesTest {
   }
 
   @Test
+  void chunkCountsAsSharedIfTooManyReplacedSnapshotsKeepIt() {
+    long log = v.file("vm", 1);
+    long stub = v.file("stub", 1);
+    for (int i = 0; i < 300; i++) {
+      StateFixture.attr(v.w.ask(v.replacing(v.freeze(log, "vm@" + i), stub)));
+    }
+    assertTrue(v.x.extents(log).chunks().getFirst().shared());
+    v.x.reclaim();
+    assertFalse(v.x.extents(log).chunks().getFirst().shared());
+  }
+
+  @Test
   void lostDataIsReportedUnderTheFrozenFileOrItsSnapshot() {
     long frozen = v.freeze(v.file("vm", 1), "vm@a");
     ChunkPlace chunk = v.x.extents(frozen).chunks().getFirst().place();

@@ -33,7 +33,10 @@ import org.jspecify.annotations.Nullable;
 /** Typed reads of the tables in one transaction. */
 public class Tables {
   private static final int MAX_SEARCHED_REFERRERS = 16;
-  private static final int MAX_SEARCHED_EXTENTS = 256;
+
+  /** The most files, extents and frozen files that one search for a frozen file visits in all. */
+  private static final int MAX_FROZEN_SEARCH_STEPS = 256;
+
   private static final int CHUNK_PAGE = 1_000;
 
   private final ReadTxn txn;
@@ -286,26 +289,25 @@ public class Tables {
   /** Whether an existing frozen file shows bytes of a chunk; true if it is too costly to tell. */
   private boolean isInFrozenFile(long chunk) {
     byte[] references = Table.CHUNK_REFERENCES.key(chunk);
-    int files = 0;
-    int extents = 0;
-    for (List<byte[]> next = keys(references, 1); !next.isEmpty(); ) {
+    int steps = MAX_FROZEN_SEARCH_STEPS;
+    for (List<byte[]> next = keys(references, 1); !next.isEmpty() && steps > 0; steps--) {
       long inode = Keys.number(next.getFirst(), 1);
-      for (byte[] key :
+      List<byte[]> extents =
           Origin.isKept(this, inode)
-              ? keys(Table.CHUNK_REFERENCES.key(chunk, inode), MAX_SEARCHED_EXTENTS + 1)
-              : List.<byte[]>of()) {
-        if (++extents > MAX_SEARCHED_EXTENTS
-            || Origin.keepers(this, inode, extentOf(key), Origin.MAX_KEEPERS).stream()
-                .anyMatch(k -> inode(k.file()) != null && Origin.isFrozen(this, k.file()))) {
+              ? keys(Table.CHUNK_REFERENCES.key(chunk, inode), steps)
+              : List.of();
+      steps -= extents.size();
+      for (int i = 0; i < extents.size() && steps > 0; i++) {
+        List<Origin.Keeper> keepers = Origin.keepers(this, inode, extentOf(extents.get(i)), steps);
+        if (keepers.stream()
+            .anyMatch(k -> inode(k.file()) != null && Origin.isFrozen(this, k.file()))) {
           return true;
         }
+        steps -= keepers.size();
       }
-      next =
-          ++files > MAX_SEARCHED_EXTENTS
-              ? List.of()
-              : keysFrom(references, Table.CHUNK_REFERENCES.key(chunk, inode + 1), 1);
+      next = keysFrom(references, Table.CHUNK_REFERENCES.key(chunk, inode + 1), 1);
     }
-    return false;
+    return steps <= 0;
   }
 
   private ExtentRow extentOf(byte[] reference) {
