@@ -9,6 +9,7 @@ import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -57,6 +58,7 @@ final class Catalog {
   static final String ORIGIN_BYTES = "system.volume.origin-bytes";
 
   private static final long ABANDONED_AFTER_NS = Duration.ofMinutes(1).toNanos();
+  private static final Duration OPEN_PATIENCE = Duration.ofSeconds(30);
 
   final AshlarFileSystem fs;
   final World world;
@@ -247,10 +249,12 @@ final class Catalog {
 
   /**
    * Pins a log and opens it. The store may release its base in between, if the log has changed.
+   * Fails with CONFLICT if that keeps happening.
    *
    * @param opener owns the log unless it fails
    */
   <T> T open(VolumeName name, LogOpener<T> opener) throws AshlarException {
+    Deadline deadline = new Deadline(world, OPEN_PATIENCE);
     while (true) {
       PinnedLog log = pin(name, get(name).inode());
       try {
@@ -260,6 +264,12 @@ final class Catalog {
         log.close();
         if (!(e instanceof AshlarException known && isOutdated(log, known))) {
           throw e;
+        }
+        if (!deadline.pause()) {
+          throw new AshlarException(
+              ErrorCode.CONFLICT,
+              name.title() + " keeps changing while it is opened; try again, or read a snapshot",
+              e);
         }
       }
     }

@@ -6,11 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
@@ -18,6 +21,7 @@ import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -63,15 +67,19 @@ class StoreRaceTest extends StoreFixture {
       if (request instanceof Command
           && request.toString().contains(prefix)
           && seen.getAndIncrement() < times) {
-        try {
-          action.run();
-        } catch (IOException e) {
-          throw new UncheckedIOException(e);
-        }
+        run(action);
       }
       return forward.get();
     });
     return seen;
+  }
+
+  private static void run(Calls.Action<IOException> action) {
+    try {
+      action.run();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private AtomicInteger giveNameToCloneBeforeUnlink(String volume) {
@@ -151,6 +159,38 @@ class StoreRaceTest extends StoreFixture {
     slowClient.intercept(InterceptedClient.Interceptor.NONE);
     roundsUntil("the links to go", () -> names("noisy@").isEmpty());
     verify("noisy-clone@s2", tags);
+  }
+
+  @Test
+  void readerGivesUpOnALogThatKeepsChanging() throws IOException {
+    var _ = createWithClone("restless");
+    volumes.remove(name("restless-clone"));
+    long log = volumes.identity(name("restless"));
+    for (String link : names("restless@.index")) {
+      fs.unlink(directory(), link); // so that every attempt finds its base gone
+    }
+    AtomicLong nowNs = new AtomicLong();
+    int[] changes = {0};
+    slowClient.intercept((request, forward) -> {
+      if (request instanceof CommittedRequest.CommittedReadDir && ++changes[0] < 100) {
+        nowNs.addAndGet(Duration.ofSeconds(10).toNanos());
+        run(() -> {
+          try (FileHandle file = fs.open(log, OpenMode.WRITE)) {
+            long bytes = fs.getattr(log).size();
+            var _ = fs.truncate(file, bytes + 1);
+            var _ = fs.truncate(file, bytes);
+          }
+        });
+      }
+      return forward.get();
+    });
+    Volumes reader =
+        new Volumes(
+            slowClient.files(), ShiftedWorld.of(nowNs::get), "slow", Duration.ofSeconds(30));
+    AshlarException failure =
+        assertThrows(AshlarException.class, () -> reader.attachReadOnly(name("restless"), MEMORY));
+    assertEquals(ErrorCode.CONFLICT, failure.code(), failure.getMessage());
+    volumes.removeWithSnapshots(name("restless"));
   }
 
   @Test
