@@ -239,6 +239,13 @@ class StoreLossTest extends StoreFixture {
     assertEquals(stored, allocatedBytes("v@.data-"));
     assertEquals(2, loss().lostChunks());
 
+    // Writers must not be slowed for a sweep that cannot end.
+    long log = file("v").inode();
+    BaseNotice.read(fs, log).orElseThrow().with(BaseNotice.Pressure.OVERLOADED).write(fs, log);
+    restartJob();
+    roundsUntil("the next job to report the loss", () -> !jobFailures().isEmpty());
+    assertEquals(BaseNotice.Pressure.NONE, BaseNotice.read(fs, log).orElseThrow().pressure());
+
     List<Range> lost = volumes.locateLoss(name("v@b"), _ -> true).lost();
     assertEquals(1, lost.size());
     int first = (int) (lost.getFirst().start() / BLOCK);
