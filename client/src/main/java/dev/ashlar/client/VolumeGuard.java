@@ -6,6 +6,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -112,7 +113,7 @@ public final class VolumeGuard {
         throw refusal(
             path
                 + " holds the snapshots of volume "
-                + VolumeFiles.volumeOf(name)
+                + ReservedNames.volumeOf(name)
                 + " and of its clones; to free its space, remove them with 'ashlar volume rm'");
       }
       if (fs.leaseHolder(file.inode()).isPresent()) {

@@ -2,6 +2,7 @@ package dev.ashlar.cli.fsck;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ReservedNames;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -71,7 +72,7 @@ public record VolumeLoss(String name, List<Range> lost, String detail) {
       if (VolumeFiles.isReserved(file)) {
         StoreLoss store = locator.locateInStore(fs, entry.group(1), file, chunks);
         store.readers.forEach(log -> nameOf(entry, log).ifPresent(candidates::add));
-        nameOf(entry, VolumeFiles.volumeOf(file))
+        nameOf(entry, ReservedNames.volumeOf(file))
             .ifPresent(name ->
                 storeDetails.computeIfAbsent(name, _ -> new LinkedHashSet<>()).add(store.detail));
       } else {

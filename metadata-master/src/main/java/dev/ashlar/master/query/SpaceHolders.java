@@ -16,6 +16,7 @@ import dev.ashlar.master.state.tree.QuotaUse;
 import dev.ashlar.master.state.tree.Upload;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.ByteSize;
+import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
 import java.util.ArrayList;
 import java.util.List;
@@ -106,7 +107,9 @@ public record SpaceHolders(
         t.page(EntryRow.class, all, all, EXAMINED_VOLUMES_AND_SNAPSHOTS);
     long inLiveVolumes =
         bytes(
-            t, entries, (name, _) -> VolumeFiles.isLive(name) || VolumeFiles.isStoreContent(name));
+            t,
+            entries,
+            (name, _) -> VolumeFiles.isLive(name) || ReservedNames.isStoreContent(name));
     long inFrozen = bytes(t, entries, (_, inode) -> Origin.isFrozen(t, inode));
     long live = stored.take(inLiveVolumes);
     long volumeSnapshots = stored.take(inVolumes - inLiveVolumes - inFrozen);

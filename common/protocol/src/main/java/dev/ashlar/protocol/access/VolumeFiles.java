@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.access;
 
+import dev.ashlar.protocol.internal.ReservedNames;
+
 /** The names of the files that make up a volume, and that its credentials therefore cover. */
 public final class VolumeFiles {
   public static final String DIRECTORY = "/.volumes";
@@ -16,9 +18,6 @@ public final class VolumeFiles {
   /** Begins the names of the extended attributes in which gateways list their clients. */
   public static final String CLIENTS_ATTRIBUTE_PREFIX = "system.volume.clients.";
 
-  /** Separates the volume from the suffix in a reserved name. */
-  public static final String RESERVED_SEPARATOR = "@.";
-
   private VolumeFiles() {}
 
   /** Whether an entry of {@link #DIRECTORY} is a volume, and not a snapshot or a temporary log. */
@@ -28,27 +27,7 @@ public final class VolumeFiles {
 
   /** Whether an entry of {@link #DIRECTORY} names a file of a store: {@code VOLUME@.SUFFIX}. */
   public static boolean isReserved(String name) {
-    return name.contains(RESERVED_SEPARATOR);
-  }
-
-  public static String reservedName(String volume, String suffix) {
-    return volume + RESERVED_SEPARATOR + suffix;
-  }
-
-  /** Whether a name is that of the data or the index of a store. */
-  public static boolean isStoreContent(String name) {
-    return isReserved(name)
-        && (suffixOf(name).startsWith("data-") || suffixOf(name).startsWith("index-"));
-  }
-
-  /** The part of a {@linkplain #isReserved reserved} name before its separator. */
-  public static String volumeOf(String reserved) {
-    return reserved.substring(0, reserved.indexOf(RESERVED_SEPARATOR));
-  }
-
-  /** The part of a {@linkplain #isReserved reserved} name after its separator. */
-  public static String suffixOf(String reserved) {
-    return reserved.substring(reserved.indexOf(RESERVED_SEPARATOR) + RESERVED_SEPARATOR.length());
+    return ReservedNames.matches(name);
   }
 
   public static String temporaryPrefix(String volume) {

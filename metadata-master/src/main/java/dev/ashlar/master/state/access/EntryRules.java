@@ -10,6 +10,7 @@ import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.ClusterDirectories;
+import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ObjectVersion;
@@ -48,7 +49,7 @@ record EntryRules(Tables t, Caller caller, Permissions permissions) {
   private void requireSameStore(long inode, long parent, String name) {
     StoreNames names = new StoreNames(t);
     if (names.isReserved(parent, name)
-        ? !names.hasSuffix(inode, VolumeFiles.suffixOf(name))
+        ? !names.hasSuffix(inode, ReservedNames.suffixOf(name))
         : names.mayBeStoreFile(inode)) {
       throw permissions.denied(name, STORE_NAMES);
     }

@@ -13,7 +13,7 @@ import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ReservedNames;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -72,7 +72,7 @@ public final class SnapshotSpace {
     locked.stream()
         .flatMap(snapshot -> Stream.ofNullable(Inodes.entryIfValid(t, directory, snapshot)))
         .forEach(entry -> files.add(entry.inode()));
-    String store = VolumeFiles.reservedName(name.substring(0, name.indexOf('@')), "");
+    String store = ReservedNames.of(name.substring(0, name.indexOf('@')), "");
     if (!files.isEmpty() && new StoreNames(t).isReserved(directory, store)) {
       byte[] entries = Table.ENTRIES.key(directory, store);
       t.rows(EntryRow.class, entries, entries, MAX_READS).forEach(e -> files.add(e.inode()));

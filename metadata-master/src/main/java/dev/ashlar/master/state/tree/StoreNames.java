@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
 import java.util.Arrays;
 import java.util.List;
@@ -49,7 +50,7 @@ public record StoreNames(Tables t) {
 
   /** Whether a file is known to have a reserved name with this suffix. */
   public boolean hasSuffix(long inode, String suffix) {
-    return search(inode, name -> VolumeFiles.suffixOf(name).equals(suffix)) == Answer.YES;
+    return search(inode, name -> ReservedNames.suffixOf(name).equals(suffix)) == Answer.YES;
   }
 
   private Answer search(long inode, Predicate<String> wanted) {

@@ -2,6 +2,7 @@ package dev.ashlar.volume.internal.files;
 
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.ReservedNames;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -30,11 +31,12 @@ public record StoreName(String volume, Kind kind, long store, long number) {
   }
 
   public static Optional<StoreName> parse(String name) {
-    Matcher suffix = SUFFIX.matcher(VolumeFiles.isReserved(name) ? VolumeFiles.suffixOf(name) : "");
+    Matcher suffix =
+        SUFFIX.matcher(VolumeFiles.isReserved(name) ? ReservedNames.suffixOf(name) : "");
     return suffix.matches()
         ? Optional.of(
             new StoreName(
-                VolumeFiles.volumeOf(name),
+                ReservedNames.volumeOf(name),
                 Kind.valueOf(suffix.group(1).toUpperCase(Locale.ROOT)),
                 Long.parseLong(suffix.group(2), 16),
                 Long.parseLong(suffix.group(3), 16)))
@@ -57,7 +59,7 @@ public record StoreName(String volume, Kind kind, long store, long number) {
 
   @Override
   public String toString() {
-    return VolumeFiles.reservedName(
+    return ReservedNames.of(
         volume, "%s-%x-%x".formatted(kind.name().toLowerCase(Locale.ROOT), store, number));
   }
 }

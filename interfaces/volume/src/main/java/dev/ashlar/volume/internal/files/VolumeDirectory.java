@@ -6,8 +6,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.World;
-import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand.UnlinkStoreFiles;
 import dev.ashlar.protocol.message.MasterReply;
@@ -49,7 +49,7 @@ public record VolumeDirectory(AshlarFileSystem fs, World world, long inode) {
 
   /** The files of all stores under a volume's name. */
   public List<Link> links(String volume) throws AshlarException {
-    return entries(VolumeFiles.reservedName(volume, "")).stream()
+    return entries(ReservedNames.of(volume, "")).stream()
         .flatMap(entry -> Link.of(entry).stream())
         .toList();
   }
