@@ -3,10 +3,14 @@ package dev.ashlar.volume;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.files.LogHead;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.LongStream;
 
 /**
@@ -28,6 +32,9 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
       renamer.requireFinished(name);
     }
     catalog.awaitAbsorbed(snapshot);
+    if (SnapshotIds.isFrozen(catalog.get(snapshot).inode())) {
+      awaitProtectedSnapshots(name);
+    }
     Optional<VolumeName> kept = Optional.empty();
     try (LeasedLog old =
             present == NodeType.FILE ? attacher.lease(name, Attacher.DETACH_WAIT) : null;
@@ -64,6 +71,17 @@ record Rollback(Volumes volumes, Catalog catalog, Attacher attacher, Renamer ren
       }
       throw new AshlarException(
           e.code(), e.getMessage() + "; the snapshot " + kept.get() + " has the state before", e);
+    }
+  }
+
+  /** The masters give a volume a new store only once its locked snapshots are in another. */
+  private void awaitProtectedSnapshots(VolumeName name) throws AshlarException {
+    Set<VolumeName> guarded = catalog.protections(name + "@").keySet();
+    for (MasterReply.Entry entry : catalog.snapshots(name)) {
+      Optional<VolumeName> snapshot = VolumeName.tryParse(entry.name()).filter(guarded::contains);
+      if (snapshot.isPresent() && !LogHead.isStub(entry.attr().size())) {
+        catalog.awaitAbsorbed(snapshot.get());
+      }
     }
   }
 

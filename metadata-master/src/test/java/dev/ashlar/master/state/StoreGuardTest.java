@@ -230,6 +230,42 @@ class StoreGuardTest {
     allowed(MASTER, link(other, "vm@.index-2"), new Command.Unlink(dir, DATA));
   }
 
+  private Command creating(String name) {
+    return new Command.Mknod(dir, name, 0600, 0, 0, "");
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {HOST, ADMIN})
+  void lockedVolumeGetsANewStoreOnceItsLockedSnapshotsHaveOne(long client) {
+    v.lock("vm@s");
+    denied(client, creating("vm@.data-2-1")); // the job might absorb the snapshot into that store
+    v.replace(w.tables(t -> t.entry(dir, "vm@s").inode()));
+
+    denied(GUEST, creating("vm@.data-2-1"));
+    denied(
+        client,
+        creating("vm@.data-1-2"),
+        creating("vm@.index-1-1"),
+        creating("vm@.log-1-5"),
+        creating("vm@.log-2-5"),
+        creating("vm@.data-2"));
+    allowed(client, creating("vm@.data-2-1"), creating("vm@.index-2-1"));
+    denied(client, new Command.Unlink(dir, "vm@.data-2-1"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {HOST, ADMIN})
+  void fileOfALockedStoreCannotJoinAnotherStoreOrBecomeAVolume(long client) {
+    v.lock("vm@s");
+    allowed(client, link(data, "vm2@.data-1-1"), new Command.HardLink(data, Attr.ROOT, "outside"));
+    denied(
+        client,
+        link(data, "vm2@.data-2-1"),
+        link(data, "vm2"),
+        rename("vm2@.data-1-1", "vm2@.data-2-1"),
+        new Command.Rename(Attr.ROOT, "outside", dir, "vm2@.data-2-1", false, false));
+  }
+
   private Command unlinking(String... names) {
     return new ExtentCommand.UnlinkStoreFiles(dir, v.attr(dir).version(), List.of(names));
   }

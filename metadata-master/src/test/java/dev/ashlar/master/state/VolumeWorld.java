@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.Command;
@@ -23,7 +24,7 @@ import java.util.List;
 
 /** An {@link ExtentWorld} at the newest level, with the directory of the volumes. */
 final class VolumeWorld {
-  static final String STUB = "system.volume.stub";
+  static final String STUB = ReservedNames.BASE_ATTRIBUTE;
 
   final ExtentWorld x = new ExtentWorld(new MemoryStore());
   final StateFixture w = x.w;
@@ -95,7 +96,7 @@ final class VolumeWorld {
 
   Command replacing(long inode, long source) {
     return new ExtentCommand.ReplaceSnapshot(
-        inode, attr(inode).version(), source, new CommitFiles.Xattr(STUB, "1".getBytes(UTF_8)));
+        inode, attr(inode).version(), source, new CommitFiles.Xattr(STUB, "1 2".getBytes(UTF_8)));
   }
 
   /** Replaces the content of a snapshot with one new unit. */

@@ -130,6 +130,28 @@ class VolumeStoreSecurityTest extends StoreFixture {
   }
 
   @Test
+  void volumeWithALockedSnapshotIsRolledBackToASnapshotOfTheDirectory() throws IOException {
+    int[] tags = createFilled("back", 64);
+    volumes.snapshot(name("back@s1"));
+    absorbAll();
+    int[] first = tags.clone();
+    long directory = fs.resolve("/.volumes").attr().inode();
+    var _ = fs.snapshots().create(directory, "all");
+    overwrite("back", tags, 0, 10, 2);
+    volumes.snapshot(name("back@locked"), Duration.ofHours(1));
+    absorbAll();
+
+    volumes.rollback(name("back@all"));
+    fs.snapshots().delete(directory, "all");
+    overwrite("back", first, 20, 10, 3);
+    volumes.snapshot(name("back@s3"));
+    absorbAll();
+    verify("back", first);
+    verify("back@s3", first);
+    verify("back@locked", tags);
+  }
+
+  @Test
   void ownerOfAVolumeCanReadItsStore() throws IOException {
     int[] tags = createFilled("owned", BLOCKS);
     long directory = fs.resolve("/.volumes").attr().inode();

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.Caller;
+import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.JournalCommand;
@@ -51,23 +52,48 @@ public final class StoreGuard {
       case JournalCommand.OpenJournal m when applies() && names.mayBeStoreFile(m.inode()) ->
           throw new Refusal(
               ErrorCode.CONFLICT, "inode " + m.inode() + ": the file of a store has no journal");
-      case Command.HardLink m -> requireSettled(m.inode(), m.parent(), m.name());
+      case Command.HardLink m -> requireNameable(m.inode(), m.parent(), m.name());
       case PosixCommand.RenameWithWhiteout m -> requireAllowed(m.rename());
       case Command.Rename m -> {
-        requireSettled(m.parent(), m.name(), m.newParent(), m.newName());
+        requireNameable(m.parent(), m.name(), m.newParent(), m.newName());
         if (m.exchange()) {
-          requireSettled(m.newParent(), m.newName(), m.parent(), m.name());
+          requireNameable(m.newParent(), m.newName(), m.parent(), m.name());
         }
       }
       default -> {}
     }
   }
 
-  private void requireSettled(long parent, String name, long newParent, String newName) {
-    EntryRow moved =
-        names.isReserved(newParent, newName) ? Inodes.entryIfValid(c, parent, name) : null;
+  private void requireNameable(long parent, String name, long newParent, String newName) {
+    EntryRow moved = isGuarded(newParent) ? Inodes.entryIfValid(c, parent, name) : null;
     if (moved != null) {
-      requireSettled(moved.inode(), newParent, newName);
+      requireNameable(moved.inode(), newParent, newName);
+    }
+  }
+
+  private void requireNameable(long inode, long parent, String name) {
+    if (isGuarded(parent)) {
+      requireSettled(inode, parent, name);
+      requireSameStore(inode, parent, name);
+    }
+  }
+
+  private boolean isGuarded(long directory) {
+    return c.has(FeatureLevel.VOLUME_STORES) && Quotas.isVolumeDirectory(c, directory);
+  }
+
+  /** The job would change a file as a master, if it took it for a log or for another store's. */
+  private void requireSameStore(long inode, long parent, String name) {
+    if (applies()
+        && names.mayBeLocked(inode)
+        && !(names.isReserved(parent, name)
+            && names.hasSuffix(inode, ReservedNames.suffixOf(name)))) {
+      throw new Refusal(
+          ErrorCode.PERMISSION,
+          ErrorReason.SNAPSHOT_LOCKED,
+          "",
+          name
+              + ": the file holds the data of a locked snapshot, so its names must keep their suffix");
     }
   }
 
@@ -115,11 +141,15 @@ public final class StoreGuard {
     }
   }
 
-  /** Refuses to create, replace, remove or rename a reserved entry of a volume with a lock. */
+  /**
+   * Refuses to create, replace, remove or rename a reserved entry of a volume with a lock. Only a
+   * store without locked snapshots can get new entries, which a rollback may need.
+   */
   public void requireChangeable(long parent, String name) {
     Target snapshot =
         applies() && names.isReserved(parent, name) ? names.lockedSnapshot(parent, name) : null;
-    if (snapshot != null) {
+    if (snapshot != null
+        && (c.entry(parent, name) != null || !names.isOutsideLockedStores(parent, name))) {
       throw ProtectionGuard.locked(
           c,
           snapshot,

@@ -1,5 +1,6 @@
 package dev.ashlar.master.state.tree;
 
+import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.ProtectionRow;
@@ -11,9 +12,11 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.protocol.message.Attr;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -85,13 +88,36 @@ public record StoreNames(Tables t) {
 
   /** A locked snapshot of the volume that a reserved name belongs to, if it has one. */
   public @Nullable Target lockedSnapshot(long directory, String reserved) {
+    return lockedSnapshots(directory, reserved).findFirst().orElse(null);
+  }
+
+  private Stream<Target> lockedSnapshots(long directory, String reserved) {
     return t
         .all(ProtectionRow.class, ProtectionCommands.siblings(new Target(directory, reserved)))
         .stream()
         .filter(found -> found.row().lock() != null)
-        .map(found -> Target.of(found.key()))
-        .findFirst()
-        .orElse(null);
+        .map(found -> Target.of(found.key()));
+  }
+
+  /**
+   * Whether a reserved name is that of a lane or an index, and each locked snapshot of its volume
+   * is in another store. One that has not been absorbed yet might come to use any store.
+   */
+  public boolean isOutsideLockedStores(long directory, String reserved) {
+    return ReservedNames.storeOf(reserved)
+        .filter(store ->
+            lockedSnapshots(directory, reserved)
+                .allMatch(snapshot -> isInOtherStore(snapshot, store)))
+        .isPresent();
+  }
+
+  private boolean isInOtherStore(Target snapshot, String store) {
+    EntryRow entry = t.entry(snapshot.directory(), snapshot.name());
+    byte[] base =
+        entry == null
+            ? null
+            : t.bytes(Inodes.xattrKey(entry.inode(), ReservedNames.BASE_ATTRIBUTE));
+    return base != null && !new String(base, StandardCharsets.US_ASCII).startsWith(store + " ");
   }
 
   /**

@@ -6,6 +6,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.ReservedNames;
 import dev.ashlar.volume.internal.base.LogBase;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
@@ -21,7 +22,7 @@ import java.util.stream.Stream;
  * @param volumeBytes the size of the volume at the floor of that base
  */
 public record BaseNotice(LogBase base, long from, long volumeBytes, Pressure pressure) {
-  public static final String ATTRIBUTE = "system.volume.base";
+  public static final String ATTRIBUTE = ReservedNames.BASE_ATTRIBUTE;
 
   private static final Pattern TEXT = Pattern.compile("([0-9a-f]{1,16} ){5}[012]");
 
