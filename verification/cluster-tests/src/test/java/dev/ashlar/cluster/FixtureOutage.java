@@ -4,13 +4,18 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Compactor;
 import dev.ashlar.client.FileHandle;
 import dev.ashlar.client.OpenMode;
+import dev.ashlar.master.placement.Placement;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.NarrowPolicy;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.HealthReason;
+import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 
 /** The steps of tests that write while a server is away. */
 final class FixtureOutage {
@@ -23,6 +28,29 @@ final class FixtureOutage {
     cluster.diskBytes((long) diskMib << 20);
     cluster.start();
     return cluster;
+  }
+
+  /**
+   * Waits until the leader knows roughly how full each disk is. It chooses codes by the last
+   * heartbeats, and a writer can fill the last space of small disks between two of those.
+   */
+  static void awaitReportedFill(InProcessCluster cluster, AshlarFileSystem fs) {
+    InProcessCluster.await(
+        "the disks to report their fill",
+        () -> {
+          Map<Long, Long> reported =
+              fs.admin().status().disks().stream()
+                  .filter(disk -> !disk.state().equals("failed"))
+                  .collect(Collectors.toMap(ClusterStatus.Disk::id, ClusterStatus.Disk::usedBytes));
+          return cluster.servers().stream()
+              .flatMap(server -> server.disks().stream())
+              .filter(disk -> reported.containsKey(disk.disk()))
+              .allMatch(disk -> disk.usedBytes() - reported.get(disk.disk()) <= toleratedLag(disk));
+        });
+  }
+
+  private static long toleratedLag(DiskReport disk) {
+    return Math.max(1 << 20, (disk.freeBytes() - Placement.MIN_FREE_BYTES) / 6);
   }
 
   static void stopForMaintenance(InProcessCluster cluster, int server) {

@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import static dev.ashlar.cluster.FixtureOutage.awaitReportedFill;
 import static dev.ashlar.cluster.FixtureOutage.healthCodes;
 import static dev.ashlar.cluster.FixtureOutage.reclaim;
 import static dev.ashlar.cluster.FixtureOutage.resumeAndReencode;
@@ -22,6 +23,8 @@ import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.master.placement.Placement;
+import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.message.Attr;
@@ -42,6 +45,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -149,6 +153,7 @@ class NarrowWritesTest {
       assertEquals(0, chunks(fs, lean));
       InProcessCluster.await("WRITES_NARROW", () -> healthCodes(fs).contains("WRITES_NARROW"));
       while (chunks(fs, lean) < 12) {
+        awaitReportedFill(cluster, fs);
         FixtureFiles.put(fs, "new" + files++, FixtureFiles.bytes(files, MIB), "");
       }
 
@@ -170,7 +175,6 @@ class NarrowWritesTest {
 
   @Test
   void compactionKeepsTheSpareBlocksOfOldDataWhenSpaceIsShort() throws Exception {
-    String lean = "rs-4-1-64k-8128k";
     try (InProcessCluster cluster = startSmall(dir, 3, 100);
         AshlarFileSystem fs = cluster.connect()) {
       byte[] old = FixtureFiles.bytes(0, 4 * MIB);
@@ -179,17 +183,38 @@ class NarrowWritesTest {
       long dead = fs.admin().status().disks().getFirst().id();
       cluster.run("disk", "fail", DiskName.id(dead)).mustSucceed();
       cluster.run("wait-healthy", "--data-only").mustSucceed();
-      for (int files = 0; chunks(fs, lean) == 0; files++) {
+      for (int files = 0; leanChunks(fs).isEmpty(); files++) {
+        awaitReportedFill(cluster, fs);
         FixtureFiles.put(fs, "new" + files, FixtureFiles.bytes(files, 2 * MIB), "");
       }
 
-      long leanChunks = chunks(fs, lean);
+      Map<String, Long> leanChunks = leanChunks(fs);
+      // Groups are chosen at random, so some disks may be full before space is short.
+      assertTrue(
+          leanChunks.containsKey("rs-4-1-64k-8128k") || writableDisks(fs) < 5,
+          leanChunks.toString());
 
       reclaimAllButTheFirstMib(fs, new Compactor(fs, Duration.ZERO), "old");
 
-      assertEquals(leanChunks, chunks(fs, lean));
+      assertEquals(leanChunks, leanChunks(fs));
       FixtureFiles.expect(fs, "old", Arrays.copyOf(Arrays.copyOf(old, MIB), 4 * MIB));
     }
+  }
+
+  /** The number of chunks under each Reed-Solomon code with one parity block. */
+  private static Map<String, Long> leanChunks(AshlarFileSystem fs) throws IOException {
+    return fs.admin().status().groups().stream()
+        .filter(group -> group.chunks() > 0 && group.policy().matches("rs-\\d+-1-.*"))
+        .collect(
+            Collectors.toMap(ClusterStatus.Group::policy, ClusterStatus.Group::chunks, Long::sum));
+  }
+
+  private static long writableDisks(AshlarFileSystem fs) throws IOException {
+    return fs.admin().status().disks().stream()
+        .filter(disk -> disk.state().equals("up"))
+        .filter(disk ->
+            disk.freeBytes() - SpaceReserve.bytes(disk.capacityBytes()) >= Placement.MIN_FREE_BYTES)
+        .count();
   }
 
   private static void reclaimAllButTheFirstMib(

@@ -1,5 +1,6 @@
 package dev.ashlar.cluster;
 
+import static dev.ashlar.cluster.FixtureOutage.awaitReportedFill;
 import static dev.ashlar.cluster.FixtureOutage.reclaim;
 import static dev.ashlar.cluster.FixtureOutage.resumeAndReencode;
 import static dev.ashlar.cluster.FixtureOutage.startSmall;
@@ -58,10 +59,13 @@ class OverwriteWithoutHostTest {
           FixtureFiles.put(fs, "f" + files++, FixtureFiles.bytes(-files, FILE_BYTES), "");
         }
         long free = fs.statfs().usableFreeBytes();
+        long chunks = chunks(fs);
         stopForMaintenance(cluster, 3);
 
         for (int i = 0; i < files; i++) {
           FixtureFiles.put(fs, "f" + i, FixtureFiles.bytes(i, FILE_BYTES), "");
+          awaitAtMostChunks(fs, chunks + 5);
+          awaitReportedFill(cluster, fs);
         }
         Random random = new Random(91);
         for (long written = 0; written < free; written += 16 * MIB) {
@@ -76,6 +80,7 @@ class OverwriteWithoutHostTest {
           fs.release(file);
           volume.flush();
           reclaim(compactor);
+          awaitReportedFill(cluster, fs);
         }
       }
       assertTrue(codesInUse(fs).stream().anyMatch(code -> Policy.parse(code).k() > 4));
@@ -108,6 +113,7 @@ class OverwriteWithoutHostTest {
       for (int i = 0; i < 2 * files; i++) {
         FixtureFiles.put(fs, "f" + i % files, FixtureFiles.bytes(i, FILE_BYTES), "mirror-2");
         awaitAtMostChunks(fs, files + 5);
+        awaitReportedFill(cluster, fs);
       }
 
       assertTrue(codesInUse(fs).contains("xor-7-1-64k-8128k"), codesInUse(fs).toString());
@@ -121,12 +127,12 @@ class OverwriteWithoutHostTest {
   }
 
   /** A writer could fill these small disks in the second that it takes to free replaced files. */
-  private static void awaitAtMostChunks(AshlarFileSystem fs, int chunks) {
-    InProcessCluster.await(
-        "replaced files to be freed",
-        () ->
-            fs.admin().status().groups().stream().mapToLong(ClusterStatus.Group::chunks).sum()
-                <= chunks);
+  private static void awaitAtMostChunks(AshlarFileSystem fs, long limit) {
+    InProcessCluster.await("replaced files to be freed", () -> chunks(fs) <= limit);
+  }
+
+  private static long chunks(AshlarFileSystem fs) throws AshlarException {
+    return fs.admin().status().groups().stream().mapToLong(ClusterStatus.Group::chunks).sum();
   }
 
   private static Set<String> codesInUse(AshlarFileSystem fs) throws AshlarException {
