@@ -38,10 +38,13 @@ record Inspector(Catalog catalog) {
           ErrorCode.IS_DIRECTORY,
           ErrorCode.UNSUPPORTED_VERSION);
 
+  /** The job gives a log a new base at most every few seconds, so a second attempt is rare. */
+  private static final int MAX_ATTEMPTS = 10;
+
   /** Describes a volume. One with protected snapshots is listed even if its log is destroyed. */
   VolumeInfo info(VolumeName name, boolean withSavings) throws AshlarException {
     try {
-      return read(name, withSavings);
+      return read(name, withSavings, 1);
     } catch (AshlarException e) {
       if (!NOT_A_LOG.contains(e.code()) || catalog.protections(name + "@").isEmpty()) {
         throw e;
@@ -64,7 +67,8 @@ record Inspector(Catalog catalog) {
     }
   }
 
-  private VolumeInfo read(VolumeName name, boolean withSavings) throws AshlarException {
+  private VolumeInfo read(VolumeName name, boolean withSavings, int attempt)
+      throws AshlarException {
     Attr listed = catalog.get(name);
     long inode = listed.inode();
     long version = listed.version();
@@ -83,35 +87,40 @@ record Inspector(Catalog catalog) {
         return info(name, file, new DamagedLog(log).newest(), describe(snapshots, null), damage);
       }
       LogBase base = Footer.readBase(log, footer.position());
+      VolumeSizes sizes = new VolumeSizes(catalog, name);
+      StoreRoot root = sizes.root(base);
+      if (!root.keeps(base.epoch())) {
+        throw StoreImage.released();
+      }
+      VolumeSizes.Usage usage = sizes.usage(log, footer, base, root);
       SnapshotSavings savings =
-          withSavings ? new SnapshotSavings(catalog, name, base, snapshots) : null;
-      return info(
-          name, file, withStore(name, log, footer, base), describe(snapshots, savings), null);
+          withSavings
+              ? new SnapshotSavings(catalog, name, footer, base, root, usage, snapshots)
+              : null;
+      return info(name, file, withStore(footer, usage, root), describe(snapshots, savings), null);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.VERSION_GONE) {
         requireLoss(e);
       } else if (catalog.get(name).version() != version) {
-        return read(name, withSavings); // the log has got a new base meanwhile
+        if (attempt == MAX_ATTEMPTS) {
+          throw new AshlarException(
+              ErrorCode.RETRY, "Volume " + name + " keeps changing while it is read; try again", e);
+        }
+        return read(name, withSavings, attempt + 1); // the log has got a new base meanwhile
       }
       return info(name, catalog.get(name), null, describe(snapshots, null), e.getMessage());
     }
   }
 
   /** The footer with the figures of the log and its store together. */
-  private Footer withStore(VolumeName name, PinnedLog log, Footer last, LogBase base)
-      throws AshlarException {
-    VolumeSizes sizes = new VolumeSizes(catalog, name);
-    StoreRoot root = sizes.root(base);
-    if (!root.keeps(base.epoch())) {
-      throw StoreImage.released();
-    }
+  private static Footer withStore(Footer last, VolumeSizes.Usage usage, StoreRoot root) {
     return new Footer(
         last.segmentBlocks(),
         last.position(),
         last.previous(),
         last.checkpoint(),
         last.volumeBytes(),
-        sizes.usedBlocks(log, last, base, root),
+        usage.usedBlocks(),
         last.logBlocks() + root.storedBytes() / BLOCK_BYTES,
         last.entries());
   }
@@ -143,20 +152,21 @@ record Inspector(Catalog catalog) {
       List<MasterReply.Entry> snapshots, @Nullable SnapshotSavings savings) {
     List<MasterReply.Entry> oldestFirst = new ArrayList<>(snapshots);
     oldestFirst.sort(Comparator.comparingLong(entry -> entry.attr().inode()));
-    return oldestFirst.stream()
-        .map(entry ->
-            new VolumeInfo.Snapshot(
-                shortName(entry), modified(entry.attr()).toString(), estimate(savings, entry)))
-        .toList();
+    return oldestFirst.stream().map(entry -> describe(entry, savings)).toList();
   }
 
-  private static @Nullable Long estimate(
-      @Nullable SnapshotSavings savings, MasterReply.Entry snapshot) {
+  private static VolumeInfo.Snapshot describe(
+      MasterReply.Entry snapshot, @Nullable SnapshotSavings savings) {
+    String created = modified(snapshot.attr()).toString();
+    SnapshotSavings.Savings frees;
     try {
-      return savings == null ? null : savings.of(snapshot);
+      frees = savings == null ? null : savings.of(snapshot);
     } catch (AshlarException e) {
-      return null; // removed meanwhile, or the volume is unreadable
+      frees = null; // removed meanwhile, or the volume is unreadable
     }
+    return frees == null
+        ? new VolumeInfo.Snapshot(shortName(snapshot), created)
+        : new VolumeInfo.Snapshot(shortName(snapshot), created, frees.bytes(), frees.estimated());
   }
 
   Map<String, Instant> snapshotTimes(VolumeName name) throws AshlarException {

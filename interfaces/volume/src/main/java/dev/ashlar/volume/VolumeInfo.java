@@ -63,9 +63,15 @@ public record VolumeInfo(
   /**
    * @param name without the name of the volume
    * @param created ISO 8601
-   * @param freesBytes an estimate of what removing it would free, before encoding; null if unknown
+   * @param freesBytes what removing it would free, before encoding; null if unknown
+   * @param freesBytesEstimated whether that is an estimate, because the cluster has yet to count it
    */
-  public record Snapshot(String name, String created, @Nullable Long freesBytes) {
+  public record Snapshot(
+      String name, String created, @Nullable Long freesBytes, boolean freesBytesEstimated) {
+    public Snapshot(String name, String created, @Nullable Long freesBytes) {
+      this(name, created, freesBytes, freesBytes != null);
+    }
+
     public Snapshot(String name, String created) {
       this(name, created, null);
     }

@@ -15,11 +15,22 @@ import dev.ashlar.volume.internal.store.Layering;
 import dev.ashlar.volume.internal.store.StoreRoot;
 import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.map.Extent;
+import java.util.OptionalLong;
 
 /** Adds what a volume's store holds to the figures of its log. */
 record VolumeSizes(Catalog catalog, VolumeName name) {
   /** The overlap of a longer log with its base is not looked up. The job soon absorbs it. */
   private static final long MAX_EXAMINED_BLOCKS = 16_384;
+
+  /** A log keeps what its new base has absorbed until its writer has cleaned up. */
+  private static final long MAX_EXAMINED_LOG_BLOCKS = 8 * MAX_EXAMINED_BLOCKS;
+
+  /**
+   * @param usedBlocks the blocks that hold data, in the log or in its base
+   * @param exact false if overwritten and trimmed blocks of the base still count
+   * @param changedBlocks the blocks in which the log differs from its base, if they were looked up
+   */
+  record Usage(long usedBlocks, boolean exact, OptionalLong changedBlocks) {}
 
   /** The root of the store of a base; an empty one if the base has no data. */
   StoreRoot root(LogBase base) throws AshlarException {
@@ -30,15 +41,15 @@ record VolumeSizes(Catalog catalog, VolumeName name) {
     return PinnedStore.readRoot(directory, directory.links(name.volume(), base.store()));
   }
 
-  /** The blocks that hold data, in the log or in its base. */
-  long usedBlocks(PinnedLog log, Footer last, LogBase base, StoreRoot root) throws AshlarException {
+  Usage usage(PinnedLog log, Footer last, LogBase base, StoreRoot root) throws AshlarException {
     long inBase = root.state(base.epoch()).mappedBlocks();
     if (!base.hasData() || LogHead.isStub(log.size())) {
-      return inBase + last.mappedBlocks();
+      return new Usage(inBase + last.mappedBlocks(), true, OptionalLong.empty());
     }
     long size = Math.ceilDiv(last.volumeBytes(), BLOCK_BYTES);
-    if (last.logBlocks() > MAX_EXAMINED_BLOCKS) {
-      return Math.min(size, inBase + last.mappedBlocks());
+    if (Math.min(last.logBlocks(), last.position() - base.floor()) > MAX_EXAMINED_BLOCKS
+        || last.logBlocks() > MAX_EXAMINED_LOG_BLOCKS) {
+      return new Usage(Math.min(size, inBase + last.mappedBlocks()), false, OptionalLong.empty());
     }
     Layering layer =
         Volume.openReadOnly(
@@ -47,16 +58,18 @@ record VolumeSizes(Catalog catalog, VolumeName name) {
                     catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}))
             .layering();
     long used = inBase;
+    long changed = 0;
     for (long block = 0, end = Volume.MAX_BYTES / BLOCK_BYTES; block < end; ) {
       Extent extent = layer.lookup(block, end - block).from(base.floor());
       if (extent.position() != Extent.UNMAPPED) {
-        used +=
-            (extent.isMapped() ? extent.count() : 0)
-                - allocated(layer.image(), block, extent.count());
+        long written = extent.isMapped() ? extent.count() : 0;
+        long replaced = allocated(layer.image(), block, extent.count());
+        used += written - replaced;
+        changed += Math.max(written, replaced);
       }
       block += extent.count();
     }
-    return used;
+    return new Usage(used, true, OptionalLong.of(changed));
   }
 
   private static long allocated(BaseImage image, long from, long count) throws AshlarException {

@@ -1,13 +1,12 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -18,8 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 @NullMarked
 @Tag("extended")
 class VolumeFullClusterTest {
-  private static final Pattern FREES_BYTES = Pattern.compile("\"freesBytes\" *: *(\\d+)");
-
   @BeforeAll
   static void requireClients() {
     VolumeRig.requireClients();
@@ -107,7 +104,7 @@ class VolumeFullClusterTest {
       rig.sh("head -c 64M /dev/urandom > image");
       rig.volume("import ./image disk");
       rig.volume("snapshot disk@old");
-      awaitSavings(rig, 0, 1 << 20);
+      assertTrue(rig.info("disk", "freesBytes") < 1 << 20);
       rig.gateway("a");
       rig.sh(
           """
@@ -115,7 +112,8 @@ class VolumeFullClusterTest {
           qemu-io -f raw -d unmap $(uri a disk) < trims
           qemu-io -f raw -d unmap image < trims
           """);
-      awaitSavings(rig, 24 << 20, 34 << 20);
+      long frees = rig.info("disk", "freesBytes");
+      assertTrue(frees > 24 << 20 && frees < 34 << 20, "frees " + frees);
       Await.until(
           "the gateway detaches",
           VolumeRig.LIMIT,
@@ -131,17 +129,5 @@ class VolumeFullClusterTest {
       rig.volume("export disk ./back");
       rig.sh("cmp image back");
     }
-  }
-
-  /** The figure is null until the cluster has counted the snapshot. */
-  private static void awaitSavings(VolumeRig rig, long min, long max) throws IOException {
-    Await.until(
-        "the snapshot frees " + min + " to " + max + " bytes",
-        VolumeRig.LIMIT,
-        () -> {
-          Matcher field = FREES_BYTES.matcher(rig.volume("info --json disk"));
-          long frees = field.find() ? Long.parseLong(field.group(1)) : -1;
-          return frees >= min && frees < max;
-        });
   }
 }

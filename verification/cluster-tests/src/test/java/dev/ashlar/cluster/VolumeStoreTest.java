@@ -37,6 +37,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -49,6 +50,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 class VolumeStoreTest extends StoreFixture {
   private static final int BLOCKS = 2_048;
+
+  /** The blocks for footers and map pages, which an estimate may count as changes. */
+  private static final int LOG_OVERHEAD = 40;
 
   private String ashlar(String words) {
     var result = cluster.run(words.split(" ", -1)).mustSucceed();
@@ -158,13 +162,68 @@ class VolumeStoreTest extends StoreFixture {
         "the figures",
         () ->
             volumes.infoWithSavings(name("info")).snapshots().stream()
-                .map(VolumeInfo.Snapshot::freesBytes)
-                .toList()
-                .equals(List.of(300L * BLOCK, 100L * BLOCK)));
+                .noneMatch(VolumeInfo.Snapshot::freesBytesEstimated));
+    assertFrees("info", 0, 300, 100);
     assertEquals((BLOCKS - 100L) * BLOCK, volumes.info(name("info")).usedBytes());
     assertEquals((long) BLOCKS * BLOCK, volumes.info(name("info@s2")).usedBytes());
     volumes.cloneSnapshot(name("info@s1"), name("info-clone"));
     assertEquals(0, volumes.infoWithSavings(name("info")).snapshots().getFirst().freesBytes());
+  }
+
+  @Test
+  void infoEstimatesWhatTheJobHasNotCounted() throws IOException {
+    int[] tags = createFilled("guess", BLOCKS);
+    volumes.snapshot(name("guess@s1"));
+    assertFrees("guess", 0, 0);
+    overwrite("guess", tags, 0, 300, 2);
+    assertFrees("guess", LOG_OVERHEAD, 300);
+    volumes.snapshot(name("guess@s2"));
+    try (AttachedVolume volume = volumes.attach(name("guess"), MEMORY)) {
+      volume.trim(0, 100L * BLOCK);
+    }
+    assertTrue(
+        volumes.infoWithSavings(name("guess")).snapshots().stream()
+            .allMatch(VolumeInfo.Snapshot::freesBytesEstimated));
+    assertFreesUntilCounted("guess", 300, 100);
+
+    overwrite("guess", tags, 100, 400, 3);
+    volumes.snapshot(name("guess@s3"));
+    overwrite("guess", tags, 100, 50, 4);
+    assertFrees("guess", LOG_OVERHEAD, 300, 300, 50);
+    assertFreesUntilCounted("guess", 300, 300, 50);
+  }
+
+  @Test
+  void infoIncludesTheChangesOfAVolumeSinceItsLastBase() throws IOException {
+    int[] tags = createWithStore("recent");
+    assertFrees("recent", 0, 0);
+    overwrite("recent", tags, 0, 200, 2);
+    try (AttachedVolume volume = volumes.attach(name("recent"), MEMORY)) {
+      volume.trim(1_000L * BLOCK, 500L * BLOCK);
+    }
+    assertFrees("recent", 0, 700);
+    assertFreesUntilCounted("recent", 700);
+  }
+
+  /** Checks the figures at each stage of the job's work. */
+  private void assertFreesUntilCounted(String volume, int... blocks) throws IOException {
+    roundsUntil(
+        "the figures to be counted",
+        () -> {
+          assertFrees(volume, LOG_OVERHEAD, blocks);
+          return volumes.infoWithSavings(name(volume)).snapshots().stream()
+              .noneMatch(VolumeInfo.Snapshot::freesBytesEstimated);
+        });
+    assertFrees(volume, 0, blocks);
+  }
+
+  private void assertFrees(String volume, int tolerance, int... blocks) throws AshlarException {
+    List<VolumeInfo.Snapshot> snapshots = volumes.infoWithSavings(name(volume)).snapshots();
+    assertEquals(blocks.length, snapshots.size());
+    for (int i = 0; i < blocks.length; i++) {
+      long frees = Objects.requireNonNull(snapshots.get(i).freesBytes()) / BLOCK;
+      assertTrue(frees >= blocks[i] && frees <= blocks[i] + tolerance, snapshots.toString());
+    }
   }
 
   @Test

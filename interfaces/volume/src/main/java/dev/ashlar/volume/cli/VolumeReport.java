@@ -169,7 +169,10 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
                 + terminal.printable(full.toString())
                 + (snapshot.freesBytes() == null
                     ? ""
-                    : "  (removing it frees " + Sizes.human(snapshot.freesBytes()) + ")")
+                    : "  (removing it frees "
+                        + (snapshot.freesBytesEstimated() ? "an estimated " : "")
+                        + Sizes.human(snapshot.freesBytes())
+                        + ")")
                 + ("  " + LockOptions.describe(protections.get(full))).stripTrailing());
       }
     }
