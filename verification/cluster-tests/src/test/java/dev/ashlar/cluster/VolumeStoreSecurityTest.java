@@ -120,6 +120,38 @@ class VolumeStoreSecurityTest extends StoreFixture {
   }
 
   @Test
+  void credentialsOfAVolumeRemoveItsStoreWithIt() throws IOException {
+    var _ = createFilled("gone", 16);
+    volumes.snapshot(name("gone@s1"));
+    absorbAll();
+    new Volumes(guest("gone"), RealWorld.INSTANCE, "guest", Duration.ofSeconds(30))
+        .removeWithSnapshots(name("gone"));
+    assertTrue(entries().stream().noneMatch(entry -> entry.name().startsWith("gone")));
+  }
+
+  @Test
+  void volumeWithALockedSnapshotIsRolledBackToASnapshotOfTheDirectory() throws IOException {
+    int[] tags = createFilled("back", 64);
+    volumes.snapshot(name("back@s1"));
+    absorbAll();
+    int[] first = tags.clone();
+    long directory = fs.resolve("/.volumes").attr().inode();
+    var _ = fs.snapshots().create(directory, "all");
+    overwrite("back", tags, 0, 10, 2);
+    volumes.snapshot(name("back@locked"), Duration.ofHours(1));
+    absorbAll();
+
+    volumes.rollback(name("back@all"));
+    fs.snapshots().delete(directory, "all");
+    overwrite("back", first, 20, 10, 3);
+    volumes.snapshot(name("back@s3"));
+    absorbAll();
+    verify("back", first);
+    verify("back@s3", first);
+    verify("back@locked", tags);
+  }
+
+  @Test
   void ownerOfAVolumeCanReadItsStore() throws IOException {
     int[] tags = createFilled("owned", BLOCKS);
     long directory = fs.resolve("/.volumes").attr().inode();
