@@ -41,7 +41,7 @@ final class VolumeSnapshotCase {
   private static final Duration QUIET = Duration.ofMillis(2500);
 
   /** The masters keep the replaced versions of a file for a lease term after its last reader. */
-  private static final Duration RECLAIMED = Duration.ofSeconds(15);
+  private static final Duration RECLAIMED = Duration.ofSeconds(25);
 
   private final AshlarFileSystem fs;
   private final Volumes volumes;
