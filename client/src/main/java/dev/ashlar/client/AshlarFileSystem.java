@@ -715,7 +715,6 @@ public final class AshlarFileSystem implements AutoCloseable {
    *
    * @param level the feature level that the commands need
    * @param feature names them in the error if the cluster's level is lower
-   * @hidden
    */
   public CommandChannel commandChannel(int level, String feature) throws AshlarException {
     services.level().require(level, feature);
