@@ -9,16 +9,21 @@ import dev.ashlar.protocol.internal.WriteTuning;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest;
+import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
 import dev.ashlar.volume.VolumeReclaimer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/** Cleans detached volumes, and passes the sizes of all volumes on to the leader's health check. */
+/**
+ * Maintains stores and detached volumes, and passes the sizes of all volumes and the work that is
+ * left on to the leader's health check.
+ */
 public final class BackgroundReclamation implements Job {
   private final ClusterAdmin admin;
   private final VolumeReclaimer reclaimer;
   private Duration pause = Duration.ofSeconds(2);
+  private volatile List<VolumeBacklog> backlogs = List.of();
 
   public BackgroundReclamation(AshlarFileSystem files) {
     admin = files.admin();
@@ -28,15 +33,25 @@ public final class BackgroundReclamation implements Job {
   @Override
   public void run() throws AshlarException {
     pause = reclaimer.round();
+    backlogs = reclaimer.backlogs();
     var _ =
         admin.monitor(
-            new MonitorRequest.ReportVolumes(reclaimer.totals(), reclaimer.unallocatedSsdBytes()),
+            new MonitorRequest.ReportVolumes(
+                reclaimer.totals(),
+                reclaimer.unallocatedSsdBytes(),
+                backlogs.stream().limit(MonitorRequest.ReportVolumes.MAX_BACKLOGS).toList()),
             MasterReply.Done.class);
   }
 
   @Override
   public List<JobStatus.Count> progress() {
-    return List.of(new JobStatus.Count("bytes_defragmented", WriteTuning.DEFRAGMENTATION.bytes()));
+    return List.of(
+        new JobStatus.Count("bytes_defragmented", WriteTuning.DEFRAGMENTATION.bytes()),
+        new JobStatus.Count(
+            "snapshots_left",
+            backlogs.stream().mapToLong(VolumeBacklog::unabsorbedSnapshots).sum()),
+        new JobStatus.Count(
+            "volumes_slowed", backlogs.stream().filter(backlog -> backlog.slowedMs() > 0).count()));
   }
 
   @Override

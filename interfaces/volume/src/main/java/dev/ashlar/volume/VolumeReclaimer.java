@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.HealthReport;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
@@ -94,6 +95,16 @@ public final class VolumeReclaimer {
         .filter(entry -> Policy.parse(entry.file.policy()).ssd())
         .mapToLong(entry -> entry.sizeBytes - usedBytes(entry))
         .sum();
+  }
+
+  /** The volumes with snapshots that wait for this job, the longest delays first. */
+  public List<VolumeBacklog> backlogs() {
+    return stores.backlogs().stream()
+        .sorted(
+            Comparator.comparingLong(VolumeBacklog::slowedMs)
+                .thenComparingLong(VolumeBacklog::unabsorbedMs)
+                .reversed())
+        .toList();
   }
 
   /** The volumes that could not be read or cleaned at the last attempt. */

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the status of background jobs during one term, on the leader, the maintenance processes
@@ -24,6 +25,11 @@ import java.util.stream.Stream;
 public final class JobBoard {
   private static final Duration GATEWAY_LIFETIME = Duration.ofMinutes(1);
   private static final Duration MAINTENANCE_ABSENCE = Duration.ofMinutes(1);
+
+  /** Writers depend on this job. Its rounds take seconds, unlike those of other jobs. */
+  private static final String VOLUME_CLEANER = "volume-cleaner";
+
+  private static final Duration MAX_CLEANER_ROUND = Duration.ofMinutes(2);
 
   /** The shares rotate, because a process may reach the leader but not the chunk servers. */
   private static final Duration SHARE_ROTATION = Duration.ofMinutes(5);
@@ -60,6 +66,13 @@ public final class JobBoard {
   /** The last report of a primary, which is shown while all processes are silent. */
   private List<ReportJob> primaryJobs = List.of();
 
+  /**
+   * The primary's last report of the volume cleaner, and for how long its rounds have not risen.
+   */
+  private @Nullable JobStatus cleaner;
+
+  private long cleanerStandstillNs;
+  private long primaryCheckedInNs;
   private long checkedInNs;
   private boolean expectsWorkers;
 
@@ -133,14 +146,40 @@ public final class JobBoard {
     boolean termIsNew = checkedInNs - startNs < CheckIn.TIMEOUT.toNanos();
     if (!termIsNew && !live.contains(primary)) {
       primary = live.getFirst();
+      cleanerStandstillNs = 0;
     }
     if (name.equals(primary)) {
       primaryJobs = jobs.stream().map(job -> new ReportJob(job.status(), List.of())).toList();
-      handOverIfFailing(jobs.stream().anyMatch(job -> !job.failures().isEmpty()), live);
+      watchCleaner(jobs);
+      handOverIfFailing(
+          isCleanerStalled() || jobs.stream().anyMatch(job -> !job.failures().isEmpty()), live);
     }
     long turn = (checkedInNs - startNs) / SHARE_ROTATION.toNanos();
     return new Share(
         name.equals(primary), Math.floorMod(live.indexOf(name) + turn, live.size()), live.size());
+  }
+
+  /** The time in which the process was silent does not count, because it may have been paused. */
+  private void watchCleaner(List<ReportJob> jobs) {
+    JobStatus last = cleaner;
+    cleaner =
+        jobs.stream()
+            .map(ReportJob::status)
+            .filter(status -> status.name().equals(VOLUME_CLEANER))
+            .findFirst()
+            .orElse(null);
+    boolean unchanged =
+        last != null
+            && cleaner != null
+            && last.runner().equals(cleaner.runner())
+            && last.rounds() == cleaner.rounds();
+    long elapsedNs = Math.min(checkedInNs - primaryCheckedInNs, CheckIn.TIMEOUT.toNanos());
+    cleanerStandstillNs = unchanged ? cleanerStandstillNs + elapsedNs : 0;
+    primaryCheckedInNs = checkedInNs;
+  }
+
+  private boolean isCleanerStalled() {
+    return cleanerStandstillNs > MAX_CLEANER_ROUND.toNanos();
   }
 
   /** The jobs may fail everywhere, so the delay doubles until a primary stays healthy that long. */
@@ -155,6 +194,7 @@ public final class JobBoard {
               ? Math.min(2 * handoverDelayNs, MAX_HANDOVER_DELAY.toNanos())
               : MIN_HANDOVER_DELAY.toNanos();
       primaryStateSinceNs = checkedInNs;
+      cleanerStandstillNs = fails ? 0 : cleanerStandstillNs;
     }
   }
 
@@ -179,6 +219,7 @@ public final class JobBoard {
       }
     }
     List<Problem> problems = new ArrayList<>(absence());
+    problems.addAll(stall());
     failures.forEach((message, code) ->
         problems.add(Problem.warn("JOB_FAILING", message, remedy(code)).about(item(message))));
     return problems;
@@ -203,12 +244,26 @@ public final class JobBoard {
     return failure.split(": ", 2)[0];
   }
 
+  private synchronized List<Problem> stall() {
+    expire();
+    return isCleanerStalled() && workers.containsKey(primary)
+        ? List.of(
+            Problem.warn(
+                "JOB_STALLED",
+                "The %s job of master %s has not finished a round for %d minutes, so the space of volumes with snapshots is not reclaimed"
+                    .formatted(
+                        VOLUME_CLEANER, primary, Duration.ofNanos(cleanerStandstillNs).toMinutes()),
+                "Bring back any hosts and disks that health reports as absent or slow. If there are none, restart master "
+                    + primary))
+        : List.of();
+  }
+
   private synchronized List<Problem> absence() {
     return expectsWorkers && world.nanoTime() - checkedInNs > MAINTENANCE_ABSENCE.toNanos()
         ? List.of(
             Problem.warn(
                 "MAINTENANCE_DOWN",
-                "No master's maintenance process runs, so schedules, metadata backups and compaction have stopped",
+                "No master's maintenance process runs, so schedules, metadata backups, compaction and the cleaning of volumes with snapshots have stopped",
                 "Look for the cause in the log of master " + leader))
         : List.of();
   }

@@ -9,10 +9,21 @@ import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /** Reports the answer that a writer would get, if it is a refusal or a narrower code. */
 public record WriteChecks(Topology topology, ClusterView view) {
+  private static final int MAX_NAMED_VOLUMES = 3;
+
   public List<Problem> reasons() {
+    return reasons(_ -> List.of());
+  }
+
+  /**
+   * @param awaitingSpace the volumes whose writes wait in a full class, by whether it is the SSDs'
+   */
+  public List<Problem> reasons(Function<Boolean, List<String>> awaitingSpace) {
     if (topology.servers().isEmpty()) {
       return List.of(
           Problem.error(
@@ -21,7 +32,7 @@ public record WriteChecks(Topology topology, ClusterView view) {
               "Start 'ashlar chunk-server' with --masters set to the addresses of these masters"));
     }
     return Writability.of(topology, view).stream()
-        .flatMap(answer -> problem(answer).stream())
+        .flatMap(answer -> problem(answer, awaitingSpace.apply(answer.policy().ssd())).stream())
         .toList();
   }
 
@@ -32,21 +43,31 @@ public record WriteChecks(Topology topology, ClusterView view) {
             each -> each.policy().ssd() == ssd && each.code().isEmpty() && !each.lacksSpace());
   }
 
-  private Optional<Problem> problem(Writability answer) {
+  private Optional<Problem> problem(Writability answer, List<String> waiting) {
     Policy policy = answer.policy();
     if (answer.code().isEmpty()) {
-      return Optional.of(answer.lacksSpace() ? full(policy) : tooFewDisks(policy));
+      return Optional.of(answer.lacksSpace() ? full(policy, waiting) : tooFewDisks(policy));
     }
     return answer.code().filter(code -> !code.equals(policy)).map(code -> narrow(policy, code));
   }
 
-  private Problem full(Policy policy) {
+  private Problem full(Policy policy, List<String> waiting) {
+    String cause = "few disks have free space for policy " + policy;
     return Problem.error(
         "CLUSTER_FULL",
-        "Writes fail: too few disks have free space for policy " + policy,
+        waiting.isEmpty()
+            ? "Writes fail: too " + cause
+            : "Too %s. Writes to %s wait while the volume-cleaner job reclaims space, and other writes fail"
+                .formatted(cause, describe(waiting)),
         DiskAdvice.restore(topology, view, policy.ssd())
             .map(remedy -> remedy + ". Or delete files")
             .orElse(StatusChecks.addCapacity(policy.ssd())));
+  }
+
+  private static String describe(List<String> volumes) {
+    return (volumes.size() == 1 ? "volume " : "volumes ")
+        + volumes.stream().sorted().limit(MAX_NAMED_VOLUMES).collect(Collectors.joining(", "))
+        + (volumes.size() > MAX_NAMED_VOLUMES ? " and more" : "");
   }
 
   private Problem tooFewDisks(Policy policy) {

@@ -18,6 +18,7 @@ import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.health.SingleCopies;
 import dev.ashlar.master.health.StalledRebuild;
 import dev.ashlar.master.health.StatusChecks;
+import dev.ashlar.master.health.VolumeBacklogs;
 import dev.ashlar.master.health.WriteChecks;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.liveness.Timing;
@@ -82,6 +83,7 @@ public final class HealthMonitor {
   private final long startNs;
   private final ClusterEventLog events;
   private final EventService history;
+  private final VolumeBacklogs backlogs;
   private final SingleCopies singleCopies = new SingleCopies();
   private final AcknowledgementExpiry expiry = new AcknowledgementExpiry();
   private final List<HealthCheck> checks = new CopyOnWriteArrayList<>();
@@ -110,6 +112,8 @@ public final class HealthMonitor {
         new ClusterEventLog(
             metadata.topology(), (level, line) -> LOG.atLevel(level).log(line), history::note);
 
+    backlogs = new VolumeBacklogs(metadata.world()::nanoTime);
+    checks.add(_ -> backlogs.reasons());
     OverdueSchedules overdue = new OverdueSchedules();
     checks.add(_ ->
         metadata.read(
@@ -143,6 +147,7 @@ public final class HealthMonitor {
   /** Records the totals of all volumes, whose sizes are not in the metadata. */
   public MasterReply.Done reportVolumes(MonitorRequest.ReportVolumes totals) {
     volumes = totals;
+    backlogs.report(totals.backlogs());
     return new MasterReply.Done();
   }
 
@@ -238,7 +243,7 @@ public final class HealthMonitor {
     Topology topology = metadata.topology();
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));
     WriteChecks writes = new WriteChecks(topology, view);
-    reasons.addAll(writes.reasons());
+    reasons.addAll(writes.reasons(backlogs::awaitingSpace));
     reasons.addAll(StatusChecks.reasons(current, view, topology::isSsd, this::replacement));
     reasons.removeIf(problem -> StatusChecks.isAboutRemoved(problem, topology));
     reasons.addAll(new AbsorptionCheck(topology, view).reasons());

@@ -167,6 +167,45 @@ class JobBoardTest {
     assertEquals(List.of(), codes());
   }
 
+  private static ReportJob running(String name, long rounds) {
+    return new ReportJob(
+        new JobStatus(name, "r", true, false, rounds, List.of(), 1, 0, ""), List.of());
+  }
+
+  /** Lets m1 and the primary m2 check in every second. */
+  private void checkInFor(int duration, ReportJob job) {
+    for (int i = 0; i < duration; i++, seconds++) {
+      checkIn("m1");
+      checkIn("m2", job);
+    }
+  }
+
+  @Test
+  void volumeCleanerThatHangsInALiveProcessIsReportedAndMoves() {
+    checkInFor(115, running("volume-cleaner", 7));
+    assertEquals(List.of(), codes());
+    checkInFor(10, running("volume-cleaner", 7));
+    assertEquals(List.of("JOB_STALLED"), codes());
+    checkInFor(1, running("volume-cleaner", 8));
+    assertEquals(List.of(), codes());
+
+    checkInFor(410, running("volume-cleaner", 8));
+    assertTrue(board.reasons().getFirst().remedy().endsWith("restart master m2"));
+    checkInFor(20, running("volume-cleaner", 8));
+    assertEquals(List.of(), codes());
+    assertTrue(checkIn("m1").primary());
+  }
+
+  @Test
+  void pausedProcessAndLongRoundOfAnotherJobAreNoStall() {
+    checkIn("m2", running("volume-cleaner", 7));
+    seconds += 600;
+    checkIn("m2", running("volume-cleaner", 7));
+    assertEquals(List.of(), codes());
+    checkInFor(200, running("compactor", 1));
+    assertEquals(List.of(), codes());
+  }
+
   @Test
   void dutyKeepsItsLastErrorAfterItRecovers() {
     board.runDuty(

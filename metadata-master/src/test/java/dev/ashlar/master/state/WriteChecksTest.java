@@ -50,6 +50,19 @@ final class WriteChecksTest {
   }
 
   @Test
+  void fullClusterNamesTheVolumesWhoseWritesOnlyWait() {
+    PlannedCluster c = PlannedCluster.of("mirror-2", 2, 1);
+    c.setHost("h1", Health.FULL);
+    WriteChecks checks = new WriteChecks(c.topology(), c.view());
+    assertEquals(
+        "Writes fail: too few disks have free space for policy mirror-2",
+        checks.reasons(ssd -> ssd ? List.of("db") : List.of()).getFirst().message());
+    assertEquals(
+        "Too few disks have free space for policy mirror-2. Writes to volumes a, b, c and more wait while the volume-cleaner job reclaims space, and other writes fail",
+        checks.reasons(_ -> List.of("d", "c", "b", "a")).getFirst().message());
+  }
+
+  @Test
   void adviceNamesTheHostThatLacksSpace() throws AshlarException {
     PlannedCluster c = PlannedCluster.of("mirror-3", 2, 2);
     c.addDisks("small", "", 1, GIB);

@@ -92,14 +92,40 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   /**
    * The totals of all volumes, whose sizes are not in the metadata. Answered by {@link
    * MasterReply.Done}.
+   *
+   * @param backlogs at most {@link #MAX_BACKLOGS}, the longest delays first
    */
   @Tag(4200)
-  record ReportVolumes(HealthReport.Provisioning totals, long unallocatedSsdBytes)
+  record ReportVolumes(
+      HealthReport.Provisioning totals, long unallocatedSsdBytes, List<VolumeBacklog> backlogs)
       implements MonitorRequest {
+    public static final int MAX_BACKLOGS = 100;
+
+    public ReportVolumes(HealthReport.Provisioning totals, long unallocatedSsdBytes) {
+      this(totals, unallocatedSsdBytes, List.of());
+    }
+
     public ReportVolumes(HealthReport.Provisioning totals) {
       this(totals, 0);
     }
   }
+
+  /**
+   * The work that the volume cleaner has left for one volume.
+   *
+   * @param ssd whether the volume is on SSDs
+   * @param reclaiming whether its writes wait for the job if the cluster is full
+   * @param slowedMs for how long its writes have been slowed, or 0
+   * @param unabsorbedSnapshots its snapshots that wait for the job
+   * @param unabsorbedMs for how long the job has known the oldest of them
+   */
+  record VolumeBacklog(
+      String volume,
+      boolean ssd,
+      boolean reclaiming,
+      long slowedMs,
+      int unabsorbedSnapshots,
+      long unabsorbedMs) {}
 
   /** Answered by {@link MonitorReply.Jobs}. */
   @Tag(4201)

@@ -78,6 +78,11 @@ final class Family {
     losses = new LossRepair(id, inventory, sweeper);
   }
 
+  /** What the writers of the volumes are told now. */
+  BaseNotice.Pressure currentPressure() throws AshlarException {
+    return heads.isEmpty() || inventory.links(id).isEmpty() ? BaseNotice.Pressure.NONE : pressure();
+  }
+
   long storedBytes() {
     return root.storedBytes();
   }

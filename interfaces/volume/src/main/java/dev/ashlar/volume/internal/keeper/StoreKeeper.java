@@ -7,6 +7,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorRequest.VolumeBacklog;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.internal.files.StoreName;
 import dev.ashlar.volume.internal.files.VolumeDirectory;
@@ -16,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,6 +76,7 @@ public final class StoreKeeper {
   private final World world;
   private final Cluster cluster;
   private final PendingDeletions deletions;
+  private final Backlogs backlogs;
   private @Nullable Inventory inventory;
 
   /** The family that has waited longest for its turn comes first. */
@@ -89,6 +92,7 @@ public final class StoreKeeper {
     this.world = world;
     this.cluster = cluster;
     deletions = new PendingDeletions(world::nanoTime);
+    backlogs = new Backlogs(world::nanoTime);
   }
 
   /** The volumes and snapshots on which the last attempt has failed. */
@@ -101,6 +105,11 @@ public final class StoreKeeper {
       }
     }
     return all;
+  }
+
+  /** The volumes that wait for the job, as of the last round. */
+  public List<VolumeBacklog> backlogs() {
+    return inventory == null ? List.of() : backlogs.list(inventory);
   }
 
   /** The data of the base of a volume, as of the last round. */
@@ -137,6 +146,7 @@ public final class StoreKeeper {
     }
     failures.keySet().retainAll(current.stores());
     races.keySet().retainAll(current.stores());
+    backlogs.retain(current.stores());
     current
         .stores()
         .forEach(
@@ -207,6 +217,7 @@ public final class StoreKeeper {
         sweeping.isEmpty() || (sweeping.size() < MAX_SWEPT_STORES && sweptBytes <= MAX_SWEPT_BYTES);
     try {
       boolean more = family.round(maySweep);
+      backlogs.record(id, family.currentPressure());
       failures.remove(id);
       races.remove(id);
       return more;
@@ -221,6 +232,7 @@ public final class StoreKeeper {
       if (last == null && e instanceof RuntimeException) {
         LOG.error("Maintaining {} failed, will retry", subject, e);
       }
+      backlogs.forget(id);
       failures.put(id, new Failure(subject, e, world.nanoTime() + RETRY_NS));
       return false;
     }
@@ -231,5 +243,6 @@ public final class StoreKeeper {
     families.values().forEach(Family::abort);
     families.clear();
     failures.clear();
+    backlogs.retain(Set.of());
   }
 }
