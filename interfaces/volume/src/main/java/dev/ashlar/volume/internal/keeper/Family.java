@@ -68,6 +68,11 @@ final class Family {
     tidier = new Tidier(id, inventory, handle, sweeper);
   }
 
+  /** What the writers of the volumes are told now. */
+  BaseNotice.Pressure currentPressure() throws AshlarException {
+    return heads.isEmpty() || inventory.links(id).isEmpty() ? BaseNotice.Pressure.NONE : pressure();
+  }
+
   long storedBytes() {
     return handle.root().storedBytes();
   }
