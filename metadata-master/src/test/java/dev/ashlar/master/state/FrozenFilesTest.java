@@ -335,6 +335,13 @@ class FrozenFilesTest {
       v.lock("vm@a");
       as("", IdentityRole.ADMIN);
       refused(ErrorCode.PERMISSION, v.w.ask(new Command.Mkdir(v.volumes, "vm@.a", 0, 0, 0)));
+      v.file("vm@.data-2-1", 0);
+      v.file("gone@.data-3-1", 0);
+      Command unlink =
+          new ExtentCommand.UnlinkStoreFiles(
+              v.volumes, v.attr(v.volumes).version(), List.of("gone@.data-3-1"));
+      StateFixture.attr(v.w.ask(unlink));
+      refused(ErrorCode.CONFLICT, v.w.ask(unlink));
       RecordedLog.write(Path.of(file), new MetadataState(4), v.w.log);
       return;
     }
