@@ -122,7 +122,7 @@ class VolumeNamesTest {
                 "mv mnt/other $f",
                 "truncate -s 0 $f",
                 ": >> $f",
-                "ls -l mnt/.volumes; : > $f",
+                "ls -l mnt/.volumes || true; : > $f", // the job may remove a listed file
                 "ln $f mnt/y",
                 "python3 -c \"import os; os.truncate('$f', 0)\"")) {
           rig.mustFail("f=mnt/.volumes/" + file + "; " + command, "Device or resource busy");
