@@ -3,7 +3,6 @@ package dev.ashlar.volume.internal.keeper;
 import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.FrozenFiles;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
@@ -13,6 +12,7 @@ import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.base.BaseImage;
 import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.internal.files.BaseNotice;
+import dev.ashlar.volume.internal.files.FrozenFiles;
 import dev.ashlar.volume.internal.files.PinnedLog;
 import dev.ashlar.volume.internal.files.StoreName;
 import dev.ashlar.volume.internal.files.VolumeDirectory;
