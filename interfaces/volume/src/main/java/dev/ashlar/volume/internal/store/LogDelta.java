@@ -6,7 +6,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.volume.log.RangeSet;
 import dev.ashlar.volume.map.Extent;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -17,9 +16,6 @@ import org.jspecify.annotations.Nullable;
 public final class LogDelta {
   /** The end of the largest volume. A volume that has shrunk has trims beyond its size. */
   private static final long END = (64L << 40) / BLOCK_BYTES;
-
-  /** Comparing the content of an extent takes about as long as examining so many. */
-  private static final int EXTENTS_PER_COMPARISON = 64;
 
   /**
    * An absorbed log with the same base.
@@ -42,7 +38,7 @@ public final class LogDelta {
   /** Whether a page that both maps have stands for the same content, with all that is below it. */
   private final boolean sharesPages;
 
-  private final @Nullable MovedBlocks moved;
+  private final MovedBlocks moved;
 
   private long block;
 
@@ -54,7 +50,7 @@ public final class LogDelta {
   public LogDelta(LogLayer log, @Nullable Predecessor earlier) {
     this.log = log;
     this.earlier = earlier;
-    moved = earlier == null ? null : MovedBlocks.between(earlier.log, log);
+    moved = new MovedBlocks(earlier == null ? null : earlier.log, log);
     sharesPages =
         earlier != null
             && earlier.floor == log.base().floor()
@@ -87,7 +83,7 @@ public final class LogDelta {
   /** Examines a bounded number of extents, and returns the changes among them in address order. */
   List<Change> next(int maxExtents) throws AshlarException {
     List<Change> changes = new ArrayList<>();
-    for (int examined = 0; examined < maxExtents && !isDone(); examined++) {
+    for (int examined = 0; examined < maxExtents && !isDone() && !moved.isFull(); examined++) {
       if (skipSharedPage()) {
         continue;
       }
@@ -96,23 +92,14 @@ public final class LogDelta {
           earlier == null
               ? new Extent(Extent.UNMAPPED, now.count())
               : earlier.log.lookup(block, now.count()).from(earlier.floor);
-      if (moved != null && moved.mayInclude(now, old)) {
-        addRuns(moved.differing(now, old), now, changes);
-        examined += EXTENTS_PER_COMPARISON;
-      } else if (differ(now, old)) {
+      if (differ(now, old)) {
         changes.add(new Change(block, new Extent(now.position(), old.count())));
+        moved.note(changes.getLast(), old);
         onlyAdds &= now.loggedAt() >= newFrom();
       }
       block += old.count();
     }
-    return changes;
-  }
-
-  private void addRuns(BitSet blocks, Extent extent, List<Change> changes) {
-    for (int from = blocks.nextSetBit(0), to; from >= 0; from = blocks.nextSetBit(to)) {
-      to = blocks.nextClearBit(from);
-      changes.add(new Change(block + from, new Extent(extent.position() + from, to - from)));
-    }
+    return moved.removeFrom(changes);
   }
 
   private boolean skipSharedPage() throws AshlarException {

@@ -7,7 +7,13 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.volume.map.Extent;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,47 +25,91 @@ final class MovedBlocks {
   /** More than a writer moves in that moment. */
   private static final long SUSPECT_BLOCKS = (256 << 20) / BLOCK_BYTES;
 
-  private final LogLayer earlier;
+  private static final int BLOCKS_PER_READ = 1024;
+
+  private record Suspect(LogDelta.Change change, long oldPosition) {}
+
   private final LogLayer log;
 
-  private MovedBlocks(LogLayer earlier, LogLayer log) {
-    this.earlier = earlier;
+  /** Null unless the log has got its store since this version. */
+  private final @Nullable LogLayer earlier;
+
+  private final List<Suspect> suspects = new ArrayList<>();
+  private int blocks;
+
+  MovedBlocks(@Nullable LogLayer earlier, LogLayer log) {
+    boolean applies = earlier != null && !earlier.base().hasStore() && log.base().hasStore();
+    this.earlier = applies ? earlier : null;
     this.log = log;
   }
 
-  /** Returns null unless the log has got its store between the two versions. */
-  static @Nullable MovedBlocks between(LogLayer earlier, LogLayer log) {
-    return !earlier.base().hasStore() && log.base().hasStore()
-        ? new MovedBlocks(earlier, log)
-        : null;
-  }
-
-  /** Whether the blocks of an extent may be a copy of those that the earlier version has. */
-  boolean mayInclude(Extent now, Extent old) {
-    return now.isMapped()
+  /** Notes a change, with the extent that the earlier version has in its place. */
+  void note(LogDelta.Change change, Extent old) {
+    long position = change.extent().position();
+    if (earlier != null
         && old.isMapped()
-        && now.position() >= earlier.blocks()
-        && now.position() < earlier.blocks() + SUSPECT_BLOCKS;
+        && position >= earlier.blocks()
+        && position < earlier.blocks() + SUSPECT_BLOCKS) {
+      suspects.add(new Suspect(change, old.position()));
+      blocks += old.count();
+    }
   }
 
-  /** The numbers of the blocks of {@code old} that differ. Unreadable ones do. */
-  BitSet differing(Extent now, Extent old) throws AshlarException {
-    ByteBuffer before = ByteBuffer.allocate(old.count() * BLOCK_BYTES);
-    ByteBuffer after = ByteBuffer.allocate(before.capacity());
-    boolean readable =
-        Calls.attempt(
-            () -> {
-              earlier.data().read(old.position() * BLOCK_BYTES, before.slice());
-              log.data().read(now.position() * BLOCK_BYTES, after.slice());
-            },
-            ErrorCode.DATA_LOST,
-            ErrorCode.DATA_AWAY);
-    BitSet differing = new BitSet();
-    for (int block = 0; block < old.count(); block++) {
-      int at = block * BLOCK_BYTES;
-      differing.set(
-          block, !readable || !before.slice(at, BLOCK_BYTES).equals(after.slice(at, BLOCK_BYTES)));
+  /** Whether it is time to call {@link #removeFrom}. */
+  boolean isFull() {
+    return blocks >= BLOCKS_PER_READ;
+  }
+
+  /** Returns the noted changes without the moved blocks. Unreadable blocks stay changes. */
+  List<LogDelta.Change> removeFrom(List<LogDelta.Change> changes) throws AshlarException {
+    LogLayer before = earlier;
+    Map<LogDelta.Change, BitSet> differing = new HashMap<>();
+    if (before != null && !suspects.isEmpty()) {
+      Calls.attempt(() -> compare(before, differing), ErrorCode.DATA_LOST, ErrorCode.DATA_AWAY);
     }
-    return differing;
+    suspects.clear();
+    blocks = 0;
+    return changes.stream()
+        .flatMap(change -> {
+          BitSet kept = differing.get(change);
+          return kept == null ? Stream.of(change) : parts(change, kept).stream();
+        })
+        .toList();
+  }
+
+  private void compare(LogLayer before, Map<LogDelta.Change, BitSet> differing)
+      throws AshlarException {
+    ByteBuffer[] old = read(before, Suspect::oldPosition);
+    ByteBuffer[] now = read(log, suspect -> suspect.change.extent().position());
+    for (int i = 0; i < old.length; i++) {
+      BitSet changed = new BitSet();
+      for (int at = 0; at < old[i].capacity(); at += BLOCK_BYTES) {
+        changed.set(
+            at / BLOCK_BYTES, !old[i].slice(at, BLOCK_BYTES).equals(now[i].slice(at, BLOCK_BYTES)));
+      }
+      differing.put(suspects.get(i).change, changed);
+    }
+  }
+
+  private ByteBuffer[] read(LogLayer source, ToLongFunction<Suspect> position)
+      throws AshlarException {
+    ByteBuffer[] buffers =
+        suspects.stream()
+            .map(suspect -> ByteBuffer.allocate(suspect.change.extent().count() * BLOCK_BYTES))
+            .toArray(ByteBuffer[]::new);
+    source
+        .data()
+        .read(suspects.stream().mapToLong(position).map(at -> at * BLOCK_BYTES).toArray(), buffers);
+    return buffers;
+  }
+
+  private static List<LogDelta.Change> parts(LogDelta.Change change, BitSet blocks) {
+    List<LogDelta.Change> parts = new ArrayList<>();
+    for (int from = blocks.nextSetBit(0), to; from >= 0; from = blocks.nextSetBit(to)) {
+      to = blocks.nextClearBit(from);
+      Extent extent = new Extent(change.extent().position() + from, to - from);
+      parts.add(new LogDelta.Change(change.block() + from, extent));
+    }
+    return parts;
   }
 }
