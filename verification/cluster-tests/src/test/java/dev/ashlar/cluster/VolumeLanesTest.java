@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.volume.AttachedVolume;
 import java.io.IOException;
+import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -41,6 +42,7 @@ class VolumeLanesTest extends StoreFixture {
         volumes.remove(name("copy-" + (night - 1)));
       }
     }
+    skip(Duration.ofDays(1)); // so little is merged by the daily defragmentation
 
     roundsUntil("one lane before the clone, and one after it", () -> lanes("nightly") == 2);
     assertEquals(1, lanes("copy-4"));

@@ -104,7 +104,7 @@ public final class SweepPolicy {
     }
     victims = victims();
     boolean defragments =
-        defragment && victims.isEmpty() && store.root.unsortedBlocks > 0 && mayDefragment();
+        defragment && victims.isEmpty() && unsortedBlocks() > 0 && mayDefragment();
     return !victims.isEmpty()
             || defragments
             || hasSuspects()
@@ -115,7 +115,18 @@ public final class SweepPolicy {
 
   /** Whether enough has been absorbed to make defragmentation due before its daily turn. */
   public boolean hasMuchUnsorted() {
-    return store.root.unsortedBlocks > store.segments.liveBlocks() / UNSORTED_DIVISOR;
+    return unsortedBlocks() > store.segments.liveBlocks() / UNSORTED_DIVISOR;
+  }
+
+  /**
+   * What has been absorbed since the last defragmentation, and what lies in a lane to be merged.
+   */
+  private long unsortedBlocks() {
+    return store.root.unsortedBlocks
+        + store.segments.all().stream()
+            .filter(each -> store.homeOf(each.start) != Version.lane(each.start))
+            .mapToLong(each -> each.live)
+            .sum();
   }
 
   /** Whether the volumes have made garbage faster than the sweeps have removed it. */
@@ -126,7 +137,7 @@ public final class SweepPolicy {
 
   /** Whether work is left that needs no new writes: other files may stop sharing a segment. */
   public boolean mayHaveWorkLater() {
-    return hasMetSharedSegment() || store.root.unsortedBlocks > 0;
+    return hasMetSharedSegment() || unsortedBlocks() > 0;
   }
 
   boolean hasMetSharedSegment() {
