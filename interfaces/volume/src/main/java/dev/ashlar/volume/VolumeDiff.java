@@ -147,7 +147,13 @@ public final class VolumeDiff implements AutoCloseable {
             : Optional.empty();
       }
     }
-    return Optional.of(earlier);
+    // The job drops the log that is needed here as soon as the later one has a new base.
+    boolean overtaken =
+        !later.isStub()
+            && !LogHead.read(catalog.fs, catalog.world, later.file.inode())
+                .base()
+                .equals(later.base());
+    return overtaken ? Optional.empty() : Optional.of(earlier);
   }
 
   private Optional<State> absorbedFrom(State stub, StoreRoot.AbsorbedLog absorbed)
