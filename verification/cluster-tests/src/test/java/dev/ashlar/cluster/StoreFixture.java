@@ -14,6 +14,7 @@ import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeDiff;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.VolumeReclaimer;
+import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.MapComparison;
 import dev.ashlar.volume.internal.files.LogHead;
@@ -52,8 +53,13 @@ abstract class StoreFixture extends VolumeClusterFixture {
   /** Runs one round, as if some seconds had passed since the last. */
   void round() throws IOException {
     job = job == null ? new VolumeReclaimer(jobClient(), world) : job;
-    skippedNs.addAndGet(Duration.ofSeconds(4).toNanos());
+    skip(Duration.ofSeconds(4));
     var _ = job.round();
+  }
+
+  /** Advances the job's clock. */
+  void skip(Duration time) {
+    skippedNs.addAndGet(time.toNanos());
   }
 
   AshlarFileSystem jobClient() throws IOException {
@@ -173,6 +179,10 @@ abstract class StoreFixture extends VolumeClusterFixture {
 
   /** The blocks that a comparison lists as changed. */
   BitSet changes(String before, String after) throws AshlarException {
+    return changes(volumes, before, after);
+  }
+
+  static BitSet changes(Volumes volumes, String before, String after) throws AshlarException {
     BitSet blocks = new BitSet();
     try (VolumeDiff diff = volumes.diff(name(before), name(after))) {
       for (long at = 0; at < diff.size(); ) {

@@ -10,23 +10,15 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
 import dev.ashlar.volume.engine.FreeSpace;
 import dev.ashlar.volume.internal.files.BaseNotice;
-import dev.ashlar.volume.internal.files.StoreName;
 import dev.ashlar.volume.internal.store.Store;
 import dev.ashlar.volume.internal.store.SweepPolicy;
 import dev.ashlar.volume.log.Blocks;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.Deque;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The work on one store, which serves a volume with its snapshots and clones. Each round derives
@@ -34,17 +26,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Family {
 
-  /** The errors for which a log is to blame, so that the others need not wait for it. */
-  private static final Set<ErrorCode> BAD_LOG =
-      Set.of(
-          ErrorCode.CORRUPT,
-          ErrorCode.DATA_LOST,
-          ErrorCode.INVALID,
-          ErrorCode.TOO_LARGE,
-          ErrorCode.UNSUPPORTED_VERSION,
-          ErrorCode.VERSION_GONE);
-
   private static final Duration TURN = Duration.ofSeconds(1);
+  private static final long MAX_SWEEP_CREDIT_NS = Duration.ofSeconds(4).toNanos();
 
   private final long id;
   private final Inventory inventory;
@@ -55,7 +38,10 @@ final class Family {
   private final StoreHandle handle;
   private final Tidier tidier;
   private final Map<Inventory.Log, Head> heads = new LinkedHashMap<>();
-  private @Nullable LogImport running;
+  private final Absorber absorber;
+
+  /** The time that absorbing has taken since the last turn of the sweep. */
+  private long absorbedNs;
 
   Family(long id, Inventory inventory, StoreKeeper.Cluster cluster, PendingDeletions deletions) {
     this.deletions = deletions;
@@ -66,6 +52,7 @@ final class Family {
     losses = new LossRepair(id, inventory, sweeper);
     handle = new StoreHandle(id, inventory, sweeper);
     tidier = new Tidier(id, inventory, handle, sweeper);
+    absorber = new Absorber(id, inventory, handle, sweeper, heads);
   }
 
   /** What the writers of the volumes are told now. */
@@ -94,7 +81,10 @@ final class Family {
   boolean round(boolean maySweep) throws AshlarException {
     Needs needs = survey();
     SweepPolicy.Conditions conditions = conditions();
-    Tidier.Result tidied = running == null ? tidier.run(announcedEpochs()) : Tidier.Result.DONE;
+    Tidier.Result tidied =
+        absorber.isRunning()
+            ? Tidier.Result.DONE
+            : tidier.run(announcedEpochs(), absorber.waitingFiles());
     if (tidied == Tidier.Result.LINKS_REMOVED) {
       return true;
     }
@@ -102,25 +92,24 @@ final class Family {
     if (inventory.logs().stream().noneMatch(needs::covers)) {
       return postponed;
     }
-    if (running == null && losses.run(needs, cluster.lostChunks())) {
+    if (!absorber.isRunning() && losses.run(needs, cluster.lostChunks())) {
       return true;
     }
     World world = inventory.directory().world();
     long beganNs = world.nanoTime();
-    boolean more = absorb(conditions, new Deadline(world, TURN));
-    // Absorbing makes the garbage, so it must not take the time that removes it.
-    Deadline deadline = new Deadline(world, TURN.plusNanos(2 * (world.nanoTime() - beganNs)));
-    if (running == null && (sweeper.isRunning() || (maySweep && sweeper.mayHaveWork(conditions)))) {
-      handle
-          .open()
-          .store
-          .setCurrent(
-              heads.keySet().stream().map(log -> log.base().epoch()).collect(Collectors.toSet()));
-      more |= sweep(conditions, deadline);
+    boolean more = absorber.run(conditions.freeShare(), new Deadline(world, TURN));
+    absorbedNs += world.nanoTime() - beganNs;
+    if (!absorber.isRunning()) {
+      // Absorbing makes the garbage, so it must not take the time that removes it.
+      Duration turn = TURN.plusNanos(Math.min(2 * absorbedNs, MAX_SWEEP_CREDIT_NS));
+      absorbedNs = 0;
+      if (sweeper.isRunning() || (maySweep && sweeper.mayHaveWork(conditions))) {
+        more |= sweep(conditions, new Deadline(world, turn));
+      }
     }
     setPressure(pressure());
     more |= heads.values().stream().anyMatch(Head::isAwaited);
-    if (running == null && !sweeper.isRunning()) {
+    if (!absorber.isRunning() && !absorber.hasWaitingVolumes() && !sweeper.isRunning()) {
       handle.close();
       new StorePolicies(inventory, id).follow();
     }
@@ -130,6 +119,9 @@ final class Family {
   /** Returns whether the sweep has more to do. */
   private boolean sweep(SweepPolicy.Conditions conditions, Deadline deadline)
       throws AshlarException {
+    Set<Long> current =
+        heads.keySet().stream().map(log -> log.base().epoch()).collect(Collectors.toSet());
+    handle.open().store.setCurrent(current);
     try {
       boolean proceed;
       do {
@@ -152,7 +144,7 @@ final class Family {
 
   /** Reads the root and the bases, and lets the volumes catch up with their notices. */
   private Needs survey() throws AshlarException {
-    handle.refresh(running != null);
+    handle.refresh(absorber.isRunning());
     Needs needs = handle.needs();
     Set<Inventory.Log> present = new HashSet<>();
     for (String volume : needs.members()) {
@@ -179,7 +171,7 @@ final class Family {
     try {
       head.follow(cluster, handle.root());
     } catch (AshlarException e) {
-      if (!BAD_LOG.contains(e.code())) {
+      if (!Absorber.BAD_LOG.contains(e.code())) {
         throw e;
       }
       if (e.code() != ErrorCode.DATA_LOST) { // health reports that, with its remedy
@@ -207,100 +199,6 @@ final class Family {
     return heads.values().stream().map(Head::announcedEpoch).collect(Collectors.toSet());
   }
 
-  /** Absorbs the waiting snapshots, shortest first, and then the volumes that are due. */
-  private boolean absorb(SweepPolicy.Conditions conditions, Deadline deadline)
-      throws AshlarException {
-    Deque<Inventory.Log> waiting = new ArrayDeque<>();
-    if (running == null) {
-      waiting.addAll(dueLogs(conditions));
-    }
-    boolean worked = running != null || !waiting.isEmpty();
-    while (running != null || !waiting.isEmpty()) {
-      LogImport current =
-          running != null
-              ? running
-              : new LogImport(inventory, handle.open(), waiting.removeFirst());
-      running = current;
-      step(current);
-      if (deadline.expired()) {
-        break;
-      }
-    }
-    return worked;
-  }
-
-  private List<Inventory.Log> dueLogs(SweepPolicy.Conditions conditions) {
-    Needs needs = handle.needs();
-    Set<String> compared =
-        needs.neededLogs().values().stream().map(StoreName::volume).collect(Collectors.toSet());
-    List<Inventory.Log> due = new ArrayList<>();
-    for (String volume : needs.members()) {
-      Inventory.Log own = inventory.head(volume);
-      if (own == null || !inventory.storesOf(volume).contains(id)) {
-        continue;
-      }
-      Head head = heads.get(own);
-      boolean prepared = head != null && head.isPrepared(id);
-      List<Inventory.Log> snapshots =
-          inventory.logsOf(volume).stream()
-              .filter(log ->
-                  log.isUnabsorbedSnapshot() && needs.covers(log) && !inventory.isFailing(log))
-              .filter(log -> prepared || log.base().hasData() || own.base().hasData())
-              .sorted(Comparator.comparingLong(log -> log.file.size()))
-              .toList();
-      due.addAll(snapshots);
-      if (head != null
-          && prepared
-          && !head.isBehind()
-          && !inventory.isFailing(own)
-          && (!snapshots.isEmpty()
-              || compared.contains(volume)
-              || head.hasBacklog(handle.root().storedBytes(), conditions.freeShare()))) {
-        due.add(own);
-      }
-    }
-    return due;
-  }
-
-  private void step(LogImport current) throws AshlarException {
-    Inventory.Log log = current.source;
-    Optional<BaseNotice> result;
-    try {
-      result = current.step();
-    } catch (AshlarException | RuntimeException e) {
-      if (!(e instanceof AshlarException known) || BAD_LOG.contains(known.code())) {
-        inventory.fail(log, e);
-        if (current.hasBegun()) {
-          throw new AshlarException(ErrorCode.CONFLICT, log.name + " cannot be absorbed", e);
-        }
-        running = null;
-        current.close();
-        return;
-      }
-      throw e;
-    }
-    if (result.isEmpty()) {
-      return;
-    }
-    log.failure = null;
-    Head head = heads.get(log);
-    if (head != null) {
-      head.noteAbsorbed(result.get());
-    } else if (log.role == Inventory.Role.SNAPSHOT) {
-      try {
-        Calls.unlessMissing(log.file.inode(), () -> current.replaceSnapshot(result.get()));
-      } catch (AshlarException e) {
-        if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.INVALID) {
-          throw e;
-        }
-        inventory.fail(log, e); // it has a hard link or a writer
-      }
-    }
-    running = null;
-    current.close();
-    sweeper.noteChange();
-  }
-
   private BaseNotice.Pressure pressure() throws AshlarException {
     FreeSpace space = cluster.space(policy());
     boolean shortOfSpace = space.freeBytes() < SweepPolicy.AMPLE_FREE_SHARE * space.capacityBytes();
@@ -309,7 +207,8 @@ final class Family {
     }
     boolean reclaims =
         sweeper.isFreeingSpace()
-            || running != null
+            || absorber.isRunning()
+            || absorber.hasWaitingVolumes()
             || heads.values().stream().anyMatch(Head::isBehind);
     return (reclaims || deletions.bytes() > 0) && shortOfSpace
         ? BaseNotice.Pressure.RECLAIMING
@@ -326,10 +225,7 @@ final class Family {
 
   /** Drops what has not been committed. */
   void abort() {
-    if (running != null) {
-      running.close();
-      running = null;
-    }
+    absorber.abort();
     handle.forget();
   }
 }

@@ -62,6 +62,11 @@ final class Head {
     return log.base().store() == store;
   }
 
+  /** Whether the log has grown since it was last absorbed. */
+  boolean hasGrown() {
+    return log.file.size() > absorbedBytes;
+  }
+
   boolean hasBacklog(long storedBytes, double freeShare) {
     long backlog = log.file.size() - absorbedBytes;
     double limit = storedBytes * Math.min(1.0 / BACKLOG_DIVISOR, freeShare / 8);

@@ -12,7 +12,6 @@ import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.base.BaseImage;
 import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.internal.files.BaseNotice;
-import dev.ashlar.volume.internal.files.FrozenFiles;
 import dev.ashlar.volume.internal.files.PinnedLog;
 import dev.ashlar.volume.internal.files.StoreName;
 import dev.ashlar.volume.internal.files.VolumeDirectory;
@@ -27,15 +26,13 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Absorbs one snapshot, or a volume as it is now. It works on a frozen copy that only the job can
  * change, and keeps that copy if later versions of the log will have to be compared with it.
  */
 final class LogImport implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(LogImport.class);
+
   private static final long MEMORY_BYTES = 16 << 20;
 
   /** Enough for the log of a gateway with the default memory. */
@@ -45,9 +42,10 @@ final class LogImport implements AutoCloseable {
   private final Inventory inventory;
   private final VolumeDirectory directory;
   private final OpenStore open;
-  private final StoreName copy;
+
   private final long sourceVersion;
   private final List<PinnedLog> pinned = new ArrayList<>();
+  private @Nullable FrozenLog copy;
   private @Nullable Work work;
   private boolean mayBeRecorded;
   private int lane;
@@ -58,22 +56,23 @@ final class LogImport implements AutoCloseable {
       Absorption absorption,
       StoreRoot.@Nullable AbsorbedLog predecessor) {}
 
-  LogImport(Inventory inventory, OpenStore open, Inventory.Log source) {
+  /**
+   * @param copy an earlier state of the log, which this takes over; null for the present one
+   */
+  LogImport(Inventory inventory, OpenStore open, Inventory.Log source, @Nullable FrozenLog copy) {
     this.inventory = inventory;
     this.open = open;
     this.source = source;
     directory = inventory.directory();
-    copy = name(StoreName.Kind.LOG, StoreName.random(directory.world()));
+    this.copy = copy;
     sourceVersion = source.file.version();
-  }
-
-  private StoreName name(StoreName.Kind kind, long number) {
-    return new StoreName(source.volume, kind, open.id, number);
   }
 
   /** Returns empty while there is more to do, and then the log's new base, which is committed. */
   Optional<BaseNotice> step() throws AshlarException {
-    Work current = work == null ? begin() : work;
+    FrozenLog frozen = copy == null ? FrozenLog.of(directory, open.id, source) : copy;
+    copy = frozen;
+    Work current = work == null ? begin(frozen.inode()) : work;
     work = current;
     if (current.absorption.step()) {
       return Optional.empty();
@@ -84,9 +83,10 @@ final class LogImport implements AutoCloseable {
     boolean known = before != null && before.epoch() == epoch && before.blocks() == log.blocks();
     if (epoch != log.base().epoch() && !known) {
       mayBeRecorded = true;
-      open.store.addLog(copy.number(), epoch, log, current.delta.onlyAdds() ? before : null);
+      open.store.addLog(
+          frozen.name().number(), epoch, log, current.delta.onlyAdds() ? before : null);
       open.store.commit();
-      open.noteLog(copy, pinned.getFirst().reader().attr());
+      open.noteLog(frozen.name(), pinned.getFirst().reader().attr());
     }
     return Optional.of(
         new BaseNotice(
@@ -101,14 +101,7 @@ final class LogImport implements AutoCloseable {
     return work != null;
   }
 
-  private Work begin() throws AshlarException {
-    long inode =
-        new FrozenFiles(directory.fs())
-            .freeze(
-                directory.inode(),
-                List.of(new FrozenFiles.Source(source.file.inode(), copy.toString())))
-            .getFirst()
-            .inode();
+  private Work begin(long inode) throws AshlarException {
     Volume volume = openLog(inode);
     LogLayer log = volume.layering();
     boolean recordsTrims = source.role == Inventory.Role.SNAPSHOT || log.base().store() == open.id;
@@ -186,7 +179,7 @@ final class LogImport implements AutoCloseable {
         return oldest.getAsInt();
       }
       int number = open.store.newLane();
-      StoreName name = name(StoreName.Kind.DATA, number);
+      StoreName name = new StoreName(source.volume, StoreName.Kind.DATA, open.id, number);
       Inventory.Log head = inventory.head(source.volume);
       Attr file = fs.mknod(directory.inode(), name.toString(), 0600, source.file.policy());
       open.files.addLane(number, file);
@@ -211,16 +204,11 @@ final class LogImport implements AutoCloseable {
         .write(absorbed.base().epoch(), absorbed.volumeBytes(), sourceVersion);
   }
 
-  /** A file that cannot be removed now is found by the next round. */
   @Override
   public void close() {
     pinned.forEach(PinnedLog::close);
-    try {
-      if (!mayBeRecorded) {
-        directory.unlink(copy);
-      }
-    } catch (AshlarException e) {
-      LOG.debug("{} is left behind: {}", copy, e.getMessage());
+    if (copy != null && !mayBeRecorded) {
+      copy.discard();
     }
   }
 }

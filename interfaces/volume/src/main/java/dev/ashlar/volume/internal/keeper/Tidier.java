@@ -20,9 +20,10 @@ record Tidier(long id, Inventory inventory, StoreHandle handle, Sweeper sweeper)
    * Call while no log is being absorbed.
    *
    * @param announced the epochs that writers have been told to take
+   * @param waiting frozen logs that are still to be absorbed
    */
-  Result run(Set<Long> announced) throws AshlarException {
-    if (garbage(announced).isEmpty()) {
+  Result run(Set<Long> announced, Set<StoreName> waiting) throws AshlarException {
+    if (garbage(announced, waiting).isEmpty()) {
       return Result.DONE;
     }
     // The lease of the index keeps a second job, whose files would look like garbage, away.
@@ -36,7 +37,7 @@ record Tidier(long id, Inventory inventory, StoreHandle handle, Sweeper sweeper)
       handle.updateLogs(Set.of());
       return Result.POSTPONED;
     }
-    Needs.Garbage garbage = garbage(announced);
+    Needs.Garbage garbage = garbage(announced, waiting);
     List<StoreName> links = garbage.files().stream().filter(StoreName::isLinked).toList();
     if (store != null
         && (!links.isEmpty() || !garbage.epochs().isEmpty() || !garbage.logs().isEmpty())) {
@@ -59,7 +60,9 @@ record Tidier(long id, Inventory inventory, StoreHandle handle, Sweeper sweeper)
     return links.isEmpty() ? Result.DONE : Result.POSTPONED;
   }
 
-  private Needs.Garbage garbage(Set<Long> announced) {
-    return handle.needs().garbage(announced, handle.hasRoot());
+  private Needs.Garbage garbage(Set<Long> announced, Set<StoreName> waiting) {
+    Needs.Garbage garbage = handle.needs().garbage(announced, handle.hasRoot());
+    garbage.files().removeAll(waiting);
+    return garbage;
   }
 }

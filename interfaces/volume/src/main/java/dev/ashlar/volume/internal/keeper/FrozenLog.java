@@ -1,0 +1,34 @@
+package dev.ashlar.volume.internal.keeper;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.volume.internal.files.FrozenFiles;
+import dev.ashlar.volume.internal.files.StoreName;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A frozen copy of a log, which only the job can change. */
+record FrozenLog(VolumeDirectory directory, StoreName name, long inode, long bytes) {
+  private static final Logger LOG = LoggerFactory.getLogger(FrozenLog.class);
+
+  static FrozenLog of(VolumeDirectory directory, long store, Inventory.Log source)
+      throws AshlarException {
+    StoreName name =
+        new StoreName(
+            source.volume, StoreName.Kind.LOG, store, StoreName.random(directory.world()));
+    FrozenFiles.Source file = new FrozenFiles.Source(source.file.inode(), name.toString());
+    Attr copy = new FrozenFiles(directory.fs()).freeze(directory.inode(), List.of(file)).getFirst();
+    return new FrozenLog(directory, name, copy.inode(), copy.size());
+  }
+
+  /** A file that cannot be removed now is found by the next round. */
+  void discard() {
+    try {
+      directory.unlink(name);
+    } catch (AshlarException e) {
+      LOG.debug("{} is left behind: {}", name, e.getMessage());
+    }
+  }
+}
