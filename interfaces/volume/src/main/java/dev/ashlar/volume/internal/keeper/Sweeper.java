@@ -126,6 +126,10 @@ final class Sweeper {
       running.stopDefragmenting();
     }
     long beganNs = clockNs.getAsLong();
+    if (running.copies() && outrunsDeletions(conditions)) {
+      // A sweep that waits finds no garbage, although the writers go on making it.
+      overloaded |= current.mayBeOverloaded();
+    }
     if ((running.isOptional() && beganNs - pauseEndNs < 0)
         || (running.copies() && outrunsDeletions(conditions))) {
       return false;

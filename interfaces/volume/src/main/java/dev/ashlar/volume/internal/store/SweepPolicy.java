@@ -131,8 +131,16 @@ public final class SweepPolicy {
 
   /** Whether the volumes have made garbage faster than the sweeps have removed it. */
   public boolean isOverloaded() {
-    return garbage()
-        > OVERLOAD_FACTOR * allowedGarbage(BUSY_GARBAGE_RATIO) + FEW_SEGMENTS * segmentFill();
+    return garbage() > overloadLimit();
+  }
+
+  /** The same, if all that the released epochs may have had to themselves is garbage. */
+  public boolean mayBeOverloaded() {
+    return garbage() + store.root.suspectBlocks > overloadLimit();
+  }
+
+  private double overloadLimit() {
+    return OVERLOAD_FACTOR * allowedGarbage(BUSY_GARBAGE_RATIO) + FEW_SEGMENTS * segmentFill();
   }
 
   /** Whether work is left that needs no new writes: other files may stop sharing a segment. */
