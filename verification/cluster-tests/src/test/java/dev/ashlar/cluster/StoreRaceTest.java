@@ -15,11 +15,14 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.volume.Volumes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.NullMarked;
@@ -133,6 +136,35 @@ class StoreRaceTest extends StoreFixture {
     slow.rename(name("renamed"), name("elsewhere"));
     verify("renamed", tags);
     verify("elsewhere@s1", tags);
+  }
+
+  @Test
+  void lateJobLeavesTheLaneOfTheNextVolumeWithThatName() throws IOException {
+    int[] tags = createWithClone("db");
+    int[] cloned = tags.clone();
+    overwrite("db-clone", cloned, 0, 8, 2);
+    volumes.snapshot(name("db-clone@s2")); // gives the clone a lane of its own
+    absorbAll();
+    overwrite("db", tags, 8, 8, 3);
+    volumes.snapshot(name("db@s3"));
+    AtomicBoolean swapped = new AtomicBoolean();
+    slowClient.intercept((request, forward) -> {
+      CompletableFuture<RpcReply> reply = forward.get();
+      if (request instanceof Command
+          && request.toString().contains("db@.log-")
+          && !swapped.getAndSet(true)) {
+        var _ = reply.join();
+        run(() -> {
+          volumes.rename(name("db"), name("db-old"));
+          volumes.rename(name("db-clone"), name("db"));
+        });
+      }
+      return reply;
+    });
+    roundsUntil("the snapshot to be absorbed", () -> swapped.get() && isStub("db-old@s3"));
+    verify("db", cloned);
+    volumes.removeWithSnapshots(name("db"));
+    verify("db-old@s3", tags);
   }
 
   @Test

@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.volume.internal.files.BaseNotice;
 import dev.ashlar.volume.internal.files.StoreName;
 import java.util.ArrayDeque;
@@ -83,16 +84,20 @@ final class Absorber {
     return frozen.values().stream().map(FrozenLog::name).collect(Collectors.toSet());
   }
 
-  /**
-   * Works until the deadline, and returns whether it has found work. A call that continues a log
-   * ends with it, which gives the sweep its turn.
-   */
-  boolean run(double freeShare, Deadline deadline) throws AshlarException {
+  /** Drops the copies of the volumes that have left the store. */
+  void followVolumes() {
     for (Inventory.Log log : List.copyOf(frozen.keySet())) {
       if (!heads.containsKey(log)) {
         Objects.requireNonNull(frozen.remove(log)).discard();
       }
     }
+  }
+
+  /**
+   * Works until the deadline, and returns whether it has found work. A call that continues a log
+   * ends with it, which gives the sweep its turn.
+   */
+  boolean run(double freeShare, Deadline deadline) throws AshlarException {
     Deque<Inventory.Log> waiting = new ArrayDeque<>(running == null ? plan(freeShare) : List.of());
     boolean worked = running != null || !waiting.isEmpty() || hasWaitingVolumes();
     while (running != null || !waiting.isEmpty()) {
@@ -109,7 +114,8 @@ final class Absorber {
   private LogImport begin(Inventory.Log log) throws AshlarException {
     OpenStore open = handle.open();
     lastVolume = log.volume;
-    return new LogImport(inventory, open, log, frozen.remove(log));
+    Attr head = Objects.requireNonNull(inventory.head(log.volume)).file;
+    return new LogImport(inventory.directory(), open, log, head, frozen.remove(log));
   }
 
   /** Freezes the volumes that are due, and returns the logs that can be absorbed now. */
@@ -141,7 +147,7 @@ final class Absorber {
           && !inventory.isFailing(own)
           && ((!snapshots.isEmpty() && head.hasGrown())
               || compared.contains(volume)
-              || head.hasBacklog(handle.root().storedBytes(), freeShare))) {
+              || head.hasBacklog(handle.root().storedBytes() / heads.size(), freeShare))) {
         freeze(own);
       }
     }
@@ -162,10 +168,10 @@ final class Absorber {
     try {
       frozen.put(own, FrozenLog.of(inventory.directory(), id, own));
     } catch (AshlarException e) {
-      if (!BAD_LOG.contains(e.code())) {
+      if (Family.isRace(e)) {
         throw e;
       }
-      inventory.fail(own, e);
+      inventory.fail(own, e); // its journal may be on disks that are away
     }
   }
 
@@ -175,6 +181,13 @@ final class Absorber {
     try {
       result = current.step();
     } catch (AshlarException | RuntimeException e) {
+      if (!current.hasBegun()
+          && e instanceof AshlarException gone
+          && gone.isMissing(log.file.inode())) {
+        running = null; // the snapshot was removed while it waited
+        current.close();
+        return;
+      }
       if (!(e instanceof AshlarException known) || BAD_LOG.contains(known.code())) {
         inventory.fail(log, e);
         if (current.hasBegun()) {

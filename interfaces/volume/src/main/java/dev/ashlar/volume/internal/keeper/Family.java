@@ -80,6 +80,7 @@ final class Family {
    */
   boolean round(boolean maySweep) throws AshlarException {
     Needs needs = survey();
+    absorber.followVolumes();
     SweepPolicy.Conditions conditions = conditions();
     Tidier.Result tidied =
         absorber.isRunning()
@@ -109,7 +110,7 @@ final class Family {
     }
     setPressure(pressure());
     more |= heads.values().stream().anyMatch(Head::isAwaited);
-    if (!absorber.isRunning() && !absorber.hasWaitingVolumes() && !sweeper.isRunning()) {
+    if (!absorber.isRunning() && !sweeper.isRunning()) {
       handle.close();
       new StorePolicies(inventory, id).follow();
     }

@@ -67,6 +67,9 @@ final class Head {
     return log.file.size() > absorbedBytes;
   }
 
+  /**
+   * @param storedBytes this volume's share of the store
+   */
   boolean hasBacklog(long storedBytes, double freeShare) {
     long backlog = log.file.size() - absorbedBytes;
     double limit = storedBytes * Math.min(1.0 / BACKLOG_DIVISOR, freeShare / 8);

@@ -39,9 +39,12 @@ final class LogImport implements AutoCloseable {
   private static final long MAX_REPLAY_BYTES = 128 << 20;
 
   final Inventory.Log source;
-  private final Inventory inventory;
+
   private final VolumeDirectory directory;
   private final OpenStore open;
+
+  /** The log of the volume, from the listing that had the source. */
+  private final Attr head;
 
   private final long sourceVersion;
   private final List<PinnedLog> pinned = new ArrayList<>();
@@ -57,13 +60,20 @@ final class LogImport implements AutoCloseable {
       StoreRoot.@Nullable AbsorbedLog predecessor) {}
 
   /**
+   * @param head the log of the source's volume
    * @param copy an earlier state of the log, which this takes over; null for the present one
    */
-  LogImport(Inventory inventory, OpenStore open, Inventory.Log source, @Nullable FrozenLog copy) {
-    this.inventory = inventory;
+  LogImport(
+      VolumeDirectory directory,
+      OpenStore open,
+      Inventory.Log source,
+      Attr head,
+      @Nullable FrozenLog copy) {
+    this.directory = directory;
+    this.head = head;
     this.open = open;
     this.source = source;
-    directory = inventory.directory();
+
     this.copy = copy;
     sourceVersion = source.file.version();
   }
@@ -176,20 +186,25 @@ final class LogImport implements AutoCloseable {
               .filter(each -> open.store.root().hasLane(each) && open.files.lanes().contains(each))
               .min();
       if (oldest.isPresent()) {
+        requireSameVolume();
         return oldest.getAsInt();
       }
       int number = open.store.newLane();
       StoreName name = new StoreName(source.volume, StoreName.Kind.DATA, open.id, number);
-      Inventory.Log head = inventory.head(source.volume);
+
       Attr file = fs.mknod(directory.inode(), name.toString(), 0600, source.file.policy());
       open.files.addLane(number, file);
       // A rename moves the volume before it lists the other files, so it would include the lane.
-      if (head == null
-          || fs.lookup(directory.inode(), source.volume).inode() != head.file.inode()) {
+      requireSameVolume();
+      StorePolicies.copyOwner(fs, head, file);
+      return number;
+    }
+
+    /** Lanes are found by the volume's name, which another volume may have got meanwhile. */
+    private void requireSameVolume() throws AshlarException {
+      if (directory.fs().lookup(directory.inode(), source.volume).inode() != head.inode()) {
         throw new AshlarException(ErrorCode.CONFLICT, "It was renamed or replaced");
       }
-      StorePolicies.copyOwner(fs, head.file, file);
-      return number;
     }
 
     @Override
