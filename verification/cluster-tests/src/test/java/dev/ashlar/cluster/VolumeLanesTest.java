@@ -50,4 +50,29 @@ class VolumeLanesTest extends StoreFixture {
     verify("nightly@s4", cloned);
     verify("nightly", tags);
   }
+
+  @Test
+  void lanesWithDifferentPoliciesStayApart() throws IOException {
+    int[] tags = createFilled("mixed", 256);
+    volumes.snapshot(name("mixed@s1"));
+    absorbAll();
+    volumes.cloneSnapshot(name("mixed@s1"), name("mixed-a"));
+    change("mixed", tags, 0, 10, 2);
+    volumes.cloneSnapshot(name("mixed@s2"), name("mixed-b"));
+    volumes.remove(name("mixed-a"));
+    long lane =
+        entries().stream()
+            .filter(entry -> entry.name().startsWith("mixed@.data-"))
+            .mapToLong(entry -> entry.attr().inode())
+            .max()
+            .orElseThrow();
+    var _ = fs.setPolicy(lane, "mirror-2");
+    for (int days = 0; days < 20; days++) {
+      skip(Duration.ofDays(1));
+      round();
+    }
+    assertEquals("mirror-2", fs.getattr(lane).policy());
+    assertEquals(2, lanes("mixed"));
+    verify("mixed", tags);
+  }
 }

@@ -62,17 +62,23 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
 
   /** Notes which volumes link each lane. */
   public void noteLinks(List<VolumeDirectory.Link> links) {
-    Map<Integer, Set<String>> volumes = new TreeMap<>();
+    Map<Integer, LaneClass> classes = new TreeMap<>();
     for (VolumeDirectory.Link link : links) {
       int lane = (int) link.name().number();
       if (link.name().kind() == StoreName.Kind.DATA && lanes.containsKey(lane)) {
-        volumes.computeIfAbsent(lane, _ -> new HashSet<>()).add(link.name().volume());
+        classes
+            .computeIfAbsent(lane, _ -> new LaneClass(link.file().policy(), new HashSet<>()))
+            .volumes()
+            .add(link.name().volume());
       }
     }
-    Map<Set<String>, Integer> oldest = new HashMap<>();
+    Map<LaneClass, Integer> oldest = new HashMap<>();
     homes.clear();
-    volumes.forEach((lane, names) -> homes.put(lane, oldest.computeIfAbsent(names, _ -> lane)));
+    classes.forEach((lane, kind) -> homes.put(lane, oldest.computeIfAbsent(kind, _ -> lane)));
   }
+
+  /** Merging lanes that differ in these would change the parity of data, or who can read it. */
+  private record LaneClass(String policy, Set<String> volumes) {}
 
   @Override
   public int home(int lane) {
