@@ -19,8 +19,8 @@ import dev.ashlar.volume.internal.store.StoreRoot;
 import dev.ashlar.volume.log.Footer;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -42,32 +42,34 @@ record Inspector(Catalog catalog) {
   private static final int MAX_ATTEMPTS = 10;
 
   /** Describes a volume. One with protected snapshots is listed even if its log is destroyed. */
-  VolumeInfo info(VolumeName name, boolean withSavings) throws AshlarException {
+  VolumeDetails details(VolumeName name, boolean withSavings) throws AshlarException {
     try {
       return read(name, withSavings, 1);
     } catch (AshlarException e) {
       if (!NOT_A_LOG.contains(e.code()) || catalog.protections(name + "@").isEmpty()) {
         throw e;
       }
-      List<VolumeInfo.Snapshot> snapshots = describe(catalog.snapshots(name), null);
+      List<VolumeInfo.Snapshot> snapshots = describe(catalog.snapshots(name), Map.of());
       String damage =
           "Its file was deleted or overwritten; return to a snapshot with 'ashlar volume rollback'";
-      return new VolumeInfo(
-          name.toString(),
-          0,
-          0,
-          0,
-          "",
-          snapshots.getLast().created(),
-          null,
-          null,
-          snapshots,
-          List.of(),
-          damage);
+      VolumeInfo info =
+          new VolumeInfo(
+              name.toString(),
+              0,
+              0,
+              0,
+              "",
+              snapshots.getLast().created(),
+              null,
+              null,
+              snapshots,
+              List.of(),
+              damage);
+      return new VolumeDetails(info, Set.of());
     }
   }
 
-  private VolumeInfo read(VolumeName name, boolean withSavings, int attempt)
+  private VolumeDetails read(VolumeName name, boolean withSavings, int attempt)
       throws AshlarException {
     Attr listed = catalog.get(name);
     long inode = listed.inode();
@@ -84,7 +86,7 @@ record Inspector(Catalog catalog) {
         String damage =
             "The newest writes are lost, and readers see an earlier state; see 'ashlar fsck' and"
                 + " 'ashlar volume salvage'";
-        return info(name, file, new DamagedLog(log).newest(), describe(snapshots, null), damage);
+        return details(name, file, new DamagedLog(log).newest(), snapshots, Map.of(), damage);
       }
       LogBase base = Footer.readBase(log, footer.position());
       VolumeSizes sizes = new VolumeSizes(catalog, name);
@@ -93,11 +95,13 @@ record Inspector(Catalog catalog) {
         throw StoreImage.released();
       }
       VolumeSizes.Usage usage = sizes.usage(log, footer, base, root);
-      SnapshotSavings savings =
+      Map<String, SnapshotSavings.Savings> savings =
           withSavings
-              ? new SnapshotSavings(catalog, name, footer, base, root, usage, snapshots)
-              : null;
-      return info(name, file, withStore(footer, usage, root), describe(snapshots, savings), null);
+              ? savings(
+                  snapshots,
+                  new SnapshotSavings(catalog, name, footer, base, root, usage, snapshots))
+              : Map.of();
+      return details(name, file, withStore(footer, usage, root), snapshots, savings, null);
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.VERSION_GONE) {
         requireLoss(e);
@@ -108,7 +112,7 @@ record Inspector(Catalog catalog) {
         }
         return read(name, withSavings, attempt + 1); // the log has got a new base meanwhile
       }
-      return info(name, catalog.get(name), null, describe(snapshots, null), e.getMessage());
+      return details(name, catalog.get(name), null, snapshots, Map.of(), e.getMessage());
     }
   }
 
@@ -125,48 +129,68 @@ record Inspector(Catalog catalog) {
         last.entries());
   }
 
-  private VolumeInfo info(
+  private VolumeDetails details(
       VolumeName name,
       Attr file,
       @Nullable Footer footer,
-      List<VolumeInfo.Snapshot> snapshots,
+      List<MasterReply.Entry> snapshots,
+      Map<String, SnapshotSavings.Savings> savings,
       @Nullable String damage)
       throws AshlarException {
-    return new VolumeInfo(
-        name.toString(),
-        footer != null && (damage == null || footer.volumeBytes() < Volume.MAX_BYTES)
-            ? footer.volumeBytes()
-            : 0,
-        footer == null ? 0 : footer.mappedBlocks() * BLOCK_BYTES,
-        footer == null ? 0 : footer.logBlocks() * BLOCK_BYTES,
-        file.policy(),
-        modified(file).toString(),
-        catalog.attribute(file.inode(), Catalog.ORIGIN).orElse(null),
-        catalog.writer(file.inode()).orElse(null),
-        snapshots,
-        new ClientRegistry(catalog).clients(file.inode()),
-        damage);
+    VolumeInfo info =
+        new VolumeInfo(
+            name.toString(),
+            footer != null && (damage == null || footer.volumeBytes() < Volume.MAX_BYTES)
+                ? footer.volumeBytes()
+                : 0,
+            footer == null ? 0 : footer.mappedBlocks() * BLOCK_BYTES,
+            footer == null ? 0 : footer.logBlocks() * BLOCK_BYTES,
+            file.policy(),
+            modified(file).toString(),
+            catalog.attribute(file.inode(), Catalog.ORIGIN).orElse(null),
+            catalog.writer(file.inode()).orElse(null),
+            describe(snapshots, savings),
+            new ClientRegistry(catalog).clients(file.inode()),
+            damage);
+    return new VolumeDetails(
+        info,
+        savings.entrySet().stream()
+            .filter(entry -> entry.getValue().estimated())
+            .map(Map.Entry::getKey)
+            .collect(Collectors.toSet()));
+  }
+
+  private static Map<String, SnapshotSavings.Savings> savings(
+      List<MasterReply.Entry> snapshots, SnapshotSavings savings) {
+    Map<String, SnapshotSavings.Savings> known = new HashMap<>();
+    for (MasterReply.Entry snapshot : snapshots) {
+      SnapshotSavings.Savings frees;
+      try {
+        frees = savings.of(snapshot);
+      } catch (AshlarException e) {
+        frees = null; // removed meanwhile, or the volume is unreadable
+      }
+      if (frees != null) {
+        known.put(shortName(snapshot), frees);
+      }
+    }
+    return known;
   }
 
   private static List<VolumeInfo.Snapshot> describe(
-      List<MasterReply.Entry> snapshots, @Nullable SnapshotSavings savings) {
-    List<MasterReply.Entry> oldestFirst = new ArrayList<>(snapshots);
-    oldestFirst.sort(Comparator.comparingLong(entry -> entry.attr().inode()));
-    return oldestFirst.stream().map(entry -> describe(entry, savings)).toList();
+      List<MasterReply.Entry> snapshots, Map<String, SnapshotSavings.Savings> savings) {
+    return snapshots.stream()
+        .sorted(Comparator.comparingLong(entry -> entry.attr().inode()))
+        .map(entry -> describe(entry, savings.get(shortName(entry))))
+        .toList();
   }
 
   private static VolumeInfo.Snapshot describe(
-      MasterReply.Entry snapshot, @Nullable SnapshotSavings savings) {
-    String created = modified(snapshot.attr()).toString();
-    SnapshotSavings.Savings frees;
-    try {
-      frees = savings == null ? null : savings.of(snapshot);
-    } catch (AshlarException e) {
-      frees = null; // removed meanwhile, or the volume is unreadable
-    }
-    return frees == null
-        ? new VolumeInfo.Snapshot(shortName(snapshot), created)
-        : new VolumeInfo.Snapshot(shortName(snapshot), created, frees.bytes(), frees.estimated());
+      MasterReply.Entry snapshot, SnapshotSavings.@Nullable Savings frees) {
+    return new VolumeInfo.Snapshot(
+        shortName(snapshot),
+        modified(snapshot.attr()).toString(),
+        frees == null ? null : frees.bytes());
   }
 
   Map<String, Instant> snapshotTimes(VolumeName name) throws AshlarException {

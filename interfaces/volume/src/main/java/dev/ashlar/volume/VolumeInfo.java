@@ -64,14 +64,8 @@ public record VolumeInfo(
    * @param name without the name of the volume
    * @param created ISO 8601
    * @param freesBytes what removing it would free, before encoding; null if unknown
-   * @param freesBytesEstimated whether that is an estimate, because the cluster has yet to count it
    */
-  public record Snapshot(
-      String name, String created, @Nullable Long freesBytes, boolean freesBytesEstimated) {
-    public Snapshot(String name, String created, @Nullable Long freesBytes) {
-      this(name, created, freesBytes, freesBytes != null);
-    }
-
+  public record Snapshot(String name, String created, @Nullable Long freesBytes) {
     public Snapshot(String name, String created) {
       this(name, created, null);
     }

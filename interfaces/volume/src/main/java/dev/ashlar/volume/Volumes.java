@@ -99,12 +99,17 @@ public final class Volumes {
   }
 
   public VolumeInfo info(VolumeName name) throws AshlarException {
-    return new Inspector(catalog).info(name, false);
+    return new Inspector(catalog).details(name, false).info();
   }
 
   /** Like {@link #info}, but slower: also estimates what removing each snapshot would free. */
   public VolumeInfo infoWithSavings(VolumeName name) throws AshlarException {
-    return new Inspector(catalog).info(name, true);
+    return details(name).info();
+  }
+
+  /** Like {@link #infoWithSavings}, and also says which of the figures are estimates. */
+  public VolumeDetails details(VolumeName name) throws AshlarException {
+    return new Inspector(catalog).details(name, true);
   }
 
   /**

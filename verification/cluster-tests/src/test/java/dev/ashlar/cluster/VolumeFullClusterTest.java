@@ -112,8 +112,13 @@ class VolumeFullClusterTest {
           qemu-io -f raw -d unmap $(uri a disk) < trims
           qemu-io -f raw -d unmap image < trims
           """);
-      long frees = rig.info("disk", "freesBytes");
-      assertTrue(frees > 24 << 20 && frees < 34 << 20, "frees " + frees);
+      Await.until(
+          "the figure to follow the trims",
+          VolumeRig.LIMIT,
+          () -> {
+            long frees = rig.info("disk", "freesBytes");
+            return frees > 24 << 20 && frees < 34 << 20;
+          });
       Await.until(
           "the gateway detaches",
           VolumeRig.LIMIT,

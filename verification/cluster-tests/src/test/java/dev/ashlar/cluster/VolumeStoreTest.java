@@ -158,11 +158,7 @@ class VolumeStoreTest extends StoreFixture {
       volume.trim(0, 100L * BLOCK);
     }
     assertEquals((BLOCKS - 100L) * BLOCK, volumes.info(name("info")).usedBytes());
-    roundsUntil(
-        "the figures",
-        () ->
-            volumes.infoWithSavings(name("info")).snapshots().stream()
-                .noneMatch(VolumeInfo.Snapshot::freesBytesEstimated));
+    roundsUntil("the figures", () -> volumes.details(name("info")).estimated().isEmpty());
     assertFrees("info", 0, 300, 100);
     assertEquals((BLOCKS - 100L) * BLOCK, volumes.info(name("info")).usedBytes());
     assertEquals((long) BLOCKS * BLOCK, volumes.info(name("info@s2")).usedBytes());
@@ -181,9 +177,7 @@ class VolumeStoreTest extends StoreFixture {
     try (AttachedVolume volume = volumes.attach(name("guess"), MEMORY)) {
       volume.trim(0, 100L * BLOCK);
     }
-    assertTrue(
-        volumes.infoWithSavings(name("guess")).snapshots().stream()
-            .allMatch(VolumeInfo.Snapshot::freesBytesEstimated));
+    assertEquals(Set.of("s1", "s2"), volumes.details(name("guess")).estimated());
     assertFreesUntilCounted("guess", 300, 100);
 
     overwrite("guess", tags, 100, 400, 3);
@@ -211,8 +205,7 @@ class VolumeStoreTest extends StoreFixture {
         "the figures to be counted",
         () -> {
           assertFrees(volume, LOG_OVERHEAD, blocks);
-          return volumes.infoWithSavings(name(volume)).snapshots().stream()
-              .noneMatch(VolumeInfo.Snapshot::freesBytesEstimated);
+          return volumes.details(name(volume)).estimated().isEmpty();
         });
     assertFrees(volume, 0, blocks);
   }

@@ -9,12 +9,14 @@ import dev.ashlar.cli.internal.LockOptions;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.TreeReply.Protection;
+import dev.ashlar.volume.VolumeDetails;
 import dev.ashlar.volume.VolumeInfo;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -70,7 +72,8 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
     if (json) {
       terminal
           .out()
-          .println(Json.pretty(all.stream().map(info -> toJson(info, protections)).toList()));
+          .println(
+              Json.pretty(all.stream().map(info -> toJson(info, Set.of(), protections)).toList()));
       return exit;
     }
     int width =
@@ -109,16 +112,24 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
   }
 
   /** Each snapshot also gets its lock and its holders. */
-  private static Object toJson(VolumeInfo info, Map<VolumeName, Protection> protections) {
+  private static Object toJson(
+      VolumeInfo info, Set<String> estimated, Map<VolumeName, Protection> protections) {
     Map<String, @Nullable Object> fields = Json.fields(info);
     fields.put(
         "snapshots",
         info.snapshots().stream()
             .map(snapshot ->
                 with(
-                    Json.fields(snapshot),
+                    toJson(snapshot, estimated),
                     protections.get(new VolumeName(info.name(), snapshot.name()))))
             .toList());
+    return fields;
+  }
+
+  private static Map<String, @Nullable Object> toJson(
+      VolumeInfo.Snapshot snapshot, Set<String> estimated) {
+    Map<String, @Nullable Object> fields = Json.fields(snapshot);
+    fields.put("freesBytesEstimated", estimated.contains(snapshot.name()));
     return fields;
   }
 
@@ -130,7 +141,8 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
   }
 
   void info(VolumeName name) throws AshlarException {
-    VolumeInfo info = volumes.infoWithSavings(name);
+    VolumeDetails details = volumes.details(name);
+    VolumeInfo info = details.info();
     Map<VolumeName, Protection> protections = volumes.protections();
     if (json) {
       terminal
@@ -139,7 +151,7 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
               Json.pretty(
                   name.isSnapshot()
                       ? with(Json.fields(info), protections.get(name))
-                      : toJson(info, protections)));
+                      : toJson(info, details.estimated(), protections)));
       return;
     }
     line("Name:", info.name());
@@ -170,7 +182,7 @@ record VolumeReport(Volumes volumes, Terminal terminal, boolean json) {
                 + (snapshot.freesBytes() == null
                     ? ""
                     : "  (removing it frees "
-                        + (snapshot.freesBytesEstimated() ? "an estimated " : "")
+                        + (details.estimated().contains(snapshot.name()) ? "an estimated " : "")
                         + Sizes.human(snapshot.freesBytes())
                         + ")")
                 + ("  " + LockOptions.describe(protections.get(full))).stripTrailing());
