@@ -11,7 +11,9 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -28,6 +30,9 @@ final class EarlierData {
 
   /** The directories of masters, and whether each had other members beside it. */
   private final Map<String, Boolean> masters = new TreeMap<>();
+
+  /** The sources that hold data of the cluster. */
+  private final List<Path> used = new ArrayList<>();
 
   private long cluster;
   private boolean hasBackup;
@@ -49,6 +54,10 @@ final class EarlierData {
   /** The cluster of the disks, or 0 if none is known. */
   long cluster() {
     return cluster;
+  }
+
+  List<Path> used() {
+    return used;
   }
 
   boolean hasBackup() {
@@ -100,6 +109,9 @@ final class EarlierData {
               .formatted(source.path(), servedElsewhere.get(found.disk())));
     }
     cluster = cluster == 0 ? found.cluster() : cluster;
+    if (found.cluster() != 0) {
+      used.add(source.path());
+    }
     hasBackup |= Files.exists(directory.resolve(DiskDirectory.MANIFEST));
   }
 

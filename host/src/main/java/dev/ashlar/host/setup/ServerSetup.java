@@ -45,7 +45,7 @@ final class ServerSetup {
   private static final Duration LEADER_SEARCH = Duration.ofSeconds(10);
 
   static final String BELONGS_ELSEWHERE =
-      "This host already belongs to a cluster: run 'ashlar leave' first";
+      "This host already belongs to a cluster: run 'ashlar leave' first, with --force if that cluster is gone";
 
   static final Option SSD =
       CommandOptions.repeated(
@@ -163,7 +163,7 @@ final class ServerSetup {
     }
     boolean isSpare = !founder && checkCluster();
     List<DiskDir> configured = server == null ? List.of() : server.disks();
-    for (DiskDir disk : founder || isSpare ? configured : List.<DiskDir>of()) {
+    for (DiskDir disk : founder || isSpare || master == null ? configured : List.<DiskDir>of()) {
       if (DiskHome.exists(disk.path())) {
         earlier.checkDisk(disk, disk.path());
       }
@@ -180,6 +180,12 @@ final class ServerSetup {
         "Write the CA and the credentials of " + name + " to " + host.etc, this::writeCredentials);
     Storage storage = new Storage(host, plan, earlier, encrypted);
     List<DiskDir> disks = storage.addDisks(sources, configured);
+    Leftovers leftovers = new Leftovers(host, earlier, configured);
+    if (founder) {
+      leftovers.checkInit(sources, disks, master);
+    } else {
+      leftovers.checkJoin(plan, disks);
+    }
     String newName = Quorum.newName(name);
     Path masterDirectory =
         master != null
@@ -195,7 +201,10 @@ final class ServerSetup {
         masterDirectory, Stream.concat(disks.stream(), configured.stream()).toList());
     plan.add(
         "Configure a master and a chunk server at " + address + ", with TLS",
-        () -> configure(masterName, masterDirectory, disks));
+        () -> {
+          leftovers.noteNew(disks);
+          configure(masterName, masterDirectory, disks);
+        });
     if (founder && earlier.cluster() != 0 && (master == null || !master.join())) {
       bringBack(masterDirectory, master != null && Recovery.hasMetadata(masterDirectory));
     }
@@ -211,7 +220,10 @@ final class ServerSetup {
         founder
             ? "Wait for the cluster to form"
             : "Join the cluster, and complete its three masters",
-        () -> enter(disks));
+        () -> {
+          enter(disks);
+          leftovers.forgetNew();
+        });
     plan.execute(in);
   }
 
@@ -270,10 +282,7 @@ final class ServerSetup {
 
   /** A master that the inviting host does not know may still have the only current metadata. */
   private void requireUnused(MasterConfig old) throws IOException {
-    PeerFile peers = PeerFile.read(old.dir());
-    if (peers != null && peers.cluster() != 0 && peers.cluster() != earlier.cluster()) {
-      throw new FailedException(BELONGS_ELSEWHERE);
-    }
+
     if (host.succeeds("systemctl", "is-active", Host.MASTER_UNIT)
         && ask(
             List.of(old.clientAddress()),
@@ -358,6 +367,10 @@ final class ServerSetup {
           }
           earlier.expect(cluster, name);
           MasterConfig own = master;
+          PeerFile peers = own == null ? null : PeerFile.read(own.dir());
+          if (peers != null && peers.cluster() != 0 && peers.cluster() != earlier.cluster()) {
+            throw new FailedException(BELONGS_ELSEWHERE);
+          }
           return own != null && !cluster.masters().isHeld() && !cluster.hasMember(own.name());
         });
   }
@@ -432,6 +445,7 @@ final class ServerSetup {
                   : "join=true"));
     }
     if (server == null) {
+      host.machine.delete(host.knownMasters); // those of an earlier cluster
       host.write(
           host.serverConfig,
           configFile(

@@ -5,6 +5,7 @@ import static dev.ashlar.host.setup.FakeMachine.tree;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -365,6 +366,102 @@ class InterruptedPlansTest {
     assertTrue(machine.facts.containsKey("held"));
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "--disk /dev/sdb",
+        "--disk /dev/sdb --master-disk /dev/sdc",
+        "--disk /srv/disk",
+        "--disk /dev/sdb --disk /srv/disk"
+      })
+  void initAfterAPurgeDoesNotReviveAClusterWithoutItsDisks(String disks) throws Exception {
+    String init = "init --address 127.0.0.1 " + disks;
+    run(init);
+    Path old = host.master(machine.terminal).dir();
+    purge("/dev/sdb", "/dev/sdc", "/srv/disk");
+
+    assertTrue(assertRefused(init).contains("'ashlar leave --force'"));
+
+    run("leave --force");
+    machine.facts.keySet().removeIf(key -> key.matches("(server|disk) .*"));
+    run(init);
+    assertNotEquals(old.getFileName(), host.master(machine.terminal).dir().getFileName());
+    assertEquals(!disks.contains("--master-disk"), Files.exists(old.resolve("raft")));
+  }
+
+  @Test
+  void initWithSomeErasedDisksLetsTheOperatorChoose() throws Exception {
+    String init = "init --address 127.0.0.1 --disk /dev/sdb --disk /dev/sdc";
+    run(init);
+    Path directory = host.master(machine.terminal).dir();
+    Path erased = host.requireServer(machine.terminal).disks().getFirst().path();
+    purge("/dev/sdb");
+    machine.facts.put("state " + erased, "failed");
+
+    assertTrue(assertRefused(init).contains("'ashlar init' without disks"));
+    run("init");
+    run("leave --force");
+    assertTrue(assertRefused(init).contains("wipefs --all " + host.path("/dev/sdc")));
+    run("init --address 127.0.0.1 --disk /dev/sdc");
+
+    assertEquals(directory, host.master(machine.terminal).dir());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "master.conf", "chunk-server.conf"})
+  void initRefusesBlankAndForeignDisksBesideALeftoverConfiguration(String deleted)
+      throws Exception {
+    run("init --address 127.0.0.1 --disk /dev/sdb");
+    new PeerFile(1, List.of()).write(host.master(machine.terminal).dir());
+    purge("/dev/sdb");
+    if (!deleted.isEmpty()) {
+      machine.delete(host.etc.resolve(deleted));
+    }
+    host.write(host.path("/srv/foreign/disk.identity"), "2");
+    host.write(host.path("/srv/foreign/metadata.manifest"), "");
+
+    for (String disk : List.of("/dev/sdb", "/srv/foreign")) {
+      assertTrue(
+          assertRefused("init --address 127.0.0.1 --disk " + disk).contains("leave --force"));
+    }
+  }
+
+  @Test
+  void newClusterForgetsTheMastersOfAnEarlierOne() throws Exception {
+    host.write(host.knownMasters, "127.0.0.2:7420");
+    run("init --address 127.0.0.1 --disk /dev/sdb");
+    assertFalse(Files.exists(host.knownMasters));
+  }
+
+  @Test
+  void joinAfterAPurgeNamesErasedDisksAndRefusesAnotherCluster() throws Exception {
+    String join = invite(false);
+    run(join);
+    Path erased = host.requireServer(machine.terminal).disks().getFirst().path();
+    purge("/dev/sdb");
+
+    run(join + " --dry-run");
+    assertTrue(machine.warnings.toString(StandardCharsets.UTF_8).contains(erased.toString()));
+
+    new PeerFile(2, List.of()).write(host.master(machine.terminal).dir());
+    assertTrue(assertRefused(join).contains("--force"));
+  }
+
+  /** Stops the services as the package's removal does, and erases devices and directories. */
+  private void purge(String... erased) throws Exception {
+    host.run("systemctl", "disable", "--now", Host.MASTER_UNIT, Host.SERVER_UNIT);
+    for (String name : erased) {
+      String path = host.path(name).toString();
+      for (Map.Entry<String, String> mount : machine.all("mount").entrySet()) {
+        if (mount.getValue().equals(path)) {
+          machine.unmount(mount.getKey());
+        }
+      }
+      machine.facts.remove("signature " + path);
+      machine.delete(name.startsWith("/dev/") ? machine.contentOf(path) : host.path(name));
+    }
+  }
+
   @Test
   void initRefusesDisksWithoutABackup() throws Exception {
     run("init --address 127.0.0.1 --disk /dev/sdb");
@@ -516,10 +613,12 @@ class InterruptedPlansTest {
     host.write(host.fstab, "");
   }
 
-  private void assertRefused(String command) throws Exception {
+  /** Returns the message. */
+  private String assertRefused(String command) throws Exception {
     List<String> before = state();
-    assertThrows(FailedException.class, () -> run(command));
+    FailedException refusal = assertThrows(FailedException.class, () -> run(command));
     assertEquals(before, state());
+    return refusal.getMessage();
   }
 
   /** Leaves the state of a complete run. */
