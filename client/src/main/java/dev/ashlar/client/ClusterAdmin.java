@@ -39,6 +39,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -266,8 +267,34 @@ public final class ClusterAdmin {
 
   /**
    * The metadata backups and the space that they and snapshots keep; nothing below feature level 4.
+   * The state that the archive can restore is the first backup, and has no id or inode.
    */
   public RecoveryReply.Protection protection() throws AshlarException {
+    RecoveryReply.Protection stored = storedProtection();
+    RecoveryReply.Archive archive = archive();
+    RecoveryReply.BackupInfo state = archive.state();
+    if (state == null) {
+      return stored;
+    }
+    return new RecoveryReply.Protection(
+        Stream.concat(
+                Stream.of(new RecoveryReply.DiskBackup(0, state, 0, 0, archive.bytes())),
+                stored.backups().stream())
+            .toList(),
+        stored.pins(),
+        stored.snapshots(),
+        stored.snapshotBytes());
+  }
+
+  /** The archive of the metadata on the disks. Leaders before 0.7.0 keep none. */
+  public RecoveryReply.Archive archive() throws AshlarException {
+    return Calls.orElse(
+        () -> recovery(new RecoveryRequest.GetArchive(), RecoveryReply.Archive.class),
+        RecoveryReply.Archive.NONE,
+        ErrorCode.UNSUPPORTED_VERSION);
+  }
+
+  RecoveryReply.Protection storedProtection() throws AshlarException {
     return services.level().atLeast(FeatureLevel.PINNED_BACKUPS)
         ? recovery(new RecoveryRequest.GetProtection(), RecoveryReply.Protection.class)
         : RecoveryReply.Protection.NONE;

@@ -1,5 +1,6 @@
 package dev.ashlar.client;
 
+import dev.ashlar.client.internal.backup.ArchiveDownload;
 import dev.ashlar.client.internal.backup.BackupDownload;
 import dev.ashlar.client.internal.backup.BackupUpload;
 import dev.ashlar.client.internal.backup.ManifestPublisher;
@@ -64,14 +65,15 @@ public final class DiskBackups {
 
   /** Writes the backup manifest to the disks. Returns a message for each disk that failed. */
   public List<String> publish() throws AshlarException {
-    List<RecoveryReply.DiskBackup> backups = admin.protection().backups();
+    List<RecoveryReply.DiskBackup> backups = admin.storedProtection().backups();
     return backups.isEmpty()
         ? List.of()
         : new ManifestPublisher(services).publish(admin.status(), backups);
   }
 
   /**
-   * Writes the newest readable backup to a file, without any master.
+   * Writes the newest state that the disks have to a file, without any master. That is normally a
+   * copy of the archive.
    *
    * @param servers the addresses of the chunk servers
    * @param credentials those of an admin; null without TLS
@@ -82,7 +84,15 @@ public final class DiskBackups {
       throws IOException {
     try (BackupDownload download = new BackupDownload(RealWorld.INSTANCE, credentials, warnings)) {
       List<BackupManifest.Backup> backups = download.find(servers);
+      ArchiveDownload archive = download.archive();
+      boolean archiveTried = false;
       for (BackupManifest.Backup backup : backups) {
+        if (!archiveTried && archive.newestFileMs() >= backup.info().timeMs()) {
+          archiveTried = true;
+          if (archive.copyTo(file)) {
+            return;
+          }
+        }
         try (OutputStream out =
             new InflaterOutputStream(
                 new BufferedOutputStream(Files.newOutputStream(file), BUFFER_BYTES))) {
@@ -99,10 +109,14 @@ public final class DiskBackups {
                   + e.getMessage());
         }
       }
+      if (!archiveTried && archive.copyTo(file)) {
+        return;
+      }
+      boolean none = backups.isEmpty() && archive.newestFileMs() == 0;
       throw new AshlarException(
-          backups.isEmpty() ? ErrorCode.NOT_FOUND : ErrorCode.DATA_LOST,
+          none ? ErrorCode.NOT_FOUND : ErrorCode.DATA_LOST,
           "These disks have no "
-              + (backups.isEmpty() ? "" : "readable ")
+              + (none ? "" : "readable ")
               + "backup of the metadata: name more chunk servers, or use 'ashlar metadata restore' with a backup file");
     }
   }

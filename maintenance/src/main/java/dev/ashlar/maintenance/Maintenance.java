@@ -8,7 +8,7 @@ public final class Maintenance {
   private Maintenance() {}
 
   public static Worker start(Worker.Settings settings) {
-    long startMs = System.currentTimeMillis();
+
     Worker worker = new Worker(settings);
     worker.runOnPrimary(
         "compactor",
@@ -19,8 +19,7 @@ public final class Maintenance {
                 () -> worker.assignment().compactionRequests(),
                 settings.compactEvery()));
     worker.runOnPrimary("volume-cleaner", (files, _) -> new BackgroundReclamation(files));
-    worker.runOnPrimary(
-        "backup", (files, _) -> new BackgroundBackup(files, settings.backupEvery(), startMs));
+
     worker.runOnPrimary(
         "snapshot-schedule",
         (files, _) ->

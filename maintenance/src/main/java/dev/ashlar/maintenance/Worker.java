@@ -42,14 +42,9 @@ public final class Worker implements AutoCloseable {
    * @param master the name of the master
    * @param address its client address
    * @param compactEvery the pause between compaction rounds
-   * @param backupEvery the interval of metadata backups onto the disks; zero for none
    */
   public record Settings(
-      String master,
-      String address,
-      @Nullable Credentials credentials,
-      Duration compactEvery,
-      Duration backupEvery) {}
+      String master, String address, @Nullable Credentials credentials, Duration compactEvery) {}
 
   /** Creates a job each time that it is assigned to this worker. */
   @FunctionalInterface
@@ -114,7 +109,7 @@ public final class Worker implements AutoCloseable {
                 .filter(slot -> slot.assigned.getAsBoolean())
                 .map(slot -> slot.runner.report())
                 .toList();
-        CheckIn request = new CheckIn(settings.master, jobs, settings.backupEvery.toMillis());
+        CheckIn request = new CheckIn(settings.master, jobs, 0);
         assign(files.admin().monitor(request, Assignment.class), askedNs);
         checkInBugs.reset();
         Thread.sleep(CHECK_IN_INTERVAL);

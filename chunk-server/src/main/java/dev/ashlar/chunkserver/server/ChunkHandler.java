@@ -8,6 +8,7 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.internal.JournalReader;
 import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.ArchiveRequest;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ManifestRequest;
@@ -18,6 +19,7 @@ import dev.ashlar.protocol.rpc.RpcRequest;
 import dev.ashlar.protocol.rpc.RpcSender;
 import dev.ashlar.protocol.security.PeerIdentity;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -30,6 +32,8 @@ import org.jspecify.annotations.Nullable;
 final class ChunkHandler implements RpcHandler {
   /** The maximum number of blocks in a reply to ListBlocks. */
   private static final int LIST_LIMIT = 10_000;
+
+  private static final byte[] NO_BYTES = {};
 
   volatile LongFunction<AlertReply.Told> told = _ -> AlertReply.Told.NOBODY;
   private final String server;
@@ -87,9 +91,13 @@ final class ChunkHandler implements RpcHandler {
       runner.finish(request, answer.whenComplete((_, _) -> endWait.run()));
       return;
     }
+    byte[] appended =
+        request.message() instanceof ArchiveRequest.AppendArchive
+            ? ByteBufUtil.getBytes(payload)
+            : NO_BYTES;
     payload.release();
     try {
-      dispatch(request);
+      dispatch(request, appended);
     } catch (AshlarException e) {
       runner.fail(request, e);
     }
@@ -126,7 +134,7 @@ final class ChunkHandler implements RpcHandler {
     }
   }
 
-  private void dispatch(RpcRequest request) throws AshlarException {
+  private void dispatch(RpcRequest request, byte[] appended) throws AshlarException {
     switch (request.message()) {
       case ChunkRequest.SealBlock s -> runner.finish(request, untilHung(s, writes.seal(s)));
       case ChunkRequest.ReadBlock r -> reads.start(request, r);
@@ -140,6 +148,11 @@ final class ChunkHandler implements RpcHandler {
         sums.serve(request, s);
       }
       case ManifestRequest m -> runner.lookUp(request, m.disk(), () -> answer(request, m));
+      case ArchiveRequest m ->
+          runner.lookUp(
+              request,
+              m.disk(),
+              () -> new ArchiveRequests(disks.inService(m.disk())).answer(request, m, appended));
       case ChunkRequest.StatBlock s -> runner.lookUp(request, s.disk(), () -> stat(request, s));
       case ChunkRequest.ListBlocks l -> runner.lookUp(request, l.disk(), () -> list(request, l));
       case ChunkRequest.GetServerTold m -> request.reply(told.apply(m.sinceMs()));

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store;
 
+import dev.ashlar.chunkserver.store.directory.ArchiveFolder;
 import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -54,6 +55,13 @@ public interface BlockStore extends AutoCloseable {
 
   /** Stores the masters' stamp durably. Blocks; an I/O error fails the store. */
   void storeStamp(byte[] stamp) throws IOException;
+
+  /**
+   * The disk's part of the metadata archive.
+   *
+   * @param toChange whether to fail unless the disk can be written
+   */
+  ArchiveFolder archive(boolean toChange) throws IOException;
 
   /**
    * Verifies the payload against its CRCs and appends it to a staged block. The buffers must be

@@ -48,26 +48,46 @@ record HealthView(
    * @param lastBackup the time of the newest metadata backup on the disks; null if there is none
    * @param pinnedBytes deleted data that is kept for metadata backups
    * @param snapshotBytes data that only directory snapshots have
+   * @param archiveBehindMs the age of the oldest change that the archive lacks; null without one
+   * @param lastRestoreTest when the archive was last restored successfully as a test
    */
   record Protection(
-      @Nullable String lastBackup, long pinnedBytes, long snapshots, long snapshotBytes) {
+      @Nullable String lastBackup,
+      long pinnedBytes,
+      long snapshots,
+      long snapshotBytes,
+      @Nullable Long archiveBehindMs,
+      @Nullable String lastRestoreTest) {
     static @Nullable Protection fetch(AshlarFileSystem fs) {
       try {
         RecoveryReply.Protection all = fs.admin().protection();
+        RecoveryReply.Archive archive = fs.admin().archive();
         return new Protection(
             all.backups().isEmpty()
                 ? null
                 : Instant.ofEpochSecond(all.backups().getFirst().info().timeMs() / 1000).toString(),
             all.pinnedBytes(),
             all.snapshots(),
-            all.snapshotBytes());
+            all.snapshotBytes(),
+            archive.state() == null ? null : archive.behindMs(),
+            archive.testedMs() == 0
+                ? null
+                : Instant.ofEpochSecond(archive.testedMs() / 1000).toString());
       } catch (AshlarException e) {
         return null; // the verdict matters more
       }
     }
 
     void print(PrintStream out) {
-      if (lastBackup != null || pinnedBytes > 0) {
+      if (archiveBehindMs != null) {
+        out.printf(
+            "backup      the disks have the metadata of %s; %s%s%n",
+            archiveBehindMs < 1_000 ? "now" : archiveBehindMs / 1_000 + " s ago",
+            lastRestoreTest == null
+                ? "no restore test yet"
+                : "a restore test passed at " + lastRestoreTest,
+            pinnedBytes == 0 ? "" : "; " + Sizes.human(pinnedBytes) + " of deleted data is pinned");
+      } else if (lastBackup != null || pinnedBytes > 0) {
         out.printf(
             "backup      %s; %s of deleted data is pinned%n",
             lastBackup == null ? "none on the disks" : "metadata of " + lastBackup,

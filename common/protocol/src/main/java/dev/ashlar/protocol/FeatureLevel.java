@@ -171,6 +171,9 @@ public final class FeatureLevel {
   /** The snapshot of a volume can be a frozen file, and the files of its store are guarded. */
   public static final int VOLUME_STORES = 7;
 
+  /** The backups on the disks are dropped once the archive of the metadata has replaced them. */
+  public static final int ARCHIVE_ONLY = 7;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 7;
 

@@ -18,7 +18,8 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.client.DiskBackups;
 import dev.ashlar.host.server.ChunkServerCommand;
-import dev.ashlar.maintenance.BackgroundBackup;
+import dev.ashlar.maintenance.ArchiveWaits;
+import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
@@ -38,6 +39,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import org.apache.commons.cli.Option;
 
@@ -83,17 +85,14 @@ public final class MetadataCommand extends CompoundCommand {
     return List.of(
         Action.of(
             "backup [FILE]",
-            "write a consistent copy of the metadata to FILE, or else onto the cluster's own disks",
+            "write a consistent copy of the metadata to FILE, or else wait until the archive on the disks is current",
             MetadataCommand::backup,
             CommandOptions.value(
                 "pin", "TIME", "how long the cluster keeps the data that it names (default 24h)")),
         Action.of(
-            "verify FILE",
-            "check a backup without restoring it",
-            in ->
-                in.terminal()
-                    .out()
-                    .println("The backup is intact: " + describe(BackupFile.verify(file(in))))),
+            "verify [FILE]",
+            "check a backup without restoring it, or else have the leader restore its archive as a test",
+            MetadataCommand::verify),
         Action.of(
             "restore FILE",
             "fill a master directory from a backup",
@@ -161,12 +160,20 @@ public final class MetadataCommand extends CompoundCommand {
     PrintStream out = in.terminal().out();
     try (Connection connection = Connection.open(in)) {
       ClusterAdmin admin = connection.fs().admin();
+      Optional<BackupInfo> archived =
+          file == null ? new ArchiveWaits(admin).awaitCurrent() : Optional.empty();
+      if (archived.isPresent()) {
+        out.println("Backed up " + describe(archived.get()));
+        out.println(
+            "The archive on the disks follows every change within seconds, and needs no pin.");
+        return;
+      }
       long id = new SecureRandom().nextLong();
       BackupInfo info;
       try (Progress progress = Progress.start("metadata", in.terminal())) {
         info =
             file == null
-                ? BackgroundBackup.take(admin, id, pin, progress::warn, progress::bytes)
+                ? StoredBackup.take(admin, id, pin, progress::warn, progress::bytes)
                 : write(connection.fs(), id, file, pin, progress);
       }
       out.println("Backed up " + describe(info));
@@ -179,6 +186,17 @@ public final class MetadataCommand extends CompoundCommand {
                       + Instant.ofEpochSecond(p.expiresMs() / 1000)
                       + ", unless the cluster runs full.")
               .orElse("Its data is not pinned: files that change after it may not restore."));
+    }
+  }
+
+  private static void verify(Invocation in) throws UsageException, IOException {
+    if (!in.operands().isEmpty()) {
+      in.terminal().out().println("The backup is intact: " + describe(BackupFile.verify(file(in))));
+      return;
+    }
+    try (Connection connection = Connection.open(in)) {
+      BackupInfo info = new ArchiveWaits(connection.fs().admin()).test();
+      in.terminal().out().println("The archive on the disks restores " + describe(info));
     }
   }
 
@@ -313,9 +331,11 @@ public final class MetadataCommand extends CompoundCommand {
     RecoveryReply.State state =
         admin.recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
     try (Progress progress = Progress.start("metadata", in.terminal())) {
-      if (state.retaining() && state.holdReason().isEmpty()) {
+      if (state.retaining()
+          && state.holdReason().isEmpty()
+          && new ArchiveWaits(admin).awaitCurrent().isEmpty()) {
         var _ =
-            BackgroundBackup.take(
+            StoredBackup.take(
                 admin,
                 new SecureRandom().nextLong(),
                 RecoveryRequest.PinBackup.DEFAULT,

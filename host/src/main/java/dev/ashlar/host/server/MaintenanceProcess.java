@@ -70,7 +70,6 @@ public final class MaintenanceProcess implements AutoCloseable {
                 settings.address(),
                 credentials == null ? "" : credentials.directory().toString(),
                 settings.compactEvery().toString(),
-                settings.backupEvery().toString(),
                 Boolean.toString(busy)));
     supervisor = new WorkerThread("maintenance-supervisor").start(this::supervise);
   }
@@ -83,13 +82,9 @@ public final class MaintenanceProcess implements AutoCloseable {
           arguments.get(2).isEmpty() ? null : Credentials.load(Path.of(arguments.get(2)));
       Worker.Settings settings =
           new Worker.Settings(
-              arguments.get(0),
-              arguments.get(1),
-              credentials,
-              Duration.parse(arguments.get(3)),
-              Duration.parse(arguments.get(4)));
-      try (Worker worker = startJobs(settings, Boolean.parseBoolean(arguments.get(5)))) {
-        reportExits(worker, settings.master(), Integer.parseInt(arguments.get(6)));
+              arguments.get(0), arguments.get(1), credentials, Duration.parse(arguments.get(3)));
+      try (Worker worker = startJobs(settings, Boolean.parseBoolean(arguments.get(4)))) {
+        reportExits(worker, settings.master(), Integer.parseInt(arguments.get(5)));
         while (System.in.read() >= 0) {
           System.out.println(); // the answer to a poll
         }

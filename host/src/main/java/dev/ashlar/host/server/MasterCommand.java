@@ -177,20 +177,19 @@ public final class MasterCommand extends DescribedCommand {
   public static Start prepare(ServerArguments a, MasterConfig config, RunningMaster.Jobs jobs)
       throws UsageException {
     Duration repackEvery = repackEvery(a);
-    Duration backupEvery = backupEvery(a);
     boolean busy = a.on(BusyWorkload.NAME);
     if (!a.on("rejoin")) {
-      return () -> RunningMaster.start(config, repackEvery, backupEvery, busy, jobs);
+      return () -> RunningMaster.start(config, repackEvery, busy, jobs);
     }
     return () -> {
       MasterConfig first = Rejoin.configure(config);
-      RunningMaster master = RunningMaster.start(first, repackEvery, backupEvery, busy, jobs);
+      RunningMaster master = RunningMaster.start(first, repackEvery, busy, jobs);
       boolean failed =
           !first.join() && master.server().started().handle((_, e) -> e != null).join();
       MasterConfig own = failed ? Rejoin.configure(config) : first;
       if (!own.name().equals(first.name())) { // the other masters have answered only now
         master.close();
-        master = RunningMaster.start(own, repackEvery, backupEvery, busy, jobs);
+        master = RunningMaster.start(own, repackEvery, busy, jobs);
       }
       if (own.join()) {
         Runnable enter = () -> new WorkerThread("rejoin").start(() -> Rejoin.enter(own));
@@ -225,19 +224,18 @@ public final class MasterCommand extends DescribedCommand {
     return CommandOptions.value(
         BACKUP_EVERY,
         "TIME",
-        "interval between backups of the metadata onto the disks, or 'off' (default 1h)");
+        "'off' keeps no archive of the metadata on the disks; a time has no effect");
   }
 
-  /** Returns zero for 'off'. */
-  public static Duration backupEvery(ServerArguments a) throws UsageException {
+  /** The archive has replaced periodic backups, but their interval is still accepted. */
+  public static boolean keepsArchive(ServerArguments a) throws UsageException {
     if (a.text(BACKUP_EVERY, "").equalsIgnoreCase("off")) {
-      return Duration.ZERO;
+      return false;
     }
-    Duration interval = a.duration(BACKUP_EVERY, Duration.ofHours(1));
-    if (interval.compareTo(Duration.ofSeconds(1)) < 0) {
+    if (a.duration(BACKUP_EVERY, Duration.ofHours(1)).compareTo(Duration.ofSeconds(1)) < 0) {
       throw a.required(BACKUP_EVERY).error("must be 1s or longer, or 'off'");
     }
-    return interval;
+    return true;
   }
 
   public static MasterConfig config(ServerArguments a) throws UsageException {
@@ -265,7 +263,8 @@ public final class MasterCommand extends DescribedCommand {
           raftSettings(a),
           placement(a),
           a.credentials(IdentityRole.MASTER),
-          a.on(ServerArguments.REQUIRE_ENCRYPTION));
+          a.on(ServerArguments.REQUIRE_ENCRYPTION),
+          keepsArchive(a));
     } catch (IllegalArgumentException e) {
       throw a.invalid(e);
     }

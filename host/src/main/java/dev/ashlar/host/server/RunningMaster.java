@@ -31,15 +31,14 @@ public record RunningMaster(MasterConfig config, MasterServer server, Runnable s
    * @param busy whether the jobs include the clients of {@code up --busy}
    */
   public static RunningMaster start(
-      MasterConfig config, Duration repackEvery, Duration backupEvery, boolean busy, Jobs jobs)
-      throws IOException {
+      MasterConfig config, Duration repackEvery, boolean busy, Jobs jobs) throws IOException {
     CompletableFuture<Void> stopped = new CompletableFuture<>();
     boolean sharesProcess = jobs == Jobs.THIS_PROCESS && config.peers().size() > 1;
     MasterServer server =
         MasterServer.start(config, sharesProcess ? sparingOthers(stopped) : FatalHandler.halt());
     Worker.Settings settings =
         new Worker.Settings(
-            config.name(), config.clientAddress(), config.credentials(), repackEvery, backupEvery);
+            config.name(), config.clientAddress(), config.credentials(), repackEvery);
     Runnable stopJobs =
         switch (jobs) {
           case OWN_PROCESS -> new MaintenanceProcess(server, settings, busy)::close;

@@ -112,7 +112,9 @@ final class EarlierData {
     if (found.cluster() != 0) {
       used.add(source.path());
     }
-    hasBackup |= Files.exists(directory.resolve(DiskDirectory.MANIFEST));
+    hasBackup |=
+        Files.exists(directory.resolve(DiskDirectory.MANIFEST))
+            || Files.exists(directory.resolve(DiskDirectory.ARCHIVE));
   }
 
   String howToErase(Path source) throws IOException {

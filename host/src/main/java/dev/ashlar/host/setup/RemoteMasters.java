@@ -7,7 +7,8 @@ import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.DiskBackups;
-import dev.ashlar.maintenance.BackgroundBackup;
+import dev.ashlar.maintenance.ArchiveWaits;
+import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
@@ -108,9 +109,14 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
 
   @Override
   public void backUp(Consumer<String> warnings) throws IOException {
-    var _ =
-        BackgroundBackup.take(
-            fs.admin(), new SecureRandom().nextLong(), RecoveryRequest.PinBackup.DEFAULT, warnings);
+    if (new ArchiveWaits(fs.admin()).awaitCurrent().isEmpty()) {
+      var _ =
+          StoredBackup.take(
+              fs.admin(),
+              new SecureRandom().nextLong(),
+              RecoveryRequest.PinBackup.DEFAULT,
+              warnings);
+    }
   }
 
   @Override

@@ -61,7 +61,6 @@ class EmbeddedClusterTest {
                     peer.raftAddress(),
                     peers),
                 Duration.ofHours(1),
-                Duration.ZERO,
                 false,
                 RunningMaster.Jobs.THIS_PROCESS));
       }
@@ -81,7 +80,6 @@ class EmbeddedClusterTest {
     return RunningMaster.start(
         MasterConfig.of("m1", dir, freeAddress(), freeAddress(), List.of()),
         Duration.ofHours(1),
-        Duration.ZERO,
         false,
         RunningMaster.Jobs.THIS_PROCESS);
   }

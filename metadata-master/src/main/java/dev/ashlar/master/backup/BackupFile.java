@@ -6,6 +6,9 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.archive.ArchiveCopy;
+import dev.ashlar.protocol.internal.archive.ArchiveFrame;
+import dev.ashlar.protocol.internal.archive.LogBatch;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
@@ -23,16 +26,19 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.function.Consumer;
+import java.util.List;
 import java.util.function.LongConsumer;
 
 /**
  * A metadata backup on disk: the line {@code ASHLAR METADATA 1}, then for each page its length
  * (u32), its CRC32C (u32) and the {@link BackupPage} record. Pages are numbered and the last one is
- * marked, so a truncated or spliced file is detected.
+ * marked, so a truncated or spliced file is detected. Files of format 2, {@link ArchiveCopy}, are
+ * read too.
  */
 public final class BackupFile {
   private static final byte[] MAGIC = "ASHLAR METADATA 1\n".getBytes(StandardCharsets.US_ASCII);
+  private static final byte[] ARCHIVE_MAGIC =
+      ArchiveCopy.FIRST_LINE.getBytes(StandardCharsets.US_ASCII);
   private static final int MAX_PAGE_BYTES = 8 << 20;
 
   /** Fetches the pages of one backup. */
@@ -117,35 +123,40 @@ public final class BackupFile {
 
   /** Reads and checks the whole file. */
   public static BackupInfo verify(Path file) throws IOException {
-    return read(file, _ -> {});
+    return read(file, _ -> {}, _ -> {});
   }
 
-  static BackupInfo read(Path file, Consumer<BackupPage> each) throws IOException {
+  /** Receives the parts of a backup. */
+  interface Receiver<T> {
+    void accept(T part) throws IOException;
+  }
+
+  /** Returns the state after the last log entry. */
+  static BackupInfo read(Path file, Receiver<BackupPage> each, Receiver<List<LogBatch.Item>> log)
+      throws IOException {
     try (DataInputStream in =
         new DataInputStream(new BufferedInputStream(Files.newInputStream(file)))) {
-      if (!Files.isRegularFile(file) || !hasMagic(in)) {
+      byte[] magic = Files.isRegularFile(file) ? in.readNBytes(MAGIC.length) : new byte[0];
+      boolean archived = Arrays.equals(magic, ARCHIVE_MAGIC);
+      if (!archived && !Arrays.equals(magic, MAGIC)) {
         throw new AshlarException(
             ErrorCode.INVALID,
             file
                 + " is not a metadata backup that this version can read: give a file written by 'ashlar metadata backup'");
       }
-      BackupPage page = readPage(in, file, 0);
+      BackupPage page = readPage(in, file, 0, archived);
       BackupInfo info = page.info();
-      if (info.featureLevel() > FeatureLevel.LATEST) {
-        throw new AshlarException(
-            ErrorCode.UNSUPPORTED_VERSION,
-            file
-                + " has feature level "
-                + info.featureLevel()
-                + ": restore it with a newer version of Ashlar");
-      }
+      requireKnownLevel(file, info);
       each.accept(page);
       while (!page.last()) {
-        page = readPage(in, file, page.page() + 1);
+        page = readPage(in, file, page.page() + 1, archived);
         if (!page.info().equals(info)) {
           throw damaged(file, "page " + page.page() + " belongs to another backup");
         }
         each.accept(page);
+      }
+      if (archived) {
+        info = readLog(in, file, info, log);
       }
       if (in.read() >= 0) {
         throw damaged(file, "bytes follow its last page");
@@ -158,8 +169,46 @@ public final class BackupFile {
     }
   }
 
-  private static BackupPage readPage(DataInputStream in, Path file, long number)
-      throws IOException, DecodeException {
+  private static void requireKnownLevel(Path file, BackupInfo info) throws AshlarException {
+    if (info.featureLevel() > FeatureLevel.LATEST) {
+      throw new AshlarException(
+          ErrorCode.UNSUPPORTED_VERSION,
+          file
+              + " has feature level "
+              + info.featureLevel()
+              + ": restore it with a newer version of Ashlar");
+    }
+  }
+
+  private static BackupInfo readLog(
+      DataInputStream in, Path file, BackupInfo base, Receiver<List<LogBatch.Item>> log)
+      throws IOException {
+    for (BackupInfo reached = base; ; ) {
+      LogBatch batch = ArchiveFrame.read(LogBatch.class, in);
+      if (batch.entries().isEmpty()) {
+        if (!batch.end().equals(reached)) {
+          throw damaged(file, "the end of its log is missing");
+        }
+        return reached;
+      }
+      requireKnownLevel(file, batch.end());
+      log.accept(batch.entries());
+      reached = batch.end();
+    }
+  }
+
+  private static BackupPage readPage(DataInputStream in, Path file, long number, boolean archived)
+      throws IOException {
+    BackupPage page =
+        archived ? ArchiveFrame.read(BackupPage.class, in) : readPlainPage(in, file, number);
+    if (page.page() != number) {
+      throw damaged(file, "page " + number + " is missing");
+    }
+    return page;
+  }
+
+  private static BackupPage readPlainPage(DataInputStream in, Path file, long number)
+      throws IOException {
     int length = in.readInt();
     int crc = in.readInt();
     if (length <= 0 || length > MAX_PAGE_BYTES) {
@@ -170,11 +219,7 @@ public final class BackupFile {
     if (Checksums.crc(ByteBuffer.wrap(bytes)) != crc) {
       throw damaged(file, "page " + number + " does not match its checksum");
     }
-    BackupPage page = RecordCodec.decode(BackupPage.class, bytes);
-    if (page.page() != number) {
-      throw damaged(file, "page " + number + " is missing");
-    }
-    return page;
+    return RecordCodec.decode(BackupPage.class, bytes);
   }
 
   private static boolean hasMagic(InputStream in) throws IOException {

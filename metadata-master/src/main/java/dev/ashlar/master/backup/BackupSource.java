@@ -1,21 +1,14 @@
 package dev.ashlar.master.backup;
 
-import dev.ashlar.master.state.table.Keys;
-import dev.ashlar.master.state.table.Rows;
-import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.WorkerThread;
-import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
 import dev.ashlar.protocol.message.RecoveryReply.BackupPage;
-import dev.ashlar.protocol.message.RecoveryReply.Row;
 import dev.ashlar.protocol.message.RecoveryRequest;
-import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -29,7 +22,7 @@ import java.util.concurrent.TimeoutException;
  * while there are any. Thread-safe.
  */
 public final class BackupSource implements AutoCloseable {
-  private static final int PAGE_BYTES = 256 << 10;
+
   private static final int MAX_BACKUPS = 8;
 
   /** An open transaction keeps the store from reusing pages, so an abandoned one must end. */
@@ -97,10 +90,7 @@ public final class BackupSource implements AutoCloseable {
     views.remove(backup);
     boolean more = false;
     try {
-      BackupPage page =
-          view == null
-              ? scan(txn, describe(txn), 0, new byte[1])
-              : scan(txn, view.page.info(), number, Keys.next(view.page.rows().getLast().key()));
+      BackupPage page = view == null ? BackupPages.first(txn) : BackupPages.next(txn, view.page);
       views.put(backup, new View(txn, page, System.nanoTime()));
       more = !page.last();
       return page;
@@ -116,32 +106,6 @@ public final class BackupSource implements AutoCloseable {
       throw new AshlarException(ErrorCode.RETRY, MAX_BACKUPS + " backups are already running");
     }
     return store.read();
-  }
-
-  private static BackupInfo describe(ReadTxn txn) {
-    Tables tables = new Tables(txn);
-    Rows.ClusterRow cluster = tables.cluster();
-    return new BackupInfo(
-        cluster.cluster(),
-        txn.applied().term(),
-        txn.applied().index(),
-        tables.level(),
-        TimeUnit.NANOSECONDS.toMillis(cluster.timeNs()),
-        cluster.files());
-  }
-
-  private static BackupPage scan(ReadTxn txn, BackupInfo info, long number, byte[] from) {
-    List<Row> rows = new ArrayList<>();
-    long[] bytes = {0};
-    txn.scan(
-        from,
-        null,
-        (key, value) -> {
-          rows.add(new Row(key, value));
-          bytes[0] += key.length + (long) value.length;
-          return bytes[0] < PAGE_BYTES;
-        });
-    return new BackupPage(info, number, rows, bytes[0] < PAGE_BYTES);
   }
 
   /** Schedules the next check for idle backups, which also keeps the thread alive. */

@@ -2,6 +2,7 @@ package dev.ashlar.master.backup;
 
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.snapshot.InitialSnapshot;
 import dev.ashlar.master.state.HistoryTable;
@@ -27,9 +28,6 @@ public final class RestoredDirectory {
   private static final String PARTIAL = "restoring";
   private static final String DOWNLOAD = "downloaded-backup";
   private static final String ID_FILE = "backup-id";
-
-  /** Upper bound on the size of a store relative to its backup. Costs address space only. */
-  private static final int MAP_FACTOR = 16;
 
   private RestoredDirectory() {}
 
@@ -60,8 +58,7 @@ public final class RestoredDirectory {
     Path partial = dir.resolve(PARTIAL);
     Path scratch = partial.resolve("store");
     LocalFiles.delete(partial);
-    try (LmdbStore store =
-        new LmdbStore(scratch, ((Files.size(backup) >> 20) * MAP_FACTOR + 64) << 20)) {
+    try (LmdbStore store = new LmdbStore(scratch, RaftSettings.DEFAULT.mapSizeBytes())) {
       BackupInfo info = load(backup, store);
       InitialSnapshot.write(store, partial);
       LocalFiles.sync(
@@ -85,17 +82,10 @@ public final class RestoredDirectory {
   }
 
   private static BackupInfo load(Path backup, LmdbStore store) throws IOException {
-    BackupInfo info =
-        BackupFile.read(
-            backup,
-            page -> {
-              try (WriteTxn txn = store.write()) {
-                page.rows().forEach(row -> txn.put(row.key(), row.value()));
-                txn.commit();
-              }
-            });
+    Replay replay = new Replay(store);
+    BackupInfo info = BackupFile.read(backup, replay::add, replay::apply);
     try (WriteTxn txn = store.write()) {
-      HistoryTable.markRestored(txn, info.timeMs());
+      HistoryTable.markRestored(txn, info.timeMs(), info.index());
       txn.setApplied(new Applied(info.term(), info.index()));
       txn.commit();
     }

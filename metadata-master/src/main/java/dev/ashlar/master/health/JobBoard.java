@@ -49,7 +49,7 @@ public final class JobBoard {
    */
   public record Share(boolean primary, int index, int count) {}
 
-  private record Received(long atNs, List<ReportJob> jobs, long backupEveryMs) {}
+  private record Received(long atNs, List<ReportJob> jobs) {}
 
   private final String leader;
   private final World world;
@@ -92,7 +92,7 @@ public final class JobBoard {
 
   public synchronized void report(ReportJob job) {
     ReportJob bounded = bounded(job);
-    store(gateways, bounded.status().name() + " " + bounded.status().runner(), List.of(bounded), 0);
+    store(gateways, bounded.status().name() + " " + bounded.status().runner(), List.of(bounded));
   }
 
   /**
@@ -121,7 +121,7 @@ public final class JobBoard {
         || (limited.size() < MAX_LIMITED_JOBS
             && limited.keySet().stream().filter(other -> other.startsWith(prefix)).count()
                 < MAX_JOBS_PER_SENDER)) {
-      limited.put(sender, new Received(world.nanoTime(), List.of(job), 0));
+      limited.put(sender, new Received(world.nanoTime(), List.of(job)));
     }
   }
 
@@ -140,7 +140,7 @@ public final class JobBoard {
     checkedInNs = world.nanoTime();
     List<ReportJob> jobs =
         worker.jobs().stream().limit(MAX_JOBS_PER_SENDER).map(JobBoard::bounded).toList();
-    store(workers, name, jobs, worker.backupEveryMs());
+    store(workers, name, jobs);
     expire();
     List<String> live = workers.keySet().stream().sorted().toList();
     boolean termIsNew = checkedInNs - startNs < CheckIn.TIMEOUT.toNanos();
@@ -196,12 +196,6 @@ public final class JobBoard {
       primaryStateSinceNs = checkedInNs;
       cleanerStandstillNs = fails ? 0 : cleanerStandstillNs;
     }
-  }
-
-  /** The longest interval of any process, so that one which takes no backups hides no warning. */
-  public synchronized Duration backupInterval() {
-    return Duration.ofMillis(
-        workers.values().stream().mapToLong(Received::backupEveryMs).max().orElse(0));
   }
 
   /** The jobs of other processes first, then the duties. */
@@ -263,7 +257,7 @@ public final class JobBoard {
         ? List.of(
             Problem.warn(
                 "MAINTENANCE_DOWN",
-                "No master's maintenance process runs, so schedules, metadata backups, compaction and the cleaning of volumes with snapshots have stopped",
+                "No master's maintenance process runs, so schedules, compaction and the cleaning of volumes with snapshots have stopped",
                 "Look for the cause in the log of master " + leader))
         : List.of();
   }
@@ -275,7 +269,7 @@ public final class JobBoard {
   private synchronized List<ReportJob> received() {
     expire();
     Stream<Received> processes =
-        workers.isEmpty() ? Stream.of(new Received(0, primaryJobs, 0)) : workers.values().stream();
+        workers.isEmpty() ? Stream.of(new Received(0, primaryJobs)) : workers.values().stream();
     return Stream.concat(
             processes, Stream.concat(gateways.values().stream(), limited.values().stream()))
         .flatMap(received -> received.jobs.stream())
@@ -285,12 +279,8 @@ public final class JobBoard {
         .toList();
   }
 
-  private void store(
-      SequencedMap<String, Received> senders,
-      String sender,
-      List<ReportJob> jobs,
-      long backupEveryMs) {
-    senders.putLast(sender, new Received(world.nanoTime(), jobs, backupEveryMs));
+  private void store(SequencedMap<String, Received> senders, String sender, List<ReportJob> jobs) {
+    senders.putLast(sender, new Received(world.nanoTime(), jobs));
     if (senders.size() > MAX_SENDERS) {
       senders.pollFirstEntry();
     }

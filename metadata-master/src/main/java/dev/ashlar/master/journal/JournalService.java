@@ -30,6 +30,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -83,6 +84,7 @@ public final class JournalService {
 
   private final BooleanSupplier readOnly;
   private final LongConsumer compareDisk;
+  private final Supplier<CompletableFuture<Boolean>> archived;
 
   /** Its threads end when idle, so it needs no shutdown at the end of the term. */
   private final ExecutorService pool;
@@ -94,6 +96,7 @@ public final class JournalService {
   /**
    * @param readOnly whether restored metadata awaits acceptance
    * @param compareDisk schedules a block report
+   * @param archived completes with whether the archive has the present metadata
    */
   public JournalService(
       Metadata metadata,
@@ -102,12 +105,14 @@ public final class JournalService {
       Function<Policy, Optional<Policy>> narrower,
       BooleanSupplier readOnly,
       LongConsumer compareDisk,
+      Supplier<CompletableFuture<Boolean>> archived,
       Duration suspectAfter) {
     // Until dead servers become suspect, folds may fail only because their disks are still chosen.
     stuckAfterNs = suspectAfter.toNanos() + MAX_RETRY_NS;
     this.metadata = metadata;
     this.readOnly = readOnly;
     this.compareDisk = compareDisk;
+    this.archived = archived;
     world = calls.world();
     placement = new JournalPlacement(metadata, calls.view(), chooser, narrower);
 
@@ -189,8 +194,10 @@ public final class JournalService {
       state.continuation = done;
     }
     var _ =
-        folder
-            .delete(journal)
+        archived
+            .get()
+            .thenCompose(safe ->
+                safe ? folder.delete(journal) : CompletableFuture.completedFuture(List.of()))
             .thenAccept(left -> left.forEach(compareDisk::accept))
             .whenComplete((_, _) -> done.complete(true));
   }

@@ -45,15 +45,14 @@ public final class BackupService {
   /** The pause between two releases, in which the space of the first pin is freed. */
   private static final long RELEASE_PAUSE_NS = Duration.ofSeconds(3).toNanos();
 
-  /** A backup is old after this many intervals. */
-  private static final int OLD_INTERVALS = 3;
+  /** With an archive, a released pin costs only the way back to its backup. */
+  private static final long RELEASE_WARNING_NS = Duration.ofHours(1).toNanos();
 
   private final Metadata metadata;
   private final World world;
   private final BooleanSupplier readOnly;
   private final LongSupplier trustedMs;
-  private final long startMs;
-  private volatile Duration interval = Duration.ZERO;
+
   private volatile boolean spaceWanted;
   private volatile long releasedNs;
 
@@ -65,7 +64,7 @@ public final class BackupService {
     this.trustedMs = trustedMs;
     this.readOnly = readOnly;
     world = metadata.world();
-    startMs = world.wallMs();
+
     releasedNs = world.nanoTime() - RELEASE_WAIT_NS;
   }
 
@@ -135,9 +134,13 @@ public final class BackupService {
     });
   }
 
-  /** Tells the health check how often the cluster backs itself up. */
-  public void expectEvery(Duration every) {
-    interval = every;
+  /** Drops the backups that earlier releases have left on the disks. */
+  void dropReplaced(long archivedIndex) {
+    if (metadata.level() >= FeatureLevel.ARCHIVE_ONLY
+        && metadata.read(BackupCommands::stored).stream()
+            .anyMatch(backup -> backup.info().index() < archivedIndex)) {
+      var _ = metadata.propose(new BackupLogCommand.DropDiskBackups(archivedIndex));
+    }
   }
 
   /**
@@ -202,32 +205,22 @@ public final class BackupService {
         && protection.backups().stream().noneMatch(backup -> backup.info().timeMs() > releasedMs);
   }
 
-  List<Problem> healthReasons() {
+  List<Problem> healthReasons(boolean archived) {
     List<Problem> reasons = new ArrayList<>();
     RecoveryReply.Protection protection = protection();
     Release release =
         metadata.read(t -> Optional.ofNullable(Release.last(t))).orElse(unrecordedRelease);
-    if (release != null && isMissed(release, protection)) {
+    if (release != null
+        && isMissed(release, protection)
+        && (!archived || world.wallNs() - release.releasedNs() < RELEASE_WARNING_NS)) {
       reasons.add(
           Problem.warn(
               "BACKUP_PIN_RELEASED",
               releaseMessage(release.createdNs()),
-              "If the cluster is still full, add disks or delete files. Then run 'ashlar metadata backup'"));
+              "If the cluster is still full, add disks or delete files. Then run 'ashlar metadata backup"
+                  + (archived ? " FILE'" : "'")));
     }
-    long lastMs =
-        protection.backups().isEmpty() ? startMs : protection.backups().getFirst().info().timeMs();
-    if (interval.isPositive()
-        && Math.abs(world.wallMs() - lastMs) / OLD_INTERVALS > interval.toMillis()
-        && metadata.level() >= FeatureLevel.PINNED_BACKUPS) {
-      reasons.add(
-          Problem.warn(
-              "BACKUP_OLD",
-              protection.backups().isEmpty()
-                  ? "The disks have no backup of the metadata"
-                  : "The last backup of the metadata on the disks is from "
-                      + Instant.ofEpochSecond(lastMs / 1000),
-              "Run 'ashlar metadata backup', which also shows why it fails"));
-    }
+
     return reasons;
   }
 }

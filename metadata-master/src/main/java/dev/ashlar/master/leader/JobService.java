@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 public record JobService(Metadata metadata, Leader leader) {
   public Assignment checkIn(MonitorRequest.CheckIn worker) {
     JobBoard.Share share = leader.jobs().checkIn(worker);
-    leader.backups().expectEvery(leader.jobs().backupInterval());
+
     Topology topology = metadata.topology();
     return metadata.read(t ->
         new Assignment(

@@ -1,6 +1,8 @@
 package dev.ashlar.master.leader;
 
-import dev.ashlar.master.backup.RecoveryNotesService;
+import dev.ashlar.master.archive.Archive;
+import dev.ashlar.master.backup.LaterChanges;
+import dev.ashlar.master.backup.ScratchStores;
 import dev.ashlar.master.disks.DiskAdmission;
 import dev.ashlar.master.disks.ScrubCoordinator;
 import dev.ashlar.master.health.JobBoard;
@@ -72,8 +74,9 @@ public final class Leader {
   private final TokenIssuer tokenIssuer;
   private final RollbackGuard rollback;
   private final BackupService backups;
-  private final RecoveryNotesService notes;
-  private final Runnable wakeUp;
+  private final LaterChanges laterChanges;
+  private final Archive archive;
+
   private final LockService locks;
   private final CredentialRegister credentials;
   private final DiskAdmission admission;
@@ -105,7 +108,8 @@ public final class Leader {
       PauseDetector pauses,
       Runnable wakeUp,
       RpcSender toMasters,
-      RpcSender toServers)
+      RpcSender toServers,
+      ScratchStores scratch)
       throws AshlarException {
     this.term = term;
     World world = metadata.world();
@@ -187,8 +191,8 @@ public final class Leader {
     rollback = new RollbackGuard(metadata, liveness::compareSoon);
     health.register(_ -> rollback.healthReasons());
     backups = new BackupService(metadata, rollback::held, clusterClock::trustedMs);
-    health.register(_ -> backups.healthReasons());
-    this.wakeUp = wakeUp;
+    health.register(_ -> backups.healthReasons(config.archive()));
+
     credentials = new CredentialRegister(metadata);
     ClockReader clocks =
         new ClockReader(
@@ -200,7 +204,19 @@ public final class Leader {
                     ? Optional.of(clusterClock.offsets())
                     : Optional.empty());
     locks = new LockService(metadata, timing, clocks);
-    notes = new RecoveryNotesService(metadata, liveness, toServers, rollback::state, clocks::read);
+    laterChanges =
+        new LaterChanges(metadata, liveness, toServers, scratch, rollback::state, clocks::read);
+    archive =
+        new Archive(
+            term,
+            config.archive(),
+            metadata,
+            liveness,
+            toServers,
+            scratch,
+            rollback::held,
+            laterChanges);
+    health.register(_ -> archive.healthReasons());
     heartbeats = new HeartbeatHandler(this, metadata, dispatcher, stopped, tokenIssuer);
     admission = new DiskAdmission(new ReplicatedSites(metadata, heartbeats::proposeOnce), liveness);
     health.register(admission::healthReasons);
@@ -226,18 +242,37 @@ public final class Leader {
             policy -> groups.narrower(policy, false, true),
             rollback::held,
             liveness::compareSoon,
+            archive::beforeDeletion,
             timing.suspectAfter());
     BlockDeleter deleter =
         new BlockDeleter(
-            metadata, liveness, dispatcher, leases::pinned, timing.leaseTimeout().toNanos(), clock);
-    DeletionWait deletions = new DeletionWait(deleter::isFreeingSpace, clock);
+            metadata,
+            liveness,
+            dispatcher,
+            leases::pinned,
+            archive::beforeDeletion,
+            timing.leaseTimeout().toNanos(),
+            clock);
+    DeletionWait deletions =
+        new DeletionWait(
+            () -> {
+              archive.noteSpaceWanted();
+              return deleter.isFreeingSpace();
+            },
+            clock);
     allocator = new Allocator(metadata, liveness, groups, backups, journals, deletions);
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
     MisplacedBlocks misplaced = new MisplacedBlocks();
     reports =
         new BlockReportProcessor(
-            metadata, liveness, dispatcher, misplaced, rollback::mayDelete, term << 36);
+            metadata,
+            liveness,
+            dispatcher,
+            misplaced,
+            rollback::mayDelete,
+            archive::beforeDeletion,
+            term << 36);
     healing =
         new HealingService(
             metadata,
@@ -376,13 +411,12 @@ public final class Leader {
     return credentials;
   }
 
-  public RecoveryNotesService notes() {
-    return notes;
+  public LaterChanges laterChanges() {
+    return laterChanges;
   }
 
-  /** Runs the duties soon, for a change that the disks should learn of at once. */
-  public void wakeUp() {
-    wakeUp.run();
+  public Archive archive() {
+    return archive;
   }
 
   public BackupService backups() {

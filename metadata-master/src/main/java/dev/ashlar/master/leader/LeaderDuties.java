@@ -61,7 +61,11 @@ record LeaderDuties(
     jobs.runDuty(
         "silent-servers", () -> dispatcher.failUnlessLive(leader.liveness().freeSlots().keySet()));
     jobs.runDuty("history", leader.rollback()::run);
-    jobs.runDuty("recovery-notes", () -> leader.notes().run(topology));
+    jobs.runDuty(
+        "backup",
+        Job.measured(
+            () -> leader.archive().run(() -> isShortOfSpace(topology)),
+            leader.archive()::progress));
 
     jobs.runDuty("extents", () -> contentMaintenance.run(!leader.rollback().held()));
     if (leader.rollback().held()) {
@@ -72,7 +76,12 @@ record LeaderDuties(
     jobs.runDuty(
         "leases",
         () -> leader.leases().run(() -> isShortOfSpace(topology), leader.clock().trustedMs()));
-    jobs.runDuty("backup-pins", () -> leader.backups().run(() -> isShortOfSpace(topology)));
+    jobs.runDuty(
+        "backup-pins",
+        () -> {
+          leader.backups().run(() -> isShortOfSpace(topology));
+          leader.backups().dropReplaced(leader.archive().baseIndex());
+        });
     jobs.runDuty("snapshot-locks", leader.locks()::run);
     jobs.runDuty("journals", () -> leader.journals().run(topology));
     jobs.runDuty(

@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader;
 
+import dev.ashlar.master.backup.ScratchStores;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.server.MasterConfig;
@@ -31,6 +32,7 @@ public final class LeadershipMonitor implements AutoCloseable {
   private final Metadata metadata;
   private final RpcSender toMasters;
   private final RpcSender toServers;
+  private final ScratchStores scratch;
   private final World world;
 
   private final PauseDetector pauseDetector;
@@ -48,7 +50,9 @@ public final class LeadershipMonitor implements AutoCloseable {
       MasterIdentity identity,
       Metadata metadata,
       RpcSender toMasters,
-      RpcSender toServers) {
+      RpcSender toServers,
+      ScratchStores scratch) {
+    this.scratch = scratch;
     this.toMasters = toMasters;
     this.toServers = toServers;
     this.config = config;
@@ -102,6 +106,7 @@ public final class LeadershipMonitor implements AutoCloseable {
     boolean isLeader = r.isLeader();
     if (l != null && (!isLeader || l.term() != term)) {
       leader = null;
+      l.archive().close();
       LOG.info("Master {} is no longer the leader (term {})", config.name(), l.term());
     }
     if (isLeader && leader == null) {
@@ -114,7 +119,8 @@ public final class LeadershipMonitor implements AutoCloseable {
               pauseDetector,
               this::requestRun,
               toMasters,
-              toServers);
+              toServers,
+              scratch);
       LOG.info("Master {} became the leader in term {}", config.name(), term);
       return true;
     }
@@ -124,7 +130,11 @@ public final class LeadershipMonitor implements AutoCloseable {
   @Override
   public void close() {
     dutyThread.stop();
+    Leader last = leader;
     leader = null;
+    if (last != null) {
+      last.archive().close();
+    }
     pauseThread.stop();
     var _ = dutyThread.interrupt().join(Duration.ofSeconds(25));
   }

@@ -2,8 +2,10 @@ package dev.ashlar.master.raft;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.SlowDisk;
+import dev.ashlar.protocol.internal.archive.LogBatch;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +39,15 @@ public interface Replicator extends AutoCloseable {
 
   /** Last log index in the store, -1 if none. */
   long appliedIndex();
+
+  /**
+   * Returns the next entries that the store has applied, in order.
+   *
+   * @param after the index before the first of them
+   * @param maxBytes no entry is added once they have this size
+   * @return empty if the log no longer reaches back that far
+   */
+  Optional<List<LogBatch.Item>> appliedEntries(long after, int maxBytes);
 
   /** The voting members as this master knows them. */
   List<Member> members();

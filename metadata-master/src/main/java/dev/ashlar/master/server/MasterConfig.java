@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param policy the default policy of a new cluster, in text form
  * @param credentials null to run without TLS and authentication
  * @param requireEncryption whether to refuse a directory that dm-crypt does not encrypt
+ * @param archive whether it keeps an archive of the metadata on the disks while it leads
  */
 public record MasterConfig(
     String name,
@@ -37,7 +38,8 @@ public record MasterConfig(
     RaftSettings raft,
     PlacementSettings placement,
     @Nullable Credentials credentials,
-    boolean requireEncryption) {
+    boolean requireEncryption,
+    boolean archive) {
   public static final String DEFAULT_POLICY = "rs-6-3";
 
   /** Another master. With {@code join} only the client address matters. */
@@ -71,7 +73,8 @@ public record MasterConfig(
         RaftSettings.DEFAULT,
         PlacementSettings.DEFAULT,
         null,
-        false);
+        false,
+        true);
   }
 
   /** Whether the directory's file system has under 256 MiB free, or 5 % of a small one. */
@@ -93,7 +96,8 @@ public record MasterConfig(
         raft,
         placement,
         credentials,
-        requireEncryption);
+        requireEncryption,
+        archive);
   }
 
   /** The peers that are not this master. */

@@ -2,9 +2,12 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.BackupSource;
 import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.master.backup.ScratchDirectory;
+import dev.ashlar.master.backup.ScratchStores;
 import dev.ashlar.master.leader.ClusterStatusBuilder;
 import dev.ashlar.master.leader.LeadershipMonitor;
 import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.leader.metadata.StateApplier;
 import dev.ashlar.master.raft.FatalHandler;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.Replicator;
@@ -90,6 +93,7 @@ record MasterNode(
               others::introduce,
               others.sender(),
               toServers,
+              new ScratchDirectory(config.dir(), replicator.store(), config.raft().mapSizeBytes()),
               RealWorld.INSTANCE,
               state.applied());
       done = true;
@@ -114,13 +118,14 @@ record MasterNode(
       MasterAdministration.PeerClient others,
       RpcSender toMasters,
       RpcSender toServers,
+      ScratchStores scratch,
       World world,
       @Nullable AppliedChanges applied) {
     Metadata metadata = new Metadata(replicator, store, world, applied);
     return new MasterNode(
         replicator,
         metadata,
-        new LeadershipMonitor(config, identity, metadata, toMasters, toServers),
+        new LeadershipMonitor(config, identity, metadata, toMasters, toServers, scratch),
         new ClusterStatusBuilder(config, metadata),
         new MasterAdministration(config, metadata, others),
         new LongActions(world, toMasters),

@@ -29,7 +29,6 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
-import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
@@ -166,6 +165,10 @@ final class MasterRequestHandler implements RpcHandler {
     PeerIdentity sender = r.identity();
     if (sender != null) {
       leader.credentials().note(sender);
+      if (sender.role() == IdentityRole.CLIENT && leader.laterChanges().isComparing()) {
+        throw new AshlarException(
+            ErrorCode.RETRY, "The restored masters are still looking for later revocations");
+      }
     }
     Authorizer.checkSession(r, request, node.metadata());
     switch (request) {
@@ -184,6 +187,11 @@ final class MasterRequestHandler implements RpcHandler {
       case MasterRequest.Administer a -> administer(r, a, node);
       case MonitorRequest.RejoinMaster m ->
           onAdminThread(r, () -> new MasterReply.Text(node.administration().rejoin(m)));
+      case MasterRequest.BlockReport b ->
+          onSuccess(
+              r,
+              node.replicator().readBarrier(),
+              _ -> run(r, () -> finishLater(r, () -> leader.reports().process(b))));
       case MasterRequest.Heartbeat h -> pooled(r, () -> leader.heartbeats().handle(h));
       case MonitorRequest.ReportTraffic t -> pooled(r, () -> leader.history().reportTraffic(t));
       case MonitorRequest.ReportJob job ->
@@ -384,11 +392,10 @@ final class MasterRequestHandler implements RpcHandler {
             .thenCompose(_ -> metadata.propose(entry))
             .thenCompose(reply -> leader.journalGate().after(filled, reply))
             .thenCompose(leader.content().versionLeases()::after)
+            .thenCompose(reply -> leader.archive().beforeReply(filled, reply))
             .whenComplete((reply, failure) -> {
               audit.logDenials(r, reply);
-              if (filled instanceof ObjectCommand.RemoveAccessKey) {
-                leader.wakeUp();
-              }
+
               if (reply instanceof ExtentReply.Relocated moved
                   && moved.bytes() == 0
                   && entry instanceof AccessCommand.Authenticated sender

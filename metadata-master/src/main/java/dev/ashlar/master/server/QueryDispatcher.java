@@ -57,7 +57,7 @@ record QueryDispatcher(IdentityService identities) {
       case MonitorRequest.ListJobs _ -> new JobService(node.metadata(), leader).list();
       case MasterRequest.GetRisk risk -> new MasterReply.RiskReply(leader.health().risk(risk));
       case MasterRequest.BlockDigests d -> leader.reports().compare(d);
-      case MasterRequest.BlockReport b -> leader.reports().process(b);
+
       case MasterRequest.ExplainBlocks m -> leader.reports().explain(m);
       case MasterRequest.KeepAlive k ->
           new MasterReply.Alive(
@@ -66,14 +66,19 @@ record QueryDispatcher(IdentityService identities) {
           identities.answer(new MasterRequest.Introduce(j.name(), j.incarnation()), node);
       case RecoveryRequest.GetState _ -> leader.rollback().state();
       case RecoveryRequest.Accept _ -> {
-        var _ = leader.notes().changes(); // nothing may be deleted before the locks are back
-        yield new MasterReply.Text(leader.rollback().accept());
+        var _ = leader.laterChanges().changes(); // nothing may be deleted before the locks are back
+        yield new MasterReply.Text(leader.rollback().accept() + leader.laterChanges().warning());
       }
       case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
       case RecoveryRequest.ReadBackup b -> leader.backups().read(b, node.backups());
       case RecoveryRequest.PinBackup b -> leader.backups().pin(b);
       case RecoveryRequest.KeepBackup b -> leader.backups().keep(b);
-      case RecoveryRequest.ListChanges _ -> leader.notes().changes();
+      case RecoveryRequest.ListChanges _ -> leader.laterChanges().changes();
+      case RecoveryRequest.GetArchive _ -> leader.archive().status();
+      case RecoveryRequest.TestArchive _ -> {
+        leader.archive().requestTest();
+        yield leader.archive().status();
+      }
       case RecoveryRequest.GetProtection _ -> leader.backups().protection();
       case TreeRequest tree -> node.metadata().read(t -> new TreeQueries(t, null).answer(tree));
       case ObjectRequest.Find m -> find(m, null, leader).found();

@@ -78,7 +78,7 @@ record SecurityService(Metadata metadata, Leader leader, @Nullable Credentials c
     long issuedUntilMs = Math.clamp(m.clockMs(), now, now + MAX_CLOCK_LEAD_MS);
     Message reply = metadata.proposeAndWait(new AccessCommand.Revoke(m.name(), issuedUntilMs));
     credentials.peers().revoke(Map.of(m.name(), issuedUntilMs));
-    leader.wakeUp();
+    leader.archive().awaitFlush();
     return reply;
   }
 }

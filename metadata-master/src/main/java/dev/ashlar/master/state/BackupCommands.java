@@ -47,6 +47,11 @@ public record BackupCommands(Changes c) {
       case BackupLogCommand.EndPin m -> find(m.backup()).ifPresent(this::end);
       case BackupLogCommand.ReleasePin m -> release(m.backup());
       case BackupLogCommand.Keep m -> keep(m.request());
+      case BackupLogCommand.DropDiskBackups m -> {
+        c.requireLevel(FeatureLevel.ARCHIVE_ONLY, "Dropping the backups on the disks");
+        dropStored(
+            stored(c).stream().filter(backup -> backup.info().index() >= m.beforeIndex()).count());
+      }
     }
   }
 
@@ -124,7 +129,7 @@ public record BackupCommands(Changes c) {
     dropStored(GENERATIONS);
   }
 
-  private void dropStored(int kept) {
+  private void dropStored(long kept) {
     c.all(DiskBackup.class, Table.DISK_BACKUPS.key()).stream()
         .skip(kept)
         .forEach(old -> {

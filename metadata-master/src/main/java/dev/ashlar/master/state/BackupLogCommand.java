@@ -26,6 +26,12 @@ public sealed interface BackupLogCommand extends LogCommand.Backup {
   @Tag(3114)
   record ReleasePin(long backup) implements BackupLogCommand {}
 
+  /**
+   * Drops the backups on the disks that are older than the base of the archive, with their pins.
+   */
+  @Tag(6600)
+  record DropDiskBackups(long beforeIndex) implements BackupLogCommand {}
+
   @Tag(3113)
   record Keep(RecoveryRequest.KeepBackup request) implements BackupLogCommand {}
 }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state;
 
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -9,6 +10,7 @@ import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** Counts each leader's checkpoints. A disk that has seen a later one reveals a rollback. */
 public record HistoryTable(Tables tables) {
@@ -35,6 +37,29 @@ public record HistoryTable(Tables tables) {
       boolean restored, long backupTimeMs, long firstChunk, boolean retaining) {}
 
   record CheckpointRow(long count) {}
+
+  /**
+   * A point in the history that can be compared across restores.
+   *
+   * @param timeline the {@link RecoveryRow#firstChunk} at that point
+   * @param index the last log entry
+   */
+  public record Position(long timeline, long index) {
+    public boolean isAfter(Position other) {
+      return timeline == other.timeline ? index > other.index : timeline > other.timeline;
+    }
+  }
+
+  /** Where a restored backup ended, until it is accepted. Null if 0.6.0 or earlier restored it. */
+  public @Nullable Position restoredFrom() {
+    return recovery().restored ? tables.get(Position.class, Table.RESTORED_FROM.key()) : null;
+  }
+
+  /** Whether this metadata has passed a point that the other has not. */
+  public boolean hasCheckpointAfter(HistoryTable other) {
+    return tables.all(CheckpointRow.class, Table.CHECKPOINTS.key()).stream()
+        .anyMatch(found -> found.row().count > other.checkpoints(Keys.number(found.key(), 0)));
+  }
 
   public RecoveryRow recovery() {
     return tables.getOrDefault(
@@ -109,10 +134,12 @@ public record HistoryTable(Tables tables) {
   /**
    * Prepares the rows of a backup for new masters: read-only, and without the old roster and pins.
    */
-  public static void markRestored(WriteTxn txn, long backupTimeMs) {
+  public static void markRestored(WriteTxn txn, long backupTimeMs, long index) {
     Changes c = new MetadataState().begin(txn, 0);
     c.keys(Table.MASTERS.key(), Integer.MAX_VALUE).forEach(c::delete);
     new BackupCommands(c).dropAll();
+    c.put(
+        Table.RESTORED_FROM.key(), new Position(new HistoryTable(c).recovery().firstChunk, index));
     c.put(
         Table.RECOVERY.key(),
         new RecoveryRow(true, backupTimeMs, new HistoryTable(c).recovery().firstChunk, true));

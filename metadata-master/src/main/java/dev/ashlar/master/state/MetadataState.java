@@ -104,11 +104,6 @@ public final class MetadataState {
         };
     if (!attempts.isEmpty()) {
       applied.record(attempts.getLast());
-      if ((command instanceof AccessCommand.Authenticated a ? a.command() : command)
-              instanceof ClientCommand client
-          && reply instanceof MasterReply.Done) {
-        applied.recordLock(attempts.getLast(), client.command());
-      }
     }
     return reply;
   }

@@ -74,7 +74,8 @@ final class BackupTest {
           return page(number);
         });
     List<Integer> sizes = new ArrayList<>();
-    BackupFile.read(file, page -> page.rows().forEach(row -> sizes.add(row.value().length)));
+    BackupFile.read(
+        file, page -> page.rows().forEach(row -> sizes.add(row.value().length)), _ -> {});
     assertEquals(Collections.nCopies(1000, 1000), sizes);
   }
 

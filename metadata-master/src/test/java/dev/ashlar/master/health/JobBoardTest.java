@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MonitorRequest.CheckIn;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
 import java.lang.reflect.Proxy;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -125,16 +124,6 @@ class JobBoardTest {
   @Test
   void handoverDelayIsAtMostAnHour() {
     assertEquals(Set.of(5, 15, 35, 75, 135, 195), handovers(200, "m1", "m2", "m3").keySet());
-  }
-
-  @Test
-  void backupsAreExpectedWhileAnyWorkerWouldTakeThem() {
-    board.checkIn(new CheckIn("m1", List.of(), 3_600_000));
-    checkIn("m2");
-    assertEquals(Duration.ofHours(1), board.backupInterval());
-    seconds += 6;
-    checkIn("m2");
-    assertEquals(Duration.ZERO, board.backupInterval());
   }
 
   @Test

@@ -182,6 +182,7 @@ final class JournalFixture {
         _ -> Optional.empty(),
         () -> false,
         _ -> {},
+        () -> CompletableFuture.completedFuture(true),
         Duration.ZERO);
   }
 

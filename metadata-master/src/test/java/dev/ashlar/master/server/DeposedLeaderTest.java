@@ -49,7 +49,10 @@ final class DeposedLeaderTest {
             new PauseDetector(System::nanoTime),
             () -> {},
             new NoChunkServers(),
-            new NoChunkServers());
+            new NoChunkServers(),
+            () -> {
+              throw new UnsupportedOperationException();
+            });
     Command stage = new Command.Stage(77, 0644, 0, 0, "", 1, new long[0]);
     assertEquals(ErrorCode.NOT_FOUND, refusal(leader, stage), "there is no inode 77");
     deposed = true;

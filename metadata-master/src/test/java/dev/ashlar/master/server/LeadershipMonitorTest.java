@@ -43,7 +43,10 @@ final class LeadershipMonitorTest {
             new MasterIdentity("m1", 1, "", List.of(), false, false),
             new Metadata(log, store, RealWorld.INSTANCE, null),
             new NoChunkServers(),
-            new NoChunkServers())) {
+            new NoChunkServers(),
+            () -> {
+              throw new UnsupportedOperationException();
+            })) {
       TestCluster.await("duties after the error", () -> rounds.get() > 2);
       term = 2;
       TestCluster.await("the next term", () -> leadership.leader() != null);

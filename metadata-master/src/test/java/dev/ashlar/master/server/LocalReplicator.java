@@ -1,11 +1,14 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.leader.metadata.StateApplier;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.store.KeyValueStore;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.internal.archive.LogBatch;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** A single-member log that applies each command at once, on the caller's thread. */
@@ -49,6 +52,11 @@ public class LocalReplicator implements Replicator {
   @Override
   public String leader() {
     return "m1";
+  }
+
+  @Override
+  public Optional<List<LogBatch.Item>> appliedEntries(long after, int maxBytes) {
+    return Optional.empty();
   }
 
   @Override

@@ -87,6 +87,9 @@ final class MasterRequestHandlerTest {
                 },
                 new NoChunkServers(),
                 new NoChunkServers(),
+                () -> {
+                  throw new UnsupportedOperationException();
+                },
                 RealWorld.INSTANCE,
                 null)) {
       TestCluster.await("a leader", () -> node.leadership().leader() != null);

@@ -124,6 +124,9 @@ final class VersionLeaseRequestsTest {
             },
             new NoChunkServers(),
             new NoChunkServers(),
+            () -> {
+              throw new UnsupportedOperationException();
+            },
             world(),
             null);
     node = started;

@@ -167,8 +167,7 @@ class BackgroundJobsTest {
 
   private static Worker startJobs(Duration compactEvery) {
     return Maintenance.start(
-        new Worker.Settings(
-            "worker", cluster.addresses().getFirst(), null, compactEvery, Duration.ZERO));
+        new Worker.Settings("worker", cluster.addresses().getFirst(), null, compactEvery));
   }
 
   private static Optional<JobStatus> job(String name) throws AshlarException {

@@ -8,7 +8,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
-import dev.ashlar.maintenance.BackgroundBackup;
+import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
@@ -64,6 +64,7 @@ class BackupAccessTest {
   static void start() throws Exception {
     cluster = new InProcessCluster(dir, 1, 3);
     cluster.secure();
+    cluster.withoutArchive();
     cluster.start();
     admin = cluster.connect();
     client = cluster.connect(cluster.credentials("host", IdentityRole.CLIENT));
@@ -81,7 +82,7 @@ class BackupAccessTest {
   }
 
   private static RecoveryReply.DiskBackup backUp(long id) throws IOException {
-    BackgroundBackup.take(admin.admin(), id, Duration.ofHours(1), _ -> {});
+    StoredBackup.take(admin.admin(), id, Duration.ofHours(1), _ -> {});
     return client.admin().protection().backups().getFirst();
   }
 
@@ -180,8 +181,8 @@ class BackupAccessTest {
             return checked.thenCompose(_ -> forward.get());
           });
       FutureTask<RecoveryReply.BackupInfo> backup =
-          new FutureTask<>(() ->
-              BackgroundBackup.take(uploader.files().admin(), 4, Duration.ofHours(1), _ -> {}));
+          new FutureTask<>(
+              () -> StoredBackup.take(uploader.files().admin(), 4, Duration.ofHours(1), _ -> {}));
       Thread.ofPlatform().daemon().start(backup);
       long inode = uploaded.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
       try {

@@ -257,7 +257,9 @@ abstract class ConversionFixture extends StoreFixture {
       long changed =
           differences(states.put("copy", now), now).stream().filter(at -> now[at] != 0).count();
       String said = run(replication());
-      assertTrue(said.contains("(" + Sizes.human(changed * BLOCK) + " of data)"), said);
+      assertTrue(
+          said.contains("(" + Sizes.human(changed * BLOCK) + " of data)"),
+          changed + " blocks changed: " + said);
     }
   }
 

@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.DiskBackups;
-import dev.ashlar.maintenance.BackgroundBackup;
+import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
@@ -36,9 +36,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Recovers from the loss of all masters, using the metadata backups on the chunk servers' disks.
- */
+/** Recovers from the loss of all masters, using the chunk servers' disks. */
 @Tag("slow")
 class DiskRecoveryTest {
   private static final int SIZE = 16 << 20;
@@ -70,6 +68,7 @@ class DiskRecoveryTest {
       if (secure) {
         cluster.secure();
       }
+      cluster.withoutArchive();
       String credentials = "--credentials=" + (secure ? dir.resolve("credentials-admin") : "");
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
@@ -132,7 +131,8 @@ class DiskRecoveryTest {
   }
 
   @Test
-  void aLocalClusterBacksItselfUpFollowsSchedulesAndRecoversWhileStopped() throws IOException {
+  void aLocalClusterArchivesItsMetadataFollowsSchedulesAndRecoversWhileStopped()
+      throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--backup-every", "2s")) {
       try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
         FixtureFiles.put(fs, "file", FixtureFiles.bytes(1, 200_000), "");
@@ -152,14 +152,7 @@ class DiskRecoveryTest {
               return seen.size() >= 11 && names.size() == 7; // two are named "busy"
             });
         cluster.run("snapshot", "schedule", "/", "--off").mustSucceed();
-        long now = System.currentTimeMillis();
-        InProcessCluster.await(
-            "a backup",
-            () ->
-                fs.admin().protection().backups().stream()
-                        .filter(backup -> backup.info().timeMs() > now)
-                        .count()
-                    == 2);
+        cluster.run("metadata", "backup").mustSucceed();
       }
       cluster.down();
       LocalCluster.deleteTree(cluster.dir().resolve("masters"));
@@ -204,9 +197,10 @@ class DiskRecoveryTest {
   void backupReportsItsProgress() throws IOException {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
         AshlarFileSystem fs = cluster.connect()) {
+      cluster.withoutArchive();
       cluster.start();
       AtomicLong bytes = new AtomicLong();
-      var _ = BackgroundBackup.take(fs.admin(), 1, Duration.ofHours(1), _ -> {}, bytes::addAndGet);
+      var _ = StoredBackup.take(fs.admin(), 1, Duration.ofHours(1), _ -> {}, bytes::addAndGet);
       long size = fs.admin().protection().backups().getFirst().size();
       assertTrue(bytes.get() >= size, "the stored backup is compressed");
     }
@@ -216,6 +210,7 @@ class DiskRecoveryTest {
   void pinThatEndsEarlyOnPurposeRaisesNoWarning() throws IOException {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty();
         AshlarFileSystem fs = cluster.connect()) {
+      cluster.withoutArchive();
       cluster.start();
       cluster.run("metadata", "backup").mustSucceed();
       long backup = fs.admin().protection().backups().getFirst().backup();
@@ -242,7 +237,7 @@ class DiskRecoveryTest {
       cluster.kill("master-1");
       cluster.up();
       assertTrue(cluster.run("health").out().contains("BACKUP_PIN_RELEASED"), "under a new leader");
-      cluster.run("metadata", "backup").mustSucceed();
+      cluster.run("metadata", "backup", dir.resolve("backup").toString()).mustSucceed();
       assertFalse(cluster.run("health").out().contains("BACKUP_PIN_RELEASED"));
     }
   }

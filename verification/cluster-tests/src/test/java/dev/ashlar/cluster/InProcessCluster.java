@@ -61,6 +61,7 @@ final class InProcessCluster implements AutoCloseable {
   private boolean busy = true;
   private boolean prepared;
   private boolean encrypted;
+  private boolean archive = true;
   private final List<String> fatal = new CopyOnWriteArrayList<>();
 
   /** Starts nothing. Masters and servers are numbered from 1. */
@@ -95,6 +96,11 @@ final class InProcessCluster implements AutoCloseable {
    */
   void claimEncryption() {
     encrypted = true;
+  }
+
+  /** Later masters keep no archive, as with {@code --backup-every off}. */
+  void withoutArchive() {
+    archive = false;
   }
 
   /** Issues new credentials, in a directory of their own. */
@@ -214,7 +220,8 @@ final class InProcessCluster implements AutoCloseable {
             timing);
     MasterServer master =
         MasterServer.start(
-            with(config, "requireEncryption", encrypted), (why, _) -> fatal.add(why));
+            with(with(config, "requireEncryption", encrypted), "archive", archive),
+            (why, _) -> fatal.add(why));
     masters.put(number, master);
     if (busy) {
       busyClients.put(number, worker(master));
@@ -262,11 +269,7 @@ final class InProcessCluster implements AutoCloseable {
     MasterConfig config = master.config();
     return new Worker(
         new Worker.Settings(
-            config.name(),
-            config.clientAddress(),
-            config.credentials(),
-            Duration.ofHours(1),
-            Duration.ZERO));
+            config.name(), config.clientAddress(), config.credentials(), Duration.ofHours(1)));
   }
 
   /** The arguments with which another process can run as the only master. */
@@ -279,7 +282,6 @@ final class InProcessCluster implements AutoCloseable {
       "--client=" + only.clientAddress(),
       "--raft=" + only.raftAddress(),
       "--policy=" + policy,
-      "--backup-every=off",
       "--http=off"
     };
   }

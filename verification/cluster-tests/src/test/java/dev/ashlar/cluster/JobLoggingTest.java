@@ -78,8 +78,7 @@ class JobLoggingTest {
   }
 
   private LogRecord firstLogOfCheckIn(String address) {
-    try (Worker _ =
-        new Worker(new Worker.Settings("logging", address, null, Duration.ZERO, Duration.ZERO))) {
+    try (Worker _ = new Worker(new Worker.Settings("logging", address, null, Duration.ZERO))) {
       InProcessCluster.await("the check-in to fail", () -> !logged.isEmpty());
       return logged.getFirst();
     }

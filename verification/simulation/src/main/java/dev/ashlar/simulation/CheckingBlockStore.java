@@ -4,6 +4,7 @@ import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.JournalStore;
+import dev.ashlar.chunkserver.store.directory.ArchiveFolder;
 import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.query.BlockQueries;
@@ -333,6 +334,11 @@ final class CheckingBlockStore implements BlockStore {
   @Override
   public List<BadBlock> takeBad() {
     return store.takeBad();
+  }
+
+  @Override
+  public ArchiveFolder archive(boolean toChange) throws IOException {
+    return store.archive(toChange);
   }
 
   @Override

@@ -102,7 +102,8 @@ final class Cluster {
               RaftSettings.DEFAULT,
               PlacementSettings.DEFAULT,
               null,
-              false);
+              false,
+              true);
       MasterMachine machine =
           new MasterMachine(
               config, names, running, scheduler, network, agreement, new Random(random.nextLong()));

@@ -65,7 +65,7 @@ final class MasterMachine extends Machine {
   private void begin(EmbeddedMaster m, SimWorld world) {
     SimRaft r =
         new SimRaft(name(), masters, running, disk, world, network, agreement, random(), this::io);
-    m.begin(r, disk.store(), new SimSender(network, world));
+    m.begin(r, disk.store(), disk.applier, new SimSender(network, world));
     raft = r;
   }
 

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
+import dev.ashlar.protocol.internal.archive.LogBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -45,6 +46,19 @@ final class RaftDisk {
 
   Entry entry(long index) {
     return log.get((int) index - 1);
+  }
+
+  /** The entries in a range of indexes, as a real log has them. */
+  List<LogBatch.Item> entries(long after, long lastIndex, int maxBytes) {
+    List<LogBatch.Item> items = new ArrayList<>();
+    long bytes = 0;
+    for (long index = Math.max(0, after) + 1; index <= lastIndex && bytes < maxBytes; index++) {
+      Entry e = entry(index);
+      byte[] payload = new dev.ashlar.master.raft.log.Entry(e.timeNs(), e.commands()).encode();
+      items.add(new LogBatch.Item(e.term(), index, payload));
+      bytes += payload.length;
+    }
+    return items;
   }
 
   long termAt(long index) {

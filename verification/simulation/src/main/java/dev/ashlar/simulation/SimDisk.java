@@ -64,6 +64,7 @@ final class SimDisk {
   private final Map<String, SimFile> files = new TreeMap<>();
   private final Set<String> durable = new HashSet<>();
   private final Map<String, SimFile> deleted = new HashMap<>();
+  private final Map<String, byte[]> archive = new TreeMap<>();
   private final Faults faults = new Faults();
   private final Map<Long, Long> epochs = new HashMap<>();
   private final Map<Long, Long> sealed = new HashMap<>();
@@ -98,6 +99,11 @@ final class SimDisk {
 
   void stamp(byte[] next) {
     stamp = next;
+  }
+
+  /** The files of the metadata archive. */
+  Map<String, byte[]> archive() {
+    return archive;
   }
 
   Faults faults() {

@@ -1,5 +1,6 @@
 package dev.ashlar.simulation;
 
+import dev.ashlar.chunkserver.store.directory.ArchiveFolder;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.index.OrderedStore;
 import dev.ashlar.chunkserver.store.io.DiskIo;
@@ -96,6 +97,11 @@ final class SimHome implements DiskHome {
   public void writeStamp(byte[] stamp) throws IOException {
     io.requireAlive();
     disk.stamp(stamp);
+  }
+
+  @Override
+  public ArchiveFolder archive() {
+    return new SimArchive(disk, io);
   }
 
   @Override

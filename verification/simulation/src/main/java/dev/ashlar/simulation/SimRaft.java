@@ -9,11 +9,13 @@ import dev.ashlar.master.server.EmbeddedMaster;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.internal.SlowDisk;
+import dev.ashlar.protocol.internal.archive.LogBatch;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -511,6 +513,11 @@ final class SimRaft implements Replicator {
   @Override
   public String leader() {
     return leader;
+  }
+
+  @Override
+  public Optional<List<LogBatch.Item>> appliedEntries(long after, int maxBytes) {
+    return Optional.of(disk.entries(after, appliedIndex(), maxBytes));
   }
 
   @Override

@@ -41,8 +41,9 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * disk.identity   text: format, disk, cluster, crc (CRC32C of the lines before it, hex)
  * masters.stamp   text: the masters' stamp in hex, a space, CRC32C of that hex text
- * metadata.manifest where the backups of the metadata are; see RecordFile
- * metadata.notes  what has changed since those backups
+ * archive/        the archive of the metadata; see ArchiveFolder
+ * metadata.manifest where a backup of the metadata is that a client has stored; see RecordFile
+ * metadata.notes  what releases before 0.7.0 noted about the changes since such a backup
  * revocations     see StoredRevocations
  * lock            locked while in use
  * write.test      exists while the disk is tested
@@ -61,6 +62,7 @@ public final class DiskDirectory implements DiskHome {
 
   private static final int SECTOR_BYTES = 512;
   public static final String MANIFEST = "metadata.manifest";
+  public static final String ARCHIVE = "archive";
   public static final String IDENTITY = "disk.identity";
   private static final String STAMP = "masters.stamp";
   private static final String LOCK = "lock";
@@ -76,6 +78,7 @@ public final class DiskDirectory implements DiskHome {
   private final boolean ssd;
   private final boolean readOnly;
   private final IndexFiles index;
+  private final ArchiveFolder archive;
   private volatile long cluster;
 
   private DiskDirectory(
@@ -88,6 +91,7 @@ public final class DiskDirectory implements DiskHome {
     cluster = identity.cluster();
     ssd = identity.ssd();
     index = new IndexFiles(directory.resolve(INDEX), disk, readOnly);
+    archive = new ArchiveDirectory(directory.resolve(ARCHIVE));
   }
 
   /**
@@ -351,6 +355,11 @@ public final class DiskDirectory implements DiskHome {
   @Override
   public Path path() {
     return directory;
+  }
+
+  @Override
+  public ArchiveFolder archive() {
+    return archive;
   }
 
   private Path log() {

@@ -114,6 +114,8 @@ public interface DiskHome extends AutoCloseable {
     return Mount.UNKNOWN;
   }
 
+  ArchiveFolder archive();
+
   OrderedStore openIndex() throws IOException;
 
   DiskIo openLog() throws IOException;

@@ -5,6 +5,7 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.JournalStore;
+import dev.ashlar.chunkserver.store.directory.ArchiveFolder;
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.index.BlockIndex;
@@ -237,6 +238,16 @@ public final class DiskStore implements BlockStore {
     requireHealthy();
     state.log.requireWritable();
     directory.adopt(clusterId);
+  }
+
+  @Override
+  public ArchiveFolder archive(boolean toChange) throws IOException {
+    requireHealthy();
+    if (toChange) {
+      state.log.requireWritable();
+      directory.check();
+    }
+    return directory.archive();
   }
 
   @Override

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.store.engine;
 
+import dev.ashlar.chunkserver.store.directory.ArchiveFolder;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
 import dev.ashlar.chunkserver.store.index.OrderedStore;
 import dev.ashlar.chunkserver.store.io.DiskIo;
@@ -27,6 +28,11 @@ final class CrashHome implements DiskHome {
   /** Returns the same disk for the next run, after a kill. */
   CrashHome nextLife() {
     return new CrashHome(io.nextLife(), index);
+  }
+
+  @Override
+  public ArchiveFolder archive() {
+    throw new UnsupportedOperationException();
   }
 
   @Override

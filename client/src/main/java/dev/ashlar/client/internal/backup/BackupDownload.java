@@ -99,9 +99,7 @@ public final class BackupDownload implements AutoCloseable {
       }
     }
     if (found.keySet().stream().map(RecoveryReply.BackupInfo::cluster).distinct().count() > 1) {
-      throw new AshlarException(
-          ErrorCode.CONFLICT,
-          "These disks belong to several clusters: give only the servers of one with --servers");
+      throw severalClusters();
     }
     return found.values().stream()
         .sorted(
@@ -110,6 +108,17 @@ public final class BackupDownload implements AutoCloseable {
                 .thenComparingLong(backup -> backup.info().index())
                 .reversed())
         .toList();
+  }
+
+  static AshlarException severalClusters() {
+    return new AshlarException(
+        ErrorCode.CONFLICT,
+        "These disks belong to several clusters: give only the servers of one with --servers");
+  }
+
+  /** The archive on the disks that {@link #find} has found. */
+  public ArchiveDownload archive() throws AshlarException {
+    return new ArchiveDownload(world, servers, Map.copyOf(disks), warnings);
   }
 
   private List<MasterRequest.DiskReport> awaitDisks(String address) throws AshlarException {

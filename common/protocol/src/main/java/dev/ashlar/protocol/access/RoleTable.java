@@ -3,6 +3,7 @@ package dev.ashlar.protocol.access;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.AlertRequest;
+import dev.ashlar.protocol.message.ArchiveRequest;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -194,6 +195,7 @@ public final class RoleTable {
         JournalRequest.ListJournals.class,
         RecoveryRequest.GetState.class,
         RecoveryRequest.GetProtection.class,
+        RecoveryRequest.GetArchive.class,
         RecoveryRequest.ListChanges.class,
         ChunkRequest.ListBlocks.class);
     require(
@@ -245,6 +247,9 @@ public final class RoleTable {
         RecoveryRequest.ReadBackup.class,
         RecoveryRequest.PinBackup.class,
         RecoveryRequest.KeepBackup.class,
+        RecoveryRequest.TestArchive.class,
+        ArchiveRequest.ListArchive.class,
+        ArchiveRequest.ReadArchive.class,
         ManifestRequest.WriteManifest.class);
     require(
         Privilege.MASTER,
@@ -257,6 +262,8 @@ public final class RoleTable {
         MonitorRequest.ReportVolumes.class,
         ManifestRequest.ReadNotes.class,
         ManifestRequest.WriteNotes.class,
+        ArchiveRequest.AppendArchive.class,
+        ArchiveRequest.DeleteArchive.class,
         ChunkRequest.FoldJournal.class,
         ReplicaRequest.FenceJournal.class,
         ReplicaRequest.DeleteJournal.class);

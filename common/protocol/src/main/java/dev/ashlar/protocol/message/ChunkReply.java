@@ -123,4 +123,13 @@ public sealed interface ChunkReply extends Message {
 
   @Tag(4195)
   record Notes(@Nullable RecoveryNotes notes) implements ChunkReply {}
+
+  /** The files of the metadata archive on one disk, and the cluster of that disk. */
+  @Tag(6604)
+  record ArchiveFiles(long cluster, List<Entry> files) implements ChunkReply {
+    public record Entry(String name, long bytes) {}
+  }
+
+  @Tag(6605)
+  record ArchiveDone() implements ChunkReply {}
 }

@@ -12,6 +12,9 @@ public sealed interface ChunkRequest extends Message {
   /** Requests about metadata backups. */
   sealed interface Backup extends ChunkRequest permits ManifestRequest {}
 
+  /** Requests about the archive of the metadata. */
+  sealed interface Archive extends ChunkRequest permits ArchiveRequest {}
+
   /**
    * Adds bytes (the frame's payload) to the end of a staged block. Writes of one block come in
    * order of offset; a repeated write of the same bytes succeeds. Only the last write of a block

@@ -80,7 +80,7 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
   /**
    * The heartbeat of a master's maintenance process. Answered by {@link MonitorReply.Assignment}.
    *
-   * @param backupEveryMs how often it takes a metadata backup; 0 for never
+   * @param backupEveryMs how often it takes a metadata backup; 0 for never, as from release 0.7.0
    */
   @Tag(4198)
   record CheckIn(String master, List<ReportJob> jobs, long backupEveryMs)

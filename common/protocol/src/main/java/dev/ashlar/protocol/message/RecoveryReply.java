@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Answers to a {@link RecoveryRequest}. */
 public sealed interface RecoveryReply extends MasterReply.Recovery {
@@ -32,6 +33,36 @@ public sealed interface RecoveryReply extends MasterReply.Recovery {
       long cluster, long term, long index, int featureLevel, long timeMs, long files) {}
 
   record Row(byte[] key, byte[] value) {}
+
+  /**
+   * The archive of the metadata on the disks.
+   *
+   * @param enabled false if it is turned off, or if all chunk servers are too old for it
+   * @param state what the disks can restore; null if they have no complete archive. Its time is the
+   *     present if they have everything
+   * @param appliedIndex the last log entry of the leader
+   * @param behindMs the age of the oldest change that the disks lack; without a state, for how long
+   *     this leader has had none
+   * @param bytes the size of one copy
+   * @param problem why it cannot be written; empty unless it has been behind for some time
+   * @param testedMs the time of the last successful restore test, or 0
+   * @param testing whether a test runs or has been requested
+   * @param testProblem why the last test failed; empty unless it did
+   */
+  @Tag(6608)
+  record Archive(
+      boolean enabled,
+      @Nullable BackupInfo state,
+      long appliedIndex,
+      long behindMs,
+      long bytes,
+      String problem,
+      long testedMs,
+      boolean testing,
+      String testProblem)
+      implements RecoveryReply {
+    public static final Archive NONE = new Archive(false, null, 0, 0, 0, "", 0, false, "");
+  }
 
   /**
    * A backup whose data is kept.

@@ -57,4 +57,12 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
   /** Answered by {@link RecoveryReply.Changes}. */
   @Tag(4196)
   record ListChanges() implements RecoveryRequest {}
+
+  /** Answered by {@link RecoveryReply.Archive}. */
+  @Tag(6606)
+  record GetArchive() implements RecoveryRequest {}
+
+  /** Starts a restore test of the archive. Answered by {@link RecoveryReply.Archive}. */
+  @Tag(6607)
+  record TestArchive() implements RecoveryRequest {}
 }

@@ -56,7 +56,7 @@ class RoleTableTest {
       """
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
-      GetState ListBlocks GetActivity ListJobs ListJournals GetProtection ListChanges ListFrozenNarrowChunks Find ListObjects
+      GetState ListBlocks GetActivity ListJobs ListJournals GetProtection GetArchive ListChanges ListFrozenNarrowChunks Find ListObjects
       ResolveObject ListVersions GetLifecycle ListLifecycles GetEncryption GetDiskDetails
       GetHistory GetForecasts ListProcesses ListAcknowledgements ListLockBuckets
       """;
@@ -64,7 +64,8 @@ class RoleTableTest {
   private static final String OBJECTS =
       "CheckLimitedLockTerm PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
           + "SetLimitedBucketLock LiftReplicatedQuota SetRetention SetLegalHold SetLifecycle Transition ";
-  private static final String BACKUP = " ReadBackup PinBackup KeepBackup WriteManifest";
+  private static final String BACKUP =
+      " ReadBackup PinBackup KeepBackup WriteManifest TestArchive ListArchive ReadArchive";
 
   @Test
   void clients() {
@@ -101,7 +102,7 @@ class RoleTableTest {
             + WRITE
             + SCAN
             + OBJECTS
-            + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes ReadNotes WriteNotes FenceJournal DeleteJournal"
+            + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes AppendArchive DeleteArchive ReadNotes WriteNotes FenceJournal DeleteJournal"
             + " FoldJournal ListEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
             + " RejoinMaster GetProgress"
             + BACKUP);

@@ -20,6 +20,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Gatherers;
 
 /**
@@ -27,8 +28,8 @@ import java.util.stream.Gatherers;
  * tasks to the live chunk servers, and removes a row once all of them have confirmed. Unavailable
  * servers are cleaned up later through their block reports.
  *
- * <p>A new leader deletes nothing until readers have had time to renew their pins. Only the duty
- * thread may call {@link #run}.
+ * <p>A new leader deletes nothing until readers have had time to renew their pins. Each deletion
+ * also waits for the archive of the metadata. Only the duty thread may call {@link #run}.
  */
 public final class BlockDeleter {
   private static final int PAGE = 1000;
@@ -46,6 +47,7 @@ public final class BlockDeleter {
   private final LivenessTracker liveness;
   private final TaskDispatcher dispatcher;
   private final Pinned pinned;
+  private final Supplier<CompletableFuture<Boolean>> archived;
   private final LongSupplier clock;
   private final long fromNs;
   private volatile long reportedByNs;
@@ -61,6 +63,7 @@ public final class BlockDeleter {
 
   /**
    * @param pinned identifies deletions that must wait
+   * @param archived completes with whether the archive has the present metadata
    * @param waitNs how long a new leader deletes nothing
    */
   public BlockDeleter(
@@ -68,12 +71,14 @@ public final class BlockDeleter {
       LivenessTracker liveness,
       TaskDispatcher dispatcher,
       Pinned pinned,
+      Supplier<CompletableFuture<Boolean>> archived,
       long waitNs,
       LongSupplier clock) {
     this.metadata = metadata;
     this.liveness = liveness;
     this.dispatcher = dispatcher;
     this.pinned = pinned;
+    this.archived = archived;
     this.clock = clock;
     fromNs = clock.getAsLong() + waitNs;
     reportedByNs = clock.getAsLong();
@@ -109,7 +114,13 @@ public final class BlockDeleter {
     if (!withoutLiveDisks.isEmpty()) {
       var _ = metadata.propose(new LogCommand.DeletionsDone(withoutLiveDisks));
     }
-    perDisk.forEach(this::send);
+    if (!perDisk.isEmpty()) {
+      var _ =
+          archived
+              .get()
+              .thenAccept(safe ->
+                  perDisk.forEach(safe ? this::send : (_, parts) -> taskCompleted(parts, false)));
+    }
   }
 
   private void dropOrphan() {

@@ -15,6 +15,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.protocol.message.MasterRequest.BlockDigests;
 import dev.ashlar.protocol.message.MasterRequest.BlockReport;
+import dev.ashlar.protocol.message.Message;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -22,7 +23,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Gatherers;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +50,7 @@ public final class BlockReportProcessor {
   private final TaskDispatcher dispatcher;
   private final MisplacedBlocks misplaced;
   private final Predicate<BlockKey> mayDelete;
+  private final Supplier<CompletableFuture<Boolean>> archived;
   private final FoundBlockVerifier foundBlocks;
   private final DigestComparison comparison = new DigestComparison();
   private final Set<Verifying> verifying = new HashSet<>();
@@ -64,6 +68,7 @@ public final class BlockReportProcessor {
   private record ReportRequest(long number, Map<Long, Long> next) {}
 
   /**
+   * @param archived completes with whether the archive has the present metadata
    * @param firstNumber the start of a range of report numbers that no other leader uses
    */
   public BlockReportProcessor(
@@ -72,7 +77,9 @@ public final class BlockReportProcessor {
       TaskDispatcher dispatcher,
       MisplacedBlocks misplaced,
       Predicate<BlockKey> mayDelete,
+      Supplier<CompletableFuture<Boolean>> archived,
       long firstNumber) {
+    this.archived = archived;
     this.mayDelete = mayDelete;
     this.number = firstNumber;
     this.metadata = metadata;
@@ -123,8 +130,27 @@ public final class BlockReportProcessor {
     return r.to() > r.from() && last.next.replace(r.group(), r.from(), r.to());
   }
 
-  /** Processes a block report and returns the blocks to delete. Must follow a read barrier. */
-  public MasterReply.Verdict process(BlockReport r) {
+  /**
+   * Processes a block report. Must follow a read barrier.
+   *
+   * @return the blocks to delete, once the archived metadata no longer needs them either
+   */
+  public CompletableFuture<Message> process(BlockReport r) {
+    MasterReply.Verdict verdict = judge(r);
+    if (verdict.delete().isEmpty()) {
+      return CompletableFuture.completedFuture(verdict);
+    }
+    return archived
+        .get()
+        .thenApply(safe -> {
+          if (!safe) {
+            liveness.compareSoon(r.disk());
+          }
+          return safe ? verdict : new MasterReply.Verdict(List.of());
+        });
+  }
+
+  private MasterReply.Verdict judge(BlockReport r) {
     if (!liveness.owns(r.server(), r.disk()) || !acceptPage(r)) {
       return new MasterReply.Verdict(List.of());
     }

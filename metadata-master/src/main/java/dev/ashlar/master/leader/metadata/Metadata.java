@@ -82,6 +82,11 @@ public final class Metadata {
     return continuations;
   }
 
+  /** For a reader that needs one transaction for a long time. */
+  public KeyValueStore store() {
+    return store;
+  }
+
   public Replicator replicator() {
     return replicator;
   }
@@ -217,7 +222,8 @@ public final class Metadata {
     await(replicator.readBarrier());
   }
 
-  private <T> T await(CompletableFuture<T> future) throws AshlarException {
+  /** Waits for a result that depends on the log. */
+  public <T> T await(CompletableFuture<T> future) throws AshlarException {
     try {
       return world.await(future, TimeUnit.SECONDS.toNanos(WAIT_SECONDS));
     } catch (InterruptedException e) {

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.SlowDisk;
 import dev.ashlar.protocol.internal.WorkerThread;
+import dev.ashlar.protocol.internal.archive.LogBatch;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -31,6 +32,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -411,6 +413,11 @@ public final class RatisReplicator implements Replicator {
   public String leader() {
     RaftPeerId id = division.getInfo().getLeaderId();
     return id == null ? "" : id.toString();
+  }
+
+  @Override
+  public Optional<List<LogBatch.Item>> appliedEntries(long after, int maxBytes) {
+    return AppliedEntries.read(log(), after, appliedIndex(), maxBytes);
   }
 
   @Override

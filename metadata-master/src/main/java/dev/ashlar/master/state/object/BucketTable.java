@@ -64,7 +64,7 @@ public final class BucketTable {
   }
 
   /** Whether a key with limits has set the default retention. */
-  static boolean isLimited(Tables t, long bucket) {
+  public static boolean isLimited(Tables t, long bucket) {
     Row row = t.get(Row.class, Table.LOCK_BUCKETS.key(bucket, bucket));
     return row != null && row.limited;
   }

@@ -22,7 +22,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -215,13 +214,6 @@ public final class Changes extends Tables {
   /** The time of the previous command. */
   public long previousTimeNs() {
     return before.row().timeNs();
-  }
-
-  /** Visits the inodes that existed before this command, and that it has changed or removed. */
-  public void forEachChangedInode(LongConsumer visitor) {
-    inodes.keySet().stream()
-        .filter(inode -> inode < before.row().nextInode())
-        .forEach(visitor::accept);
   }
 
   public void flush() {

@@ -72,6 +72,8 @@ public final class Keys {
     /** (leader id), to the last checkpoint of that leader. */
     CHECKPOINTS(80),
     RECOVERY(81),
+    /** The position in the history of the last backup that was restored. */
+    RESTORED_FROM(82),
     /** (disk) of disks that an operator drained, failed or removed. */
     DISK_MODES(60),
     /** (name) of servers that are draining, in maintenance or removed. */

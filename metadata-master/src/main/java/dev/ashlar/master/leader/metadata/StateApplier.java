@@ -1,4 +1,4 @@
-package dev.ashlar.master.server;
+package dev.ashlar.master.leader.metadata;
 
 import dev.ashlar.master.raft.LogApplier;
 import dev.ashlar.master.state.LogCommand;
@@ -11,7 +11,7 @@ import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.RecordCodec;
 
 /** Decodes log commands for the {@link MetadataState} and encodes its replies. */
-record StateApplier(MetadataState state) implements LogApplier {
+public record StateApplier(MetadataState state) implements LogApplier {
 
   @Override
   public byte[] apply(WriteTxn txn, long timeNs, byte[] command) {

@@ -13,50 +13,31 @@ import dev.ashlar.protocol.internal.RecoveryNotes;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.KeyLimits;
+import dev.ashlar.protocol.message.ManifestRequest;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.SecurityReply;
+import dev.ashlar.protocol.rpc.Role;
+import dev.ashlar.protocol.rpc.RpcClient;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Revocations, removed keys and changes since the last backup are noted on the disks, and survive
- * the loss of all masters.
- */
+/** Restored metadata gets the later revocations, removals of keys and locks from the disks. */
 @Tag("extended")
-class RecoveryNotesTest {
+class LaterChangesTest {
   @TempDir Path dir;
 
-  private void awaitNotes(Predicate<RecoveryNotes> test) {
-    InProcessCluster.await(
-        "three disks to have the notes",
-        () -> {
-          int copies = 0;
-          try (Stream<Path> files = Files.walk(dir)) {
-            for (Path file : files.filter(path -> path.endsWith("metadata.notes")).toList()) {
-              ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file)).position(Integer.BYTES);
-              copies += test.test(RecordCodec.decode(RecoveryNotes.class, bytes)) ? 1 : 0;
-            }
-          }
-          return copies == 3;
-        });
-  }
-
   @Test
-  @Tag("slow")
   void restoredBackupKeepsLaterRevocationsAndListsTheChangedFiles() throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.secure();
@@ -73,13 +54,11 @@ class RecoveryNotesTest {
         fs.unlink(Attr.ROOT, "deleted");
         FixtureFiles.put(fs, "replaced", FixtureFiles.bytes(2, 100), "");
         fs.accessKeys().remove(leaked);
-        awaitNotes(notes -> notes.removedKeys().equals(List.of(leaked)));
       }
-      cluster.stopMasters(); // the next leader must preserve the notes
+      cluster.stopMasters();
       cluster.start();
       try (AshlarFileSystem fs = cluster.connect()) {
         fs.admin().revoke("laptop");
-        awaitNotes(notes -> notes.revocations().size() == 1);
       }
       cluster.stopServer(1);
       restore(cluster, backup);
@@ -104,7 +83,6 @@ class RecoveryNotesTest {
   }
 
   @Test
-  @Tag("slow")
   void keyThatWasCreatedAgainSurvivesARestore() throws Exception {
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.secure();
@@ -114,17 +92,12 @@ class RecoveryNotesTest {
       try (AshlarFileSystem fs = cluster.connect()) {
         addKey(fs, "again");
         addKey(fs, "rotated");
-        cluster
-            .run("metadata", "backup", dir.resolve("first").toString(), credentials)
-            .mustSucceed();
-        awaitNotes(notes -> notes.keys().size() == 2);
+
         fs.accessKeys().remove("again");
-        awaitNotes(notes -> notes.removedKeys().size() == 1);
         addKey(fs, "again");
         cluster.run("metadata", "backup", backup.toString(), credentials).mustSucceed();
         fs.accessKeys().remove("rotated");
         addKey(fs, "rotated");
-        awaitNotes(notes -> notes.removedKeys().size() == 2);
       }
       restore(cluster, backup);
       try (AshlarFileSystem fs = cluster.connect()) {
@@ -150,11 +123,11 @@ class RecoveryNotesTest {
       var retention = new DefaultRetention(ObjectLock.Mode.GOVERNANCE, 2, 0);
       long bucket;
       long file;
-      long marker;
+
       try (AshlarFileSystem fs = cluster.connect()) {
         bucket = fs.mkdirs("/bucket", 0755).inode();
         file = fs.mknod(bucket, "k", 0644, "").inode();
-        marker = fs.mknod(Attr.ROOT, "marker", 0644, "").inode();
+
         fs.snapshots().create(bucket, "s");
         cluster.run("metadata", "backup", backup.toString()).mustSucceed();
         ObjectVersions versions = fs.objects("/").versions();
@@ -164,8 +137,6 @@ class RecoveryNotesTest {
         versions.setRetention(file, ObjectLock.Mode.COMPLIANCE, untilMs, false);
         versions.setLegalHold(file, false);
         fs.snapshots().lock(bucket, "s", Duration.ofDays(1));
-        fs.unlink(Attr.ROOT, "marker");
-        awaitNotes(notes -> notes.changes().stream().anyMatch(change -> change.inode() == marker));
       }
       restore(cluster, backup);
       try (AshlarFileSystem fs = cluster.connect()) {
@@ -179,6 +150,59 @@ class RecoveryNotesTest {
         assertEquals(
             ErrorReason.SNAPSHOT_LOCKED,
             assertThrows(AshlarException.class, () -> fs.snapshots().delete(bucket, "s")).reason());
+      }
+    }
+  }
+
+  @Test
+  void notesOfEarlierReleasesStillApply() throws Exception {
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3);
+        RpcClient rpc = new RpcClient("old leader", Role.CHUNK_SERVER, null)) {
+      cluster.withoutArchive();
+      cluster.start();
+      Path backup = dir.resolve("backup");
+      long file;
+      try (AshlarFileSystem fs = cluster.connect()) {
+        addKey(fs, "removed");
+        addKey(fs, "kept");
+        long bucket = fs.mkdirs("/bucket", 0755).inode();
+        file = fs.mknod(bucket, "k", 0644, "").inode();
+        fs.objects("/").versions().setVersioning(bucket, true);
+        fs.objects("/")
+            .versions()
+            .setBucketLock(bucket, new DefaultRetention(ObjectLock.Mode.NONE, 0, 0));
+        cluster.run("metadata", "backup", backup.toString()).mustSucceed();
+        ClusterStatus status = fs.admin().status();
+        long nowMs = System.currentTimeMillis();
+        RecoveryNotes notes =
+            new RecoveryNotes(
+                status.cluster(),
+                List.of(),
+                List.of("kept"),
+                List.of("removed"),
+                List.of(new RecoveryNotes.Change(file, nowMs)),
+                0,
+                List.of(new RecoveryNotes.Removal(nowMs)),
+                List.of(
+                    new RecoveryNotes.LockChange(
+                        nowMs, new ObjectCommand.SetLegalHold(file, true))));
+        long disk =
+            status.disks().stream()
+                .filter(each -> each.server().equals("server-1"))
+                .findFirst()
+                .orElseThrow()
+                .id();
+        rpc.call(
+                cluster.serverAddress(1),
+                new ManifestRequest.WriteNotes(disk, notes),
+                Duration.ofSeconds(20))
+            .close();
+      }
+      restore(cluster, backup);
+      try (AshlarFileSystem fs = cluster.connect()) {
+        assertEquals(List.of("/bucket/k"), RollbackFindings.changed(fs).paths());
+        assertEquals(List.of("kept"), fs.accessKeys().list().stream().map(AccessKey::id).toList());
+        assertTrue(ObjectLock.parse(fs.getxattr(file, ObjectLock.XATTR)).legalHold());
       }
     }
   }

@@ -1,0 +1,94 @@
+package dev.ashlar.client.internal.backup;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.archive.ArchiveCatalog;
+import dev.ashlar.protocol.internal.archive.ArchiveCopy;
+import dev.ashlar.protocol.internal.archive.ArchiveDisks;
+import dev.ashlar.protocol.internal.archive.ArchiveReader;
+import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.rpc.RpcSender;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/** Copies the metadata archive from the chunk servers into a backup file, without any master. */
+public final class ArchiveDownload {
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  private final ArchiveCatalog catalog;
+  private final ArchiveReader reader;
+  private final Consumer<String> warnings;
+
+  /**
+   * @param disks the addresses of the disks that answer
+   */
+  ArchiveDownload(World world, RpcSender sender, Map<Long, String> disks, Consumer<String> warnings)
+      throws AshlarException {
+    this.warnings = warnings;
+    ArchiveDisks archive = new ArchiveDisks(world, sender, disk -> disks.getOrDefault(disk, ""));
+    Map<Long, ChunkReply.ArchiveFiles> listings =
+        archive.list(
+            disks.keySet(),
+            TIMEOUT,
+            (disk, e) -> {
+              if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+                warnings.accept(
+                    "Disk %s of %s is left out: %s"
+                        .formatted(DiskName.id(disk), disks.get(disk), e.getMessage()));
+              }
+            });
+    if (listings.values().stream()
+            .filter(listing -> !listing.files().isEmpty())
+            .map(ChunkReply.ArchiveFiles::cluster)
+            .distinct()
+            .count()
+        > 1) {
+      throw BackupDownload.severalClusters();
+    }
+    catalog = new ArchiveCatalog(listings);
+    reader = new ArchiveReader(archive, catalog);
+  }
+
+  /** When the newest file was begun; 0 if there is none. */
+  public long newestFileMs() {
+    return catalog.files().isEmpty() ? 0 : catalog.files().getLast().timeMs();
+  }
+
+  /** Writes the newest state that can be restored. Returns false if there is none. */
+  public boolean copyTo(Path file) throws IOException {
+    for (ArchiveCatalog.Base base : catalog.bases()) {
+      try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
+        ArchiveReader.Result result = ArchiveCopy.write(reader, base, out);
+        boolean laterChain = catalog.files().getLast().chain() != base.end().chain();
+        if (result.laterMs() != 0 || laterChain) {
+          warnings.accept(
+              "The archive on these disks ends at %s, although it was still written at %s. If there are more disks, start or name their servers too"
+                  .formatted(
+                      seconds(result.end().timeMs()),
+                      seconds(laterChain ? newestFileMs() : result.laterMs())));
+        }
+        return true;
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.DATA_LOST) {
+          throw e;
+        }
+        warnings.accept(
+            "The archive of " + seconds(base.end().timeMs()) + " is unreadable: " + e.getMessage());
+      }
+    }
+    return false;
+  }
+
+  private static Instant seconds(long timeMs) {
+    return Instant.ofEpochSecond(timeMs / 1000);
+  }
+}

@@ -1,0 +1,161 @@
+package dev.ashlar.protocol.internal.archive;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
+import dev.ashlar.protocol.message.RecoveryReply.BackupPage;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+
+/** Reads a base and the log that follows it, each frame from any copy that has it intact. */
+public final class ArchiveReader {
+  private static final Set<ErrorCode> FAULTS_OF_ONE_FILE =
+      Set.of(ErrorCode.NOT_FOUND, ErrorCode.CORRUPT);
+
+  private final ArchiveDisks disks;
+  private final ArchiveCatalog catalog;
+
+  /** These are tried last, because each attempt may take as long as its timeout. */
+  private final Set<Long> failedDisks = new HashSet<>();
+
+  /** Receives all pages, and then batches that may repeat entries. */
+  public interface Sink {
+    void page(ArchiveFrame<BackupPage> page) throws IOException;
+
+    void batch(ArchiveFrame<LogBatch> batch) throws IOException;
+  }
+
+  /**
+   * @param laterMs if the log has a gap after {@code end}, the time of its newest file; otherwise 0
+   */
+  public record Result(BackupInfo end, long laterMs) {}
+
+  public ArchiveReader(ArchiveDisks disks, ArchiveCatalog catalog) {
+    this.disks = disks;
+    this.catalog = catalog;
+  }
+
+  /** Fails with DATA_LOST if the base cannot be read. The log is read as far as it can be. */
+  public Result read(ArchiveCatalog.Base base, Sink sink) throws IOException {
+    BackupInfo end = readBase(base, sink);
+    List<ArchiveFile> logs = catalog.logs(base.end().chain());
+    for (ArchiveFile file : logs) {
+      if (file.index() > end.index()) {
+        return new Result(end, logs.getLast().timeMs());
+      }
+      for (ArchiveFrame<LogBatch> batch : frames(file, LogBatch.class)) {
+        if (batch.value().end().index() > end.index()) {
+          sink.batch(batch);
+          end = batch.value().end();
+        }
+      }
+    }
+    return new Result(end, 0);
+  }
+
+  private BackupInfo readBase(ArchiveCatalog.Base base, Sink sink) throws IOException {
+    long next = 0;
+    for (ArchiveCatalog.Piece piece : base.pieces()) {
+      for (ArchiveFrame<BackupPage> page : frames(piece.file(), BackupPage.class)) {
+        if (page.value().page() == next) {
+          sink.page(page);
+          next++;
+          if (page.value().last()) {
+            return page.value().info();
+          }
+        }
+      }
+    }
+    throw new AshlarException(
+        ErrorCode.DATA_LOST, "no disk has an intact copy of page " + next + " of its base");
+  }
+
+  /** The last index that {@link #read} can reach. This reads only the newest files. */
+  public long lastIndex(ArchiveCatalog.Base base) throws AshlarException {
+    long last = base.end().index();
+    List<ArchiveFile> logs = catalog.logs(base.end().chain());
+    for (ArchiveFile file :
+        logs.stream().filter(each -> each.index() == logs.getLast().index()).toList()) {
+      last = Math.max(last, file.index());
+      for (ArchiveFrame<LogBatch> batch : frames(file, LogBatch.class)) {
+        last = Math.max(last, batch.value().end().index());
+      }
+    }
+    return last;
+  }
+
+  /** Whether one copy of a piece can be read, and matches its checksums. */
+  public boolean isIntact(long disk, ArchiveCatalog.Piece piece) throws AshlarException {
+    byte[] copy = readCopy(disk, piece.file());
+    int offset = 0;
+    for (int length = 1; length > 0 && offset < piece.bytes(); offset += length) {
+      length = ArchiveFrame.lengthAt(copy, offset);
+    }
+    return offset >= piece.bytes();
+  }
+
+  /** The frames of a file, up to the first that no copy has intact. */
+  private <T extends Record> List<ArchiveFrame<T>> frames(ArchiveFile file, Class<T> type)
+      throws AshlarException {
+    Map<Long, Long> lengths = catalog.copies(file);
+    List<Long> order =
+        lengths.keySet().stream()
+            .sorted(
+                Comparator.comparing((Long disk) -> failedDisks.contains(disk))
+                    .thenComparing(disk -> -lengths.getOrDefault(disk, 0L)))
+            .toList();
+    Map<Long, byte[]> copies = new HashMap<>();
+    List<ArchiveFrame<T>> frames = new ArrayList<>();
+    for (int offset = 0; ; offset += frames.getLast().bytes().length) {
+      byte[] frame = null;
+      for (long disk : order) {
+        if (frame == null && offset < lengths.getOrDefault(disk, 0L)) {
+          byte[] copy =
+              copies.containsKey(disk)
+                  ? Objects.requireNonNull(copies.get(disk))
+                  : readCopy(disk, file);
+          copies.put(disk, copy);
+          int length = ArchiveFrame.lengthAt(copy, offset);
+          frame = length == 0 ? null : Arrays.copyOfRange(copy, offset, offset + length);
+        }
+      }
+      if (frame == null) {
+        return frames;
+      }
+      try {
+        frames.add(ArchiveFrame.decode(type, frame));
+      } catch (DecodeException e) {
+        throw new AshlarException(
+            ErrorCode.UNSUPPORTED_VERSION,
+            "Cannot decode the archive of the metadata ("
+                + e.getMessage()
+                + "): use the release that wrote it, or a newer one",
+            e);
+      }
+    }
+  }
+
+  /** Returns no bytes if the disk fails. */
+  private byte[] readCopy(long disk, ArchiveFile file) throws AshlarException {
+    try {
+      return disks.read(disk, file);
+    } catch (AshlarException e) {
+      if (e.code() == ErrorCode.PERMISSION || Thread.currentThread().isInterrupted()) {
+        throw e;
+      }
+      if (!FAULTS_OF_ONE_FILE.contains(e.code())) {
+        failedDisks.add(disk);
+      }
+      return new byte[0];
+    }
+  }
+}

@@ -1,0 +1,313 @@
+package dev.ashlar.master.archive;
+
+import dev.ashlar.master.backup.LaterChanges;
+import dev.ashlar.master.backup.ScratchStores;
+import dev.ashlar.master.health.Problem;
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.WorkerThread;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.Failure;
+import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.rpc.RpcSender;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the archive during one term, on two threads: one writes the log, and the other does all long
+ * work. It tells the leader's services when they may delete. Thread-safe.
+ */
+public final class Archive implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Archive.class);
+  private static final Duration POLL = Duration.ofMillis(500);
+  private static final Duration RETRY = Duration.ofSeconds(1);
+
+  /** Once the archive is this far behind, a cluster that needs space no longer waits for it. */
+  private static final long STUCK_NS = Duration.ofSeconds(10).toNanos();
+
+  private static final long WARN_NS = Duration.ofSeconds(15).toNanos();
+  private static final CompletableFuture<Boolean> NOW = CompletableFuture.completedFuture(true);
+
+  private final boolean enabled;
+  private final ArchiveContext context;
+  private final BooleanSupplier held;
+  private final LaterChanges laterChanges;
+  private final ArchiveKeeper keeper;
+  private final RestoreTest test;
+  private final ArchiveBarrier barrier;
+  private final WorkerThread logThread;
+  private final WorkerThread keeperThread;
+
+  private boolean started;
+  private volatile boolean shortOfSpace;
+  private volatile boolean spaceWanted;
+
+  /** When the archive was last seen to be restorable, or to have nothing to do. */
+  private volatile long restorableNs;
+
+  /** Whether blocks have been deleted that the state on the disks needs. */
+  private volatile boolean overtaken;
+
+  /**
+   * @param held whether the metadata may be older than the disks, so that nothing may be written
+   */
+  public Archive(
+      long term,
+      boolean enabled,
+      Metadata metadata,
+      ClusterView view,
+      RpcSender toServers,
+      ScratchStores scratch,
+      BooleanSupplier held,
+      LaterChanges laterChanges) {
+    this.enabled = enabled;
+    this.held = held;
+    this.laterChanges = laterChanges;
+    context = new ArchiveContext(term, metadata, view, toServers);
+    logThread = new WorkerThread(context.world, "master-archive-log");
+    keeperThread = new WorkerThread(context.world, "master-archive");
+    keeper = new ArchiveKeeper(context, logThread::wake);
+    test = new RestoreTest(context, keeper, scratch);
+    barrier = new ArchiveBarrier(context.world::nanoTime);
+    restorableNs = context.world.nanoTime();
+  }
+
+  /** One round, on the duty thread. */
+  public void run(BooleanSupplier isShortOfSpace) {
+    if (!started) {
+      started = true;
+      logThread.repeat(RETRY, () -> round(this::writeLog));
+      keeperThread.repeat(RETRY, () -> round(this::keep));
+    }
+    if (keeper.content() != null
+        || held.getAsBoolean()
+        || context.metadata.topology().disks().isEmpty()) {
+      restorableNs = context.world.nanoTime();
+    }
+    boolean stuck = behindNs() >= STUCK_NS;
+    shortOfSpace = stuck && (spaceWanted || isShortOfSpace.getAsBoolean());
+    spaceWanted &= behindNs() > 0;
+    overtaken &= stuck;
+    barrier.update(archivedIndex());
+  }
+
+  private Duration round(Calls.Call<Duration, AshlarException> work) {
+    try {
+      return context.isClosed() ? POLL : work.run();
+    } catch (AshlarException e) {
+      LOG.debug("Cannot write the metadata archive, will retry: {}", e.getMessage());
+      return RETRY;
+    } catch (RuntimeException e) {
+      if (context.isClosed()) {
+        return RETRY; // and so may be the store
+      }
+      throw e;
+    }
+  }
+
+  private Duration writeLog() throws AshlarException {
+    LogArchiver log = keeper.log();
+    long waitNs = log == null || held.getAsBoolean() ? -1 : log.step();
+    barrier.update(archivedIndex());
+    return waitNs < 0 ? POLL : Duration.ofNanos(waitNs);
+  }
+
+  private Duration keep() throws AshlarException {
+    if (held.getAsBoolean()) {
+      keeper.stop();
+      laterChanges.run(context.disks, context::requireOpen);
+    } else if (enabled && keeper.isDue()) {
+      long bases = keeper.bases();
+      keeper.round();
+      return keeper.bases() > bases ? Duration.ZERO : POLL;
+    } else if (enabled) {
+      test.runIfDue();
+    }
+    return POLL;
+  }
+
+  /** The state that the disks can restore; -1 if there is none. */
+  private long archivedIndex() {
+    LogArchiver log = keeper.log();
+    return log == null || keeper.content() == null ? -1 : log.safeIndex();
+  }
+
+  /** For how long this leader has failed to bring the archive up to date. */
+  private long behindNs() {
+    LogArchiver log = keeper.log();
+    LogArchiver.Backlog backlog = log == null ? null : log.backlog();
+    long now = context.world.nanoTime();
+    if (!enabled) {
+      return 0;
+    }
+    return keeper.content() == null
+        ? now - restorableNs
+        : backlog == null ? 0 : now - backlog.seenNs();
+  }
+
+  /**
+   * Call this after deciding that blocks are no longer needed. The result says whether they may be
+   * deleted, and is false if the archive takes too long; the caller then tries again later.
+   */
+  public CompletableFuture<Boolean> beforeDeletion() {
+    if (!enabled || keeper.isUnsupported()) {
+      return NOW;
+    }
+    if (shortOfSpace) {
+      overtaken = true;
+      return NOW;
+    }
+    logThread.wake();
+    return barrier.await(context.metadata.replicator().appliedIndex());
+  }
+
+  /** Notes that a write waits for deletions. */
+  public void noteSpaceWanted() {
+    spaceWanted = true;
+    hurry();
+  }
+
+  /** Delays the reply to a lock or to the removal of a key; see {@link #flush}. */
+  public CompletableFuture<Message> beforeReply(Command command, Message reply) {
+    return ArchivedEntries.mustPrecedeReply(command) && !(reply instanceof Failure)
+        ? flush().thenApply(_ -> reply)
+        : CompletableFuture.completedFuture(reply);
+  }
+
+  /** Blocks until {@link #flush} completes. */
+  public void awaitFlush() throws AshlarException {
+    var _ = context.metadata.await(flush());
+  }
+
+  /** Completes when the disks have the present state, or within seconds if they cannot take it. */
+  private CompletableFuture<Boolean> flush() {
+    if (!enabled
+        || keeper.isUnsupported()
+        || behindNs() >= STUCK_NS
+        || context.metadata.topology().disks().isEmpty()) {
+      return NOW;
+    }
+    CompletableFuture<Boolean> done = barrier.await(context.metadata.replicator().appliedIndex());
+    hurry();
+    return done;
+  }
+
+  private void hurry() {
+    LogArchiver log = keeper.log();
+    if (log != null) {
+      log.hurry(context.metadata.replicator().appliedIndex());
+      logThread.wake();
+    }
+  }
+
+  public void requestTest() {
+    test.request();
+    keeperThread.wake();
+  }
+
+  /** The last entry of the base; -1 if there is none. */
+  public long baseIndex() {
+    ArchiveKeeper.Content content = keeper.content();
+    return content == null ? -1 : content.base().end().index();
+  }
+
+  public List<JobStatus.Count> progress() {
+    return List.of(new JobStatus.Count("backups_done", keeper.bases()));
+  }
+
+  public RecoveryReply.Archive status() {
+    LogArchiver log = keeper.log();
+    ArchiveKeeper.Content content = keeper.content();
+    LogArchiver.Backlog backlog = log == null ? null : log.backlog();
+    long nowMs = context.world.wallMs();
+    long timeMs = backlog == null ? nowMs : Math.min(nowMs, backlog.timeMs());
+    Replicator raft = context.metadata.replicator();
+    RecoveryReply.BackupInfo state =
+        log == null || content == null
+            ? null
+            : context.metadata.read(t ->
+                new RecoveryReply.BackupInfo(
+                    t.cluster().cluster(),
+                    raft.term(),
+                    log.safeIndex(),
+                    t.level(),
+                    timeMs,
+                    t.cluster().files()));
+    return new RecoveryReply.Archive(
+        enabled && !keeper.isUnsupported(),
+        state,
+        raft.appliedIndex(),
+        state == null ? behindNs() / 1_000_000 : nowMs - timeMs,
+        content == null ? 0 : content.bytes(),
+        behindNs() >= WARN_NS ? cause() : "",
+        test.succeededMs(),
+        test.isPending(),
+        test.problem());
+  }
+
+  /** Empty if no write has failed, as during the first base of a large cluster. */
+  private String cause() {
+    AshlarException failure = context.lastFailure();
+    return context.placement.readable().isEmpty()
+        ? "no disk is in service"
+        : failure == null ? "" : String.valueOf(failure.getMessage());
+  }
+
+  public List<Problem> healthReasons() {
+    List<Problem> problems = new ArrayList<>();
+    if (behindNs() >= WARN_NS) {
+      RecoveryReply.Archive status = status();
+      String lag = describe(Duration.ofMillis(Math.max(status.behindMs(), behindNs() / 1_000_000)));
+      problems.add(
+          Problem.warn(
+              "BACKUP_OLD",
+              (status.state() == null
+                      ? "The disks have had no complete archive of the metadata for " + lag
+                      : "The archive of the metadata on the disks is " + lag + " behind")
+                  + (overtaken
+                      ? ", and data that it needs has been deleted to make room"
+                      : ", and deleted data keeps its space meanwhile")
+                  + (status.problem().isEmpty() ? "" : " (" + status.problem() + ")"),
+              remedy(status)));
+    }
+    if (!test.problem().isEmpty()) {
+      problems.add(
+          Problem.warn(
+              "BACKUP_TEST_FAILED",
+              "The last restore test of the metadata archive failed: " + test.problem(),
+              "The leader replaces a damaged archive by itself. Correct any other cause that the message names, then run 'ashlar metadata verify'"));
+    }
+    return problems;
+  }
+
+  private static String describe(Duration lag) {
+    return lag.toMinutes() < 2 ? lag.toSeconds() + " s" : lag.toMinutes() + " minutes";
+  }
+
+  private String remedy(RecoveryReply.Archive status) {
+    if (keeper.isUnsupported()) {
+      return "Upgrade the chunk servers. Until then, 'ashlar metadata backup' stores a backup";
+    }
+    return status.problem().isEmpty()
+        ? "Wait for the leader to finish writing it"
+        : "Bring back the disks and servers that health reports as absent or unreachable, or add a disk if all are full. Meanwhile, 'ashlar metadata backup FILE' saves the metadata";
+  }
+
+  @Override
+  public void close() {
+    context.close();
+    logThread.stop();
+    keeperThread.stop();
+    barrier.close();
+  }
+}
