@@ -24,7 +24,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "No master leads. Start a majority of the masters."
+              summary: "No master leads. Start the masters that are stopped, and check their firewalls."
   - interval: 1m
     input_series:
       - {series: 'ashlar_raft_leader{master="m1"}', values: 1x30 1x30}

@@ -14,7 +14,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No master leads. Start a majority of the masters."
+          summary: "No master leads. Start the masters that are stopped, and check their firewalls."
       - alert: AshlarClusterMetricsMissing
         expr: ashlar_raft_leader == 1 unless ignoring (master) ashlar_health_status
         for: 5m

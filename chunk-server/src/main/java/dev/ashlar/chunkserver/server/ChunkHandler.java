@@ -7,6 +7,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.RoleTable;
 import dev.ashlar.protocol.internal.JournalReader;
+import dev.ashlar.protocol.internal.PortCheck;
 import dev.ashlar.protocol.message.AlertReply;
 import dev.ashlar.protocol.message.ArchiveRequest;
 import dev.ashlar.protocol.message.ChunkReply;
@@ -45,6 +46,7 @@ final class ChunkHandler implements RpcHandler {
   private final BlockReads reads;
   private final PartialSums sums;
   private final RpcSender servers;
+  private final RpcSender masters;
   private final World world;
 
   /**
@@ -58,6 +60,7 @@ final class ChunkHandler implements RpcHandler {
       BackgroundWindow window,
       Consumer<BlockReads.DiskBlock> suspects,
       RpcSender servers,
+      RpcSender masters,
       Peers peers,
       World world) {
     this.server = server;
@@ -65,6 +68,7 @@ final class ChunkHandler implements RpcHandler {
     this.disks = disks;
     this.load = load;
     this.servers = servers;
+    this.masters = masters;
     this.world = world;
     runner = new RequestRunner(server, disks, load, window, world);
     sums = new PartialSums(peers, ErasureCodes::of, world);
@@ -155,6 +159,9 @@ final class ChunkHandler implements RpcHandler {
               () -> new ArchiveRequests(disks.inService(m.disk())).answer(request, m, appended));
       case ChunkRequest.StatBlock s -> runner.lookUp(request, s.disk(), () -> stat(request, s));
       case ChunkRequest.ListBlocks l -> runner.lookUp(request, l.disk(), () -> list(request, l));
+      case ChunkRequest.CallMaster m -> {
+        var _ = PortCheck.callMaster(masters, m.address()).thenAccept(request::reply);
+      }
       case ChunkRequest.GetServerTold m -> request.reply(told.apply(m.sinceMs()));
       case ChunkRequest.GetServerState _ ->
           runner.run(

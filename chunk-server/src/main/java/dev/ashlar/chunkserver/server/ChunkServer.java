@@ -203,7 +203,16 @@ public final class ChunkServer implements AutoCloseable {
       drives = new DriveCache(environment::drives, tasks::submitMaintenance, world::nanoTime);
       ChunkHandler requests =
           new ChunkHandler(
-              config.name(), gate, disks, load, window, this::suspect, others, peers, world);
+              config.name(),
+              gate,
+              disks,
+              load,
+              window,
+              this::suspect,
+              others,
+              masters,
+              peers,
+              world);
       MasterLink l =
           new MasterLink(world, config, masters, outbox, this::heartbeat, this::handleOrders);
       reporter = new BlockReporter(config.name(), l, tasks, world, config.reportBlocks());

@@ -40,7 +40,7 @@ final class PeerProber {
       if (admit(probe)) {
         var _ =
             sender
-                .send(probe.address(), new ChunkRequest.GetServerState(), null, TIMEOUT)
+                .sendOnNewConnection(probe.address(), new ChunkRequest.GetServerState(), TIMEOUT)
                 .handle(
                     (reply, failure) -> failure == null ? check(probe, reply) : explain(failure))
                 .thenAccept(error -> finish(probe, error));

@@ -6,6 +6,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.AbsorptionText;
 import dev.ashlar.cli.internal.SpaceOutlook;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.internal.session.LeaderSearch;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Plural;
@@ -42,6 +43,9 @@ record HealthView(
     HealthReport.@Nullable Provisioning volumes,
     @Nullable Protection protection,
     List<Acknowledgement> acknowledged) {
+  private static final String NO_LEADER_REMEDY =
+      "Check --cluster, and start the masters that are stopped. If a majority runs, check the firewalls: their client and Raft ports must take incoming connections. 'ashlar doctor' tests the ports";
+
   /**
    * The backups and snapshots. Sizes are before encoding.
    *
@@ -123,7 +127,13 @@ record HealthView(
     }
     return status.answeredBy().equals(status.leader())
         ? fetch(fs)
-        : noLeader("The leader, " + status.leader() + ", does not answer");
+        : noLeader(
+            "The leader, " + status.leader() + ", does not answer",
+            status.masters().stream()
+                .filter(master -> master.leader() && !master.clientAddress().isEmpty())
+                .map(master -> LeaderSearch.remedy(master.clientAddress()))
+                .findAny()
+                .orElse(NO_LEADER_REMEDY));
   }
 
   private static List<Absorption> absorptions(AshlarFileSystem fs) {
@@ -170,15 +180,17 @@ record HealthView(
           HealthReason.error(
               "ACCESS_DENIED", message, "Check --credentials with 'ashlar security show'"));
     }
-    return noLeader(message);
+    return LeaderSearch.Diagnosis.of(failure)
+        .map(found -> noLeader(String.valueOf(found.getMessage()), found.remedy()))
+        .orElseGet(() -> noLeader(message));
   }
 
   static HealthView noLeader(String message) {
-    return of(
-        HealthReason.error(
-            "NO_LEADER",
-            message,
-            "Check --cluster and the network, and start a majority of the masters"));
+    return noLeader(message, NO_LEADER_REMEDY);
+  }
+
+  private static HealthView noLeader(String message, String remedy) {
+    return of(HealthReason.error("NO_LEADER", message, remedy));
   }
 
   private static HealthView of(HealthReason reason) {

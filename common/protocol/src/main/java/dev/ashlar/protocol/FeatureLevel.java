@@ -165,6 +165,9 @@ public final class FeatureLevel {
   /** The masters keep a history of space, traffic and repairs. */
   public static final int CLUSTER_HISTORY = 7;
 
+  /** Masters test their connections in both directions, and the best connected one leads. */
+  public static final int LINK_SURVEYS = 7;
+
   /** The masters record the last backup pin that a full cluster has released. */
   public static final int PIN_RELEASES = 7;
 

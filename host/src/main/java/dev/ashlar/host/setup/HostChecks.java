@@ -12,9 +12,12 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.config.Addresses;
 import dev.ashlar.cli.internal.config.Setting;
 import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.client.internal.session.LeaderSearch;
 import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.PortCheck;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.Inventory;
@@ -57,6 +60,7 @@ final class HostChecks {
   private final Set<String> addresses = new TreeSet<>();
   private Set<Path> failedDisks = Set.of();
   private boolean hasCredentials = true;
+  private boolean hasStatus;
   private String check = "";
   private @Nullable MasterConfig master;
   private @Nullable ChunkServerConfig server;
@@ -85,7 +89,7 @@ final class HostChecks {
     if (client != null && hasCredentials) {
       check(
           "cluster and versions",
-          "Start a majority of the masters, and check the network. If the servers have moved, run 'ashlar readdress' with their new addresses",
+          "Start the masters that are stopped, and open the ports that are named below. If the servers have moved, run 'ashlar readdress' with their new addresses",
           this::checkCluster);
     }
     if (server != null || master != null) {
@@ -108,7 +112,10 @@ final class HostChecks {
     try {
       work.run();
     } catch (IOException | UncheckedIOException | UsageException e) {
-      problem(Program.explain(e), remedy);
+      Optional<LeaderSearch.Diagnosis> found = LeaderSearch.Diagnosis.of(e);
+      problem(
+          found.map(Exception::getMessage).orElseGet(() -> Program.explain(e)),
+          found.map(LeaderSearch.Diagnosis::remedy).orElse(remedy));
     }
     if (findings.size() == before) {
       findings.add(new Finding(name, true, "", ""));
@@ -376,6 +383,7 @@ final class HostChecks {
     addresses.addAll(settings.masters());
     try (Cluster cluster = new Cluster(host, settings, terminal, TIMEOUT.multipliedBy(6))) {
       ClusterStatus status = cluster.status();
+      hasStatus = true;
       addresses.clear();
       for (ClusterStatus.Master member : status.masters()) {
         addresses.addAll(
@@ -428,6 +436,12 @@ final class HostChecks {
     Optional.ofNullable(server)
         .filter(_ -> addresses.isEmpty())
         .ifPresent(own -> addresses.addAll(own.masters()));
+    if (master != null && !hasStatus) { // without a leader, the Raft ports matter most
+      PeerFile.othersOf(master)
+          .values()
+          .forEach(peer -> addresses.addAll(List.of(peer.clientAddress(), peer.raftAddress())));
+      addresses.remove("");
+    }
     for (String address : addresses) {
       try (Socket socket = new Socket()) {
         InetSocketAddress resolved =
@@ -443,7 +457,8 @@ final class HostChecks {
       } catch (IOException e) {
         problem(
             "Cannot reach " + address + " (" + e.getMessage() + ")",
-            "Start the server there, and open that port in the firewalls");
+            "Start the server there if it is stopped. "
+                + PortCheck.remedy(address, "that host", "this one"));
       }
     }
   }

@@ -1,5 +1,6 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.protocol.internal.PortCheck;
 import dev.ashlar.protocol.message.Probe;
 import java.util.ArrayList;
 import java.util.List;
@@ -155,8 +156,10 @@ public final class Reachability {
 
   private static Problem reason(String server, Target target) {
     String remedy =
-        "Correct --advertise or --listen of %s, or open its port to all servers and clients"
-            .formatted(server);
+        PortCheck.remedy(
+                target.probe.address(), "the host of server " + server, "all servers and clients")
+            + ". If the address is wrong, correct --advertise or --listen of "
+            + server;
     if (target.unreachableSinceNs.isPresent()) {
       return Problem.warn(
               "SERVER_UNREACHABLE",

@@ -3,6 +3,7 @@ package dev.ashlar.master.leader;
 import dev.ashlar.master.alert.AcknowledgementExpiry;
 import dev.ashlar.master.health.AbandonedReceives;
 import dev.ashlar.master.health.AbsorptionCheck;
+import dev.ashlar.master.health.BlockedPorts;
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.ClusterEventLog;
 import dev.ashlar.master.health.DiskChecks;
@@ -93,6 +94,7 @@ public final class HealthMonitor {
   private @Nullable EvictionCheck evictions; // guarded by this
   private long evictionsNs;
   private volatile boolean warm;
+  private volatile BlockedPorts blockedPorts = BlockedPorts.NONE;
   private volatile MonitorRequest.@Nullable ReportVolumes volumes;
 
   HealthMonitor(
@@ -149,6 +151,10 @@ public final class HealthMonitor {
     volumes = totals;
     backlogs.report(totals.backlogs());
     return new MasterReply.Done();
+  }
+
+  void explainWith(BlockedPorts latest) {
+    blockedPorts = latest;
   }
 
   /** Adds a source of reasons to every later report. */
@@ -249,6 +255,7 @@ public final class HealthMonitor {
     reasons.addAll(new AbsorptionCheck(topology, view).reasons());
     reasons.addAll(tolerance.reasons());
     StalledRebuild.replaceRemedies(reasons);
+    blockedPorts.explain(reasons, current);
     MasterReply.Space space = metadata.read(t -> Topology.load(t).space(view));
     var capacity =
         new CapacityChecks(space, new SpaceQueries(topology, view).ssds().space(), volumes);

@@ -38,6 +38,8 @@ public final class LeadershipMonitor implements AutoCloseable {
   private final PauseDetector pauseDetector;
   private final WorkerThread pauseThread;
   private final WorkerThread dutyThread;
+  private final LinkSurvey links;
+  private final WorkerThread linkThread;
   private long nextRunNs;
 
   /** Stays set until the requested run begins. */
@@ -65,7 +67,15 @@ public final class LeadershipMonitor implements AutoCloseable {
         new WorkerThread(world, config.name() + "-pulse")
             .every(Duration.ofNanos(PauseDetector.TICK_NS), pauseDetector::tick);
     dutyThread = new WorkerThread(world, config.name() + "-duties");
+    links = new LinkSurvey(config, metadata, toMasters, toServers);
+    linkThread = new WorkerThread(world, config.name() + "-links");
+    linkThread.repeat(
+        LinkWatch.INTERVAL, new LinkWatch(metadata, links, toMasters, this::leader)::round);
     dutyThread.every(ROLE_POLL, this::runDutiesIfDue);
+  }
+
+  public LinkSurvey links() {
+    return links;
   }
 
   /** Returns the current term's leader, or null unless this master leads and is ready to serve. */
@@ -136,6 +146,7 @@ public final class LeadershipMonitor implements AutoCloseable {
       last.archive().close();
     }
     pauseThread.stop();
+    var _ = linkThread.interrupt().join(Duration.ofSeconds(10));
     var _ = dutyThread.interrupt().join(Duration.ofSeconds(25));
   }
 }

@@ -141,6 +141,14 @@ final class MasterRequestHandler implements RpcHandler {
       pooled(r, () -> new MasterReply.StatusReply(node.status().of(node.leadership().leader())));
       return;
     }
+    if (request instanceof MonitorRequest.CallBack m) {
+      onSuccess(r, node.leadership().links().callBack(m), r::reply);
+      return;
+    }
+    if (request instanceof MonitorRequest.SurveyLinks) {
+      run(r, () -> finishLater(r, () -> node.leadership().links().run().thenApply(m -> m)));
+      return;
+    }
     if (request instanceof MonitorRequest.GetConsole ask) {
       pooled(r, () -> new MasterReply.Text(console.url(r, ask.login())));
       return;

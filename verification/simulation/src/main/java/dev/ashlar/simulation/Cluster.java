@@ -263,6 +263,10 @@ final class Cluster {
     }
   }
 
+  SimNetwork network() {
+    return network;
+  }
+
   List<Machine> machines() {
     return machines;
   }

@@ -46,6 +46,7 @@ final class HealthAudit {
           "SERVER_UNREACHABLE",
           "SERVER_PARTLY_REACHABLE",
           "MASTER_DOWN",
+          "PORT_BLOCKED",
           "DISK_FAILED",
           "DISK_CLONED",
           "DISK_UNAVAILABLE",

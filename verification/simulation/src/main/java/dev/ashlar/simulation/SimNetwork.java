@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 final class SimNetwork {
   private static final long BASE_NS = 100_000;
   private static final long JITTER_NS = 150_000;
+  private static final long CONNECT_TIMEOUT_NS = 3_000_000_000L;
   private static final int REMEMBERED = 400;
 
   private final Scheduler scheduler;
@@ -41,6 +42,10 @@ final class SimNetwork {
   private final Map<String, Long> lastArrivalByLink = new HashMap<>();
   private final Set<String> blocked = new LinkedHashSet<>();
   private final Set<String> closedPorts = new HashSet<>();
+
+  /** By machine and address: whether a firewall spares the connections that exist. */
+  private final Map<String, Boolean> firewalls = new HashMap<>();
+
   private final List<Packet> replayable = new ArrayList<>();
   private final Consumer<String> arrivals;
   private NetworkFaults faults = NetworkFaults.NONE;
@@ -80,7 +85,18 @@ final class SimNetwork {
     }
   }
 
+  /** Drops a machine's requests to an address, but not its replies to requests from there. */
+  void firewall(String from, String address, boolean sparesOldConnections) {
+    firewalls.put(from + ">" + address, sparesOldConnections);
+  }
+
+  boolean admits(String from, String address, boolean newConnection) {
+    Boolean sparesOld = firewalls.get(from + ">" + address);
+    return sparesOld == null || (sparesOld && !newConnection);
+  }
+
   void heal() {
+    firewalls.clear();
     closedPorts.clear();
     blocked.clear();
     faults = NetworkFaults.NONE;
@@ -143,6 +159,7 @@ final class SimNetwork {
 
   CompletableFuture<RpcReply> send(
       SimWorld sender,
+      boolean newConnection,
       String from,
       String address,
       Message message,
@@ -158,6 +175,12 @@ final class SimNetwork {
     }
     Packet packet = new Packet(from, address, RecordCodec.encodeMessage(message), bytes);
     Call call = new Call(sender.process(), packet, message.getClass().getSimpleName());
+    if (!admits(from, address, newConnection)) {
+      scheduler.after(
+          Math.min(timeout.toNanos(), CONNECT_TIMEOUT_NS),
+          () -> call.refused("No connection to " + address + ": timed out"));
+      return call.answer;
+    }
     scheduler.after(
         timeout.toNanos(),
         () -> call.lost(call.requestName + " to " + address + " was not answered"));

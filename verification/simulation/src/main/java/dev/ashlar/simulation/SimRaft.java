@@ -173,7 +173,7 @@ final class SimRaft implements Replicator {
     } else if (now - lastLeaderContactNs >= electionTimeoutNs) {
       leader = "";
       if (action == DiskStallDetector.Action.NONE) {
-        startElection();
+        startElection(false);
       }
     }
   }
@@ -205,7 +205,17 @@ final class SimRaft implements Replicator {
         });
   }
 
-  private void startElection() {
+  /** Like {@link #send}, for a message that is no reply, and so needs the other's Raft port. */
+  private void request(String other, java.util.function.Consumer<SimRaft> action) {
+    if (network.admits(name, other + ":2", false)) {
+      send(other, action);
+    }
+  }
+
+  /**
+   * @param invited whether the leader has stepped down for this master
+   */
+  private void startElection(boolean invited) {
     role = Role.CANDIDATE;
     disk.term++;
     disk.votedFor = name;
@@ -216,14 +226,15 @@ final class SimRaft implements Replicator {
     long term = disk.term;
     long last = disk.last();
     long lastTerm = disk.termAt(last);
-    others().forEach(o -> send(o, r -> r.onVoteRequest(name, term, last, lastTerm)));
+    others().forEach(o -> request(o, r -> r.onVoteRequest(name, term, last, lastTerm, invited)));
     maybeBecomeLeader();
   }
 
-  private void onVoteRequest(String candidate, long term, long last, long lastTerm) {
+  private void onVoteRequest(
+      String candidate, long term, long last, long lastTerm, boolean invited) {
     boolean hasLiveLeader =
         role == Role.LEADER || !leader.isEmpty() && now() - lastLeaderContactNs < ELECTION_NS;
-    if (hasLiveLeader) {
+    if (hasLiveLeader && !(invited && term > disk.term)) {
       return; // read leases depend on this refusal
     }
     if (term > disk.term) {
@@ -336,7 +347,7 @@ final class SimRaft implements Replicator {
     long before = from - 1;
     long beforeTerm = disk.termAt(before);
     long commit = committed;
-    send(other, r -> r.onAppendEntries(name, term, before, beforeTerm, entries, commit));
+    request(other, r -> r.onAppendEntries(name, term, before, beforeTerm, entries, commit));
   }
 
   private void onAppendEntries(
@@ -532,7 +543,10 @@ final class SimRaft implements Replicator {
 
   @Override
   public List<String> reachable() {
-    return role == Role.LEADER ? others() : List.of();
+    return others().stream()
+        .filter(o ->
+            role == Role.LEADER && now() - lastResponseNs.getOrDefault(o, now()) < 3 * ELECTION_NS)
+        .toList();
   }
 
   @Override
@@ -546,7 +560,19 @@ final class SimRaft implements Replicator {
   }
 
   @Override
-  public void transfer(String member) {}
+  public void transfer(String member) {
+    if (role == Role.LEADER) {
+      long term = disk.term;
+      becomeFollower(term, "");
+      request(
+          member,
+          r -> {
+            if (r.disk.term == term) {
+              r.startElection(true);
+            }
+          });
+    }
+  }
 
   @Override
   public void add(Member member) {}

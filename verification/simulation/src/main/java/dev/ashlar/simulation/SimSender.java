@@ -14,6 +14,12 @@ record SimSender(SimNetwork network, SimWorld world) implements RpcSender {
   @Override
   public CompletableFuture<RpcReply> send(
       String address, Message message, @Nullable ByteBuf payload, Duration timeout) {
-    return network.send(world, world.process().name(), address, message, payload, timeout);
+    return network.send(world, false, world.process().name(), address, message, payload, timeout);
+  }
+
+  @Override
+  public CompletableFuture<RpcReply> sendOnNewConnection(
+      String address, Message message, Duration timeout) {
+    return network.send(world, true, world.process().name(), address, message, null, timeout);
   }
 }

@@ -241,7 +241,7 @@ public final class ContentStream implements AutoCloseable {
             extent.chunk().id(),
             range.describeFailures(),
             away
-                ? "They are not lost: bring back the servers that do not answer ('ashlar status'), then read it again"
+                ? "They are not lost: bring back the servers that do not answer ('ashlar status'), or open their ports to this host ('ashlar doctor'), then read it again"
                 : "Bring back the disks that held them if you can; 'ashlar fsck' lists the affected files"));
   }
 

@@ -467,6 +467,8 @@ public final class MasterClient implements AutoCloseable {
 
     private final Set<String> unusable = new HashSet<>();
 
+    private final LeaderSearch search = new LeaderSearch();
+
     /** Whether a master may have applied the command without confirming it. */
     private boolean outcomeUnknown;
 
@@ -522,6 +524,7 @@ public final class MasterClient implements AutoCloseable {
                     e.code(), e.getMessage() + ", so it may or may not have happened", e)
                 : e;
           }
+          search.failed(master, e);
           lastFailure = e;
           checkRefused(master, e);
           if (TlsFailure.isRefusal(e)) {
@@ -642,7 +645,7 @@ public final class MasterClient implements AutoCloseable {
         if (!applied.equals(limit)) {
           leaderMissing = true;
         }
-        throw deadlineExceeded(e);
+        throw diagnosed(deadlineExceeded(e));
       }
       if (wait) {
         Waits.sleep(world, pauseMs);
@@ -675,7 +678,7 @@ public final class MasterClient implements AutoCloseable {
                 ErrorCode.UNAVAILABLE,
                 "The masters have had no leader for "
                     + applied.toSeconds()
-                    + " s: start enough of them for a majority (asked "
+                    + " s: start enough of them for a majority, and check their firewalls (asked "
                     + finder.all()
                     + ")",
                 last);
@@ -690,6 +693,19 @@ public final class MasterClient implements AutoCloseable {
                     + finder.all(),
                 last);
       };
+    }
+
+    /** Names a firewall as the likely cause, unless the caller must learn of an unknown outcome. */
+    private AshlarException diagnosed(AshlarException failure) {
+      if (isChange && failure.code() == ErrorCode.TIMEOUT) {
+        return failure;
+      }
+      return search
+          .diagnose(finder.all().size(), applied, failure)
+          .map(found ->
+              new AshlarException(
+                  failure.code(), found.getMessage() + ". " + found.remedy(), found))
+          .orElse(failure);
     }
 
     /** Returns the time left until the deadline, not counting pauses of this process. */

@@ -491,7 +491,7 @@ final class ChunkSender implements AutoCloseable {
             + policy.width()
             + "): "
             + failures
-            + ". Check the servers with 'ashlar status', then write it again");
+            + ". Check the servers with 'ashlar status'. If they are up, a firewall may block this host's connections to their ports, which 'ashlar doctor' tests. Then write it again");
   }
 
   /** CONFLICT tells the caller that the staged data is gone and must be written again. */

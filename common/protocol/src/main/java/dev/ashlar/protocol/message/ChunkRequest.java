@@ -122,6 +122,10 @@ public sealed interface ChunkRequest extends Message {
   @Tag(505)
   record GetServerState() implements ChunkRequest {}
 
+  /** Like {@link MonitorRequest.CallBack}. */
+  @Tag(6950)
+  record CallMaster(String address) implements ChunkRequest {}
+
   /** Like {@link AlertRequest.GetMasterTold}. */
   @Tag(5119)
   record GetServerTold(long sinceMs) implements ChunkRequest {}

@@ -91,6 +91,35 @@ public sealed interface MonitorReply extends MasterReply.Monitor {
       String group, String name, String raftAddress, String clientAddress, List<String> others)
       implements MonitorReply {}
 
+  /**
+   * A master's connections with the chunk servers and the other masters.
+   *
+   * @param fit whether its disk and its store would let it lead
+   */
+  @Tag(6953)
+  record Links(String master, String address, boolean fit, List<Link> all)
+      implements MonitorReply {}
+
+  /**
+   * A master's connections with one other process.
+   *
+   * @param answered false also if the process is too busy, or still starts
+   * @param outgoingError why the master cannot reach the process; empty if it can
+   * @param incomingError why the process cannot connect to the master; empty if it can or if
+   *     unknown
+   */
+  record Link(
+      boolean isMaster,
+      String name,
+      String address,
+      boolean answered,
+      String outgoingError,
+      String incomingError) {
+    public boolean works() {
+      return outgoingError.isEmpty() && incomingError.isEmpty();
+    }
+  }
+
   @Tag(4202)
   record Jobs(List<JobStatus> jobs) implements MonitorReply {}
 

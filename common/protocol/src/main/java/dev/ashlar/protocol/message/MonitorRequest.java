@@ -185,6 +185,17 @@ public sealed interface MonitorRequest extends MasterRequest.Monitor {
       implements MonitorRequest {}
 
   /**
+   * Asks another master to open a new connection to the sender. Needs feature level 7. Any master
+   * answers, with a {@link MasterReply.Text} that says why the connection failed, or is empty.
+   */
+  @Tag(6951)
+  record CallBack(String master, String address) implements MonitorRequest {}
+
+  /** Needs feature level 7. Any master answers, with {@link MonitorReply.Links}. */
+  @Tag(6952)
+  record SurveyLinks() implements MonitorRequest {}
+
+  /**
    * Makes the sender a member, in place of the master that had its address. Answered by {@link
    * MasterReply.Text}.
    *

@@ -101,6 +101,28 @@ public final class RpcClient implements RpcSender, AutoCloseable {
     }
   }
 
+  @Override
+  public CompletableFuture<RpcReply> sendOnNewConnection(
+      String hostPort, Message message, Duration timeout) {
+    try {
+      if (closed.get()) {
+        throw new AshlarException(ErrorCode.UNAVAILABLE, "The client " + name + " is closed");
+      }
+      ConnectionSlot slot =
+          new ConnectionSlot(HostPort.parse(hostPort), expectedRole, loops, options, credentials);
+      PendingRequest request = prepare(slot, message, Unpooled.EMPTY_BUFFER, timeout);
+      var _ = slot.limit().tryAcquire(0); // a new queue has room
+      slot.submit(request);
+      var _ = request.answer().whenComplete((_, _) -> slot.close());
+      return request.answer();
+    } catch (AshlarException e) {
+      return CompletableFuture.failedFuture(e);
+    } catch (IllegalArgumentException e) {
+      return CompletableFuture.failedFuture(
+          new AshlarException(ErrorCode.INVALID, String.valueOf(e.getMessage()), e));
+    }
+  }
+
   /**
    * A blocking {@link #send} that waits for queue capacity and for the reply; suited to virtual
    * threads. The caller closes the reply.

@@ -27,6 +27,15 @@ public interface RpcSender {
   CompletableFuture<RpcReply> send(
       String address, Message message, @Nullable ByteBuf payload, Duration timeout);
 
+  /**
+   * Like {@link #send}, on a connection that serves only this request. It shows whether a new
+   * client could connect, since most firewalls spare the connections that exist.
+   */
+  default CompletableFuture<RpcReply> sendOnNewConnection(
+      String address, Message message, Duration timeout) {
+    return send(address, message, null, timeout);
+  }
+
   /** {@link #send} without a payload, waiting for the answer, which the caller closes. */
   default RpcReply call(World world, String address, Message message, Duration timeout)
       throws AshlarException {

@@ -104,7 +104,7 @@ class RoleTableTest {
             + OBJECTS
             + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes AppendArchive DeleteArchive ReadNotes WriteNotes FenceJournal DeleteJournal"
             + " FoldJournal ListEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
-            + " RejoinMaster GetProgress"
+            + " RejoinMaster GetProgress CallBack SurveyLinks CallMaster"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
