@@ -14,7 +14,7 @@ import java.util.Arrays;
 import java.util.List;
 
 /** Decides how urgently a log entry must reach the archive, and removes its secrets. */
-final class ArchivedEntries {
+public final class ArchivedEntries {
   private static final byte[] TICK = RecordCodec.encodeTagged(new LogCommand.Tick());
   private static final byte[] TIME_SERIES = tagOf(new LogCommand.AppendTimeSeries(List.of()));
   private static final byte[] TOKEN_KEY = tagOf(new LogCommand.AddTokenKey(0, new byte[0]));
@@ -41,8 +41,8 @@ final class ArchivedEntries {
   }
 
   /** Whether an idle cluster would write this entry too. No disk is woken for such an entry. */
-  static boolean isRoutine(Entry entry) {
-    return entry.commands().stream()
+  public static boolean isRoutine(LogBatch.Item item) {
+    return decode(item).commands().stream()
         .allMatch(command ->
             Arrays.equals(command, TICK)
                 || hasTag(command, TIME_SERIES)

@@ -1,7 +1,6 @@
 package dev.ashlar.master.archive;
 
 import dev.ashlar.master.raft.Replicator;
-import dev.ashlar.master.raft.log.Entry;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.archive.ArchiveCatalog;
 import dev.ashlar.protocol.internal.archive.ArchiveFile;
@@ -164,14 +163,16 @@ final class LogArchiver {
       if (items == null || items.isEmpty()) {
         return;
       }
-      Entry entry = ArchivedEntries.decode(items.getFirst());
-      if (ArchivedEntries.isRoutine(entry)) {
+
+      if (ArchivedEntries.isRoutine(items.getFirst())) {
         scannedIndex = items.getFirst().index();
         safeIndex = scannedIndex;
       } else {
         backlog =
             new Backlog(
-                items.getFirst().index(), entry.timeNs() / 1_000_000, context.world.nanoTime());
+                items.getFirst().index(),
+                ArchivedEntries.decode(items.getFirst()).timeNs() / 1_000_000,
+                context.world.nanoTime());
       }
     }
   }

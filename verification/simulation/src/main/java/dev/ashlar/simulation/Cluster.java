@@ -11,6 +11,7 @@ import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
+import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.AshlarException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -318,6 +319,18 @@ final class Cluster {
       }
     }
     return newest;
+  }
+
+  /** Starts all masters, which must be stopped, from a store that a log has led to. */
+  void replaceMasters(RaftDisk history, MemoryStore store) {
+    List<RaftDisk.Entry> earlier = history.entriesUpTo(store.applied().index());
+    agreement.restart(earlier.size());
+    masters.forEach(master -> master.disk().restore(earlier, store));
+    masters.forEach(Machine::start);
+  }
+
+  SimSender sender(SimWorld world) {
+    return new SimSender(network, world);
   }
 
   @Nullable MasterMachine leader() {

@@ -22,6 +22,8 @@ enum Coverage {
   LARGE_JOURNAL_ABANDONED,
   JOURNAL_REPLICA_LOST,
   LEADER_KILLED_IN_FOLD,
+  ALL_MASTERS_LOST,
+  MAJORITY_LOST,
   VERSION_DELETED,
   DELETE_MARKER,
   /** A new "null" version replaced an older one. */

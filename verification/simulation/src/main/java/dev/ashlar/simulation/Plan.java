@@ -139,6 +139,13 @@ record Plan(
     return seed % 7 < 5;
   }
 
+  /**
+   * Whether a run without a catastrophe ends with a loss of masters, instead of a drill of locks.
+   */
+  boolean losesMasters() {
+    return hardware.used() || !takesSnapshots();
+  }
+
   /** Whether clients also do the work of an S3 gateway. */
   boolean servesObjects() {
     return seed % 5 != 0;

@@ -2,6 +2,7 @@ package dev.ashlar.simulation;
 
 import dev.ashlar.master.raft.LogApplier;
 import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.master.store.ReadTxn;
 import dev.ashlar.master.store.WriteTxn;
@@ -21,6 +22,7 @@ final class RaftDisk {
   private final List<Entry> log = new ArrayList<>();
   private MemoryStore store = new MemoryStore();
   private MemoryStore checkpoint = new MemoryStore();
+
   private long synced;
   long term;
   boolean slow;
@@ -66,6 +68,7 @@ final class RaftDisk {
   }
 
   void append(Entry e) {
+
     log.add(e);
   }
 
@@ -73,6 +76,28 @@ final class RaftDisk {
   void truncateFrom(long from) {
     log.subList((int) from - 1, log.size()).clear();
     synced = Math.min(synced, last());
+  }
+
+  /** Whether this log would win an election against one that ends at a position. */
+  boolean isMoreUpToDateThan(Applied other) {
+    return termAt(last()) == other.term() ? last() > other.index() : termAt(last()) > other.term();
+  }
+
+  /**
+   * Becomes a new directory that starts from a store. The earlier entries only keep the indexes.
+   */
+  void restore(List<Entry> earlier, MemoryStore restored) {
+    log.clear();
+    log.addAll(earlier);
+    synced = last();
+    term = termAt(last());
+    votedFor = "";
+    store = copy(restored);
+    checkpoint = copy(restored);
+  }
+
+  List<Entry> entriesUpTo(long index) {
+    return List.copyOf(log.subList(0, (int) index));
   }
 
   /** Called after an entry was applied. */

@@ -39,6 +39,17 @@ final class ReplicationChecker {
     this.harmed = harmed;
   }
 
+  /** Starts a new history after an index. */
+  void restart(long index) {
+    while (hashes.size() < index) {
+      hashes.add(0L);
+    }
+    hashes.subList((int) index, hashes.size()).clear();
+    leaders.clear();
+    closed.clear();
+    executed.clear();
+  }
+
   void leads(String master, long term) {
     String other = leaders.put(term, master);
     if (other != null && !other.equals(master)) {

@@ -44,7 +44,7 @@ record SimArchive(SimDisk disk, SimIo io) implements ArchiveFolder {
   @Override
   public void append(String name, long offset, ByteBuffer bytes) throws IOException {
     io.requireAlive();
-    if (disk.faults().full) {
+    if (disk.faults().full || disk.faults().refusesArchive) {
       throw new AshlarException(ErrorCode.NO_SPACE, "its file system is full");
     }
     byte[] before = disk.archive().getOrDefault(name, new byte[0]);

@@ -36,6 +36,7 @@ final class SimDisk {
     boolean failWrites;
     boolean failSync;
     boolean failIndexReads;
+    boolean refusesArchive;
 
     /** The probability that a read returns a flipped bit. */
     double flipReads;
@@ -53,6 +54,7 @@ final class SimDisk {
       failWrites = false;
       failSync = false;
       failIndexReads = false;
+      refusesArchive = false;
       flipReads = 0;
       loseWrites = 0;
       misdirectWrites = 0;

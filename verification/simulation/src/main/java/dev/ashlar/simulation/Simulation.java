@@ -160,6 +160,8 @@ final class Simulation {
     }
     if (plan.catastrophe()) {
       catastrophe();
+    } else if (plan.losesMasters()) {
+      new MasterLossDrill(cluster, scheduler, auditor, plan).run();
     } else if (plan.takesSnapshots()) {
       pauseClients();
       new LockDrill(cluster, scheduler, auditor, new Random(plan.seed())).run();

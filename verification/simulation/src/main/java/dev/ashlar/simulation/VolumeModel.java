@@ -79,6 +79,14 @@ final class VolumeModel {
     return change;
   }
 
+  /** From now on, the changes that were flushed since a time count as failed. */
+  void allowLossSince(long time) {
+    changes.stream()
+        .flatMap(List::stream)
+        .filter(change -> change.flushed >= time)
+        .forEach(change -> change.flushed = NEVER);
+  }
+
   private static ByteBuffer content(long stamp, int block) {
     return stamp == ZEROS
         ? ByteBuffer.allocate(BLOCK_BYTES)

@@ -130,6 +130,15 @@ final class VolumeWorkload {
     return true;
   }
 
+  /** The logical time of the model. */
+  long now() {
+    return model.tick();
+  }
+
+  void allowLossSince(long time) {
+    model.allowLossSince(time);
+  }
+
   private final class Connection {
     private final Gateway gateway;
     private final SimWorld world;
