@@ -289,6 +289,8 @@ final class Maintenance {
     layering.image().maintain();
     if (notice != null && notice.appliesTo(layering.base(), log.size())) {
       lastWorkNs = world.nanoTime();
+      // A recovery of the masters may lack the new base, and still apply a journal that is older.
+      log.endChunk();
       // A notice that was copied with the log may name an epoch that is gone.
       if (Calls.attempt(() -> layering.rebase(notice.base()), ErrorCode.VERSION_GONE)) {
         log.endChunk();

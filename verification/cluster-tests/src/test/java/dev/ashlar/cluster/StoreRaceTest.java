@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -13,15 +14,22 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.CommittedRequest;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
+import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
+import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.internal.files.BaseNotice;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -35,6 +43,7 @@ import org.junit.jupiter.api.Test;
 @Tag("extended")
 class StoreRaceTest extends StoreFixture {
   private static final int BLOCKS = 64;
+  private static final long SEGMENT_BYTES = 32 << 20;
 
   private InterceptedClient slowClient;
   private Volumes slow;
@@ -165,6 +174,58 @@ class StoreRaceTest extends StoreFixture {
     verify("db", cloned);
     volumes.removeWithSnapshots(name("db"));
     verify("db-old@s3", tags);
+  }
+
+  /** A recovery of the masters may lack the new base, and still apply that journal. */
+  @Test
+  void newBaseStaysOutOfAJournalThatIsOlder() throws IOException {
+    int[] tags = createFilled("journaled", BLOCKS);
+    volumes.snapshot(name("journaled@s1"));
+    absorbAll();
+    long inode = volumes.identity(name("journaled"));
+    List<Object> sent = new CopyOnWriteArrayList<>();
+    AtomicBoolean opened = new AtomicBoolean();
+    try (InterceptedClient client = new InterceptedClient(ClientConfig.of(cluster.address()));
+        AttachedVolume volume =
+            new Volumes(client.files(), RealWorld.INSTANCE, "writer", Duration.ofSeconds(30))
+                .attach(name("journaled"), MEMORY)) {
+      write(volume, tags, 0, 8, 2);
+      volume.flush();
+      byte[] oldNotice = fs.getxattr(inode, BaseNotice.ATTRIBUTE);
+      AtomicBoolean seen = new AtomicBoolean();
+      long logBytes = fs.getattr(inode).size();
+      client.intercept((request, forward) -> {
+        if (opened.get() && (request instanceof CommitFiles || request instanceof ReplicaRequest)) {
+          sent.add(request);
+        }
+        CompletableFuture<RpcReply> reply = forward.get();
+        if (request instanceof MasterRequest.GetXattr get
+            && get.name().equals(BaseNotice.ATTRIBUTE)
+            && reply.join().message() instanceof MasterReply.Bytes notice
+            && !Arrays.equals(notice.bytes(), oldNotice)
+            && !seen.getAndSet(true)) {
+          run(() -> {
+            while (fs.getattr(inode).size()
+                < logBytes + SEGMENT_BYTES) { // or the rebase would commit
+              write(volume, tags, 0, BLOCKS, 3);
+              volume.flush();
+            }
+            while (fs.admin().journals().isEmpty()) {
+              write(volume, tags, 0, 1, 3);
+              volume.flush();
+            }
+          });
+          opened.set(true);
+        }
+        return reply;
+      });
+      volumes.snapshot(name("journaled@s2"));
+      roundsUntil("the writer to take its base", () -> !sent.isEmpty());
+    }
+    // This small log drops its old segments with the new base, which forces a commit as well.
+    CommitFiles first = assertInstanceOf(CommitFiles.class, sent.getFirst());
+    assertTrue(first.files().getFirst().edits().stream().allMatch(edit -> edit.slot() >= 0));
+    verify("journaled", tags);
   }
 
   @Test
