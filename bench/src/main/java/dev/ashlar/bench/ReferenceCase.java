@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -30,6 +31,7 @@ final class ReferenceCase {
   private static final int REQUESTS = 101;
   private static final int GATEWAY_DIRECTORIES = 10;
   private static final int ROUNDS_PER_DAY = 24;
+  private static final int ROUNDS_PER_WEEK = 7 * ROUNDS_PER_DAY;
   private static final Duration POLL = Duration.ofMillis(100);
   private static final Duration TIMEOUT = Duration.ofHours(1);
 
@@ -117,7 +119,8 @@ final class ReferenceCase {
     if (withFsck) {
       out.accept(steps.command(files, "fsck", "fsck"));
     }
-    day(round, backup(), idle());
+    backup();
+    day(round, restoreTest(), idle());
     restarts();
     awaitQuietMasters();
     // The new terms have pushed the load's entries out of the masters' bounded cache of the log.
@@ -135,6 +138,33 @@ final class ReferenceCase {
             result(kind.step())
                 .with(ScaleReport.PEAK, memory.peakMib(kind))
                 .with(ScaleReport.LIVE_HEAP, liveMib)));
+    recovery();
+    steps.verify(tree);
+  }
+
+  /** Loses all masters. Real hosts would restore their directories at the same time. */
+  private void recovery() throws IOException, InterruptedException {
+    String servers =
+        fs.admin().status().servers().stream()
+            .map(ClusterStatus.Server::address)
+            .collect(Collectors.joining(","));
+    cluster.run("metadata", "backup");
+    List<Double> restoreSeconds = new ArrayList<>();
+    for (Path master : cluster.destroyMasters()) {
+      restoreSeconds.add(
+          cluster
+              .run("metadata", "recover", "--servers=" + servers, "--dir=" + master)
+              .wallSeconds());
+    }
+    long startNs = System.nanoTime();
+    cluster.up();
+    cluster.run("metadata", "accept", "--yes");
+    cluster.run("mkdir", "/recovered");
+    double restore = Parallel.median(restoreSeconds);
+    out.accept(
+        result("recovery")
+            .with("restore-s", restore)
+            .with("s", restore + ScaleCase.secondsSince(startNs)));
   }
 
   private Result result(String step) {
@@ -239,15 +269,24 @@ final class ReferenceCase {
     return Parallel.run(1, REQUESTS, request).percentileMs(50);
   }
 
-  private Result backup() throws IOException, InterruptedException {
-    ResourceUsage before = syncedUsage();
-    Result backup =
+  private void backup() throws IOException, InterruptedException {
+    Path file = settings.dir().resolve("metadata.backup");
+    out.accept(
         steps
-            .command(files, "backup", "metadata", "backup")
-            .with("MB", fs.admin().protection().backups().getFirst().size() / 1e6)
+            .command(files, "backup", "metadata", "backup", file.toString(), "--pin=1s")
+            .with("MB", Files.size(file) / 1e6));
+    Files.delete(file);
+  }
+
+  private Result restoreTest() throws IOException, InterruptedException {
+    ResourceUsage before = syncedUsage();
+    Result test =
+        steps
+            .command(files, "restore-test", "metadata", "verify")
+            .with("archive-MB", fs.admin().archive().bytes() / 1e6)
             .with("written-MB", syncedUsage().since(before).disk().writtenBytes() / 1e6);
-    out.accept(backup);
-    return backup;
+    out.accept(test);
+    return test;
   }
 
   private Result idle() throws IOException, InterruptedException {
@@ -265,13 +304,17 @@ final class ReferenceCase {
     return idle;
   }
 
-  /** The work of all hosts in a day without clients, with hourly snapshots and backups. */
-  private void day(Result round, Result backup, Result idle) {
+  /**
+   * The work of all hosts in a day without clients, with hourly snapshots and a weekly restore
+   * test.
+   */
+  private void day(Result round, Result test, Result idle) {
     double seconds = (double) Duration.ofDays(1).toSeconds();
     double hourlyCpuSeconds =
-        round.figure("cluster-cpu-s") + backup.figure("cluster-cpu-s") + backup.figure("cpu-s");
+        round.figure("cluster-cpu-s") + test.figure("cluster-cpu-s") / ROUNDS_PER_WEEK;
     double hourlyMb =
-        round.figure("written-MB/master") * settings.masters() + backup.figure("written-MB");
+        round.figure("written-MB/master") * settings.masters()
+            + test.figure("written-MB") / ROUNDS_PER_WEEK;
     double idleCores = idle.figure("cluster-%-of-a-core") / 100;
     out.accept(
         result("day")

@@ -7,6 +7,7 @@ import dev.ashlar.launcher.local.LocalServers;
 import dev.ashlar.launcher.local.Processes;
 import dev.ashlar.launcher.local.Readiness;
 import dev.ashlar.launcher.local.ServerSettings;
+import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.protocol.message.ClusterStatus;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -49,7 +50,7 @@ final class ReferenceCluster extends BenchCluster {
     directory = new ClusterDirectory(settings.dir().toAbsolutePath());
   }
 
-  /** Starts nothing before {@link #up}. It takes no hourly backup, which would disturb a figure. */
+  /** Starts nothing before {@link #up}. */
   static ReferenceCluster of(Settings settings) throws IOException {
     String ssds = settings.dir().toAbsolutePath().resolve("ssds") + "=" + SSD_BYTES;
     ClusterSettings layout =
@@ -61,7 +62,7 @@ final class ReferenceCluster extends BenchCluster {
             settings.port(),
             /* processes= */ true,
             DOWN_AFTER,
-            new ServerSettings(new TreeMap<>(Map.of("ssd", ssds, "backup-every", "off"))),
+            new ServerSettings(new TreeMap<>(Map.of("ssd", ssds))),
             /* formed= */ false,
             /* secure= */ false,
             "auto");
@@ -117,6 +118,19 @@ final class ReferenceCluster extends BenchCluster {
     Process process = start(kind, command, List.of(command, "--listen=127.0.0.1:" + port));
     await(command, process, () -> Files.readString(console(command)).contains("Serving "));
     return port;
+  }
+
+  /** Kills the masters, and deletes their directories. Returns those. */
+  List<Path> destroyMasters() throws IOException {
+    List<ProcessHandle> masters = live(ProcessKind.MASTER).toList();
+    masters.forEach(ProcessHandle::destroyForcibly);
+    masters.forEach(
+        master -> master.onExit().orTimeout(START_TIMEOUT.toSeconds(), TimeUnit.SECONDS).join());
+    List<Path> directories = layout.masterNames().stream().map(directory::master).toList();
+    for (Path each : directories) {
+      LocalFiles.delete(each);
+    }
+    return directories;
   }
 
   void mount() throws IOException {

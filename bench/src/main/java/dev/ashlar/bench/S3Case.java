@@ -74,8 +74,7 @@ final class S3Case {
       boolean listings,
       Consumer<Result> out)
       throws IOException {
-    try (BenchCluster cluster =
-            BenchCluster.start(settings, List.of("--s3", "--backup-every=off"));
+    try (BenchCluster cluster = BenchCluster.start(settings, List.of("--s3"));
         AshlarFileSystem fs = cluster.connect()) {
       AccessKeys.Created key = fs.accessKeys().create("bench", List.of(), false);
       S3Connection.Endpoint own =

@@ -41,7 +41,7 @@ record SnapshotCase(
 
   static void run(Settings settings, Consumer<Result> out) throws IOException {
     // A metadata backup would slow down only one side of a comparison.
-    try (BenchCluster cluster = BenchCluster.start(settings, List.of("--backup-every=off"));
+    try (BenchCluster cluster = BenchCluster.start(settings, List.of());
         AshlarFileSystem fs = cluster.connect()) {
       long startNs = System.nanoTime();
       SnapshotTree tree = new SnapshotTree(fs, PATH, settings.files());

@@ -28,7 +28,7 @@ final class SyncCase {
 
   static void run(Settings settings, S3Connection.@Nullable Endpoint peer, Consumer<Result> out)
       throws IOException {
-    try (BenchCluster cluster = BenchCluster.start(settings, List.of("--backup-every=off"))) {
+    try (BenchCluster cluster = BenchCluster.start(settings, List.of())) {
       String tree = makeTree(settings).toString();
       List<String> own = List.of(settings.program(), "sync", tree, ":/tree");
       measure(cluster, "ashlar, first copy", own, 1, out);

@@ -68,7 +68,7 @@ final class VolumeSnapshotCase {
   static List<String> run(Settings settings, Consumer<Result> out)
       throws IOException, InterruptedException {
     long mib = settings.bytes() >> 20;
-    List<String> options = List.of("--backup-every", "off"); // a backup would keep deleted data
+
     Settings second =
         Settings.ofCluster(
             settings.program(),
@@ -77,8 +77,8 @@ final class VolumeSnapshotCase {
             settings.servers(),
             settings.policy(),
             settings.port() + BenchCluster.PORTS);
-    try (BenchCluster largeCluster = BenchCluster.start(settings, options);
-        BenchCluster smallCluster = BenchCluster.start(second, options);
+    try (BenchCluster largeCluster = BenchCluster.start(settings, List.of());
+        BenchCluster smallCluster = BenchCluster.start(second, List.of());
         AshlarFileSystem largeFs = largeCluster.connect();
         AshlarFileSystem smallFs = smallCluster.connect()) {
       VolumeSnapshotCase small = new VolumeSnapshotCase(smallFs, mib / 10, out);

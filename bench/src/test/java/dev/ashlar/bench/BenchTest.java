@@ -124,7 +124,8 @@ final class BenchTest {
   @Tag("slow")
   void aFractionOfTheReferenceClusterIsExtrapolated(@TempDir Path dir) throws Exception {
     String text = run(dir, 7, List.of("scale", "--fraction=0.0001", "--masters=1", "--seconds=1"));
-    for (String step : List.of("store", "fsck", "backup", "day", "dead-disk", "memory master")) {
+    for (String step :
+        List.of("store", "fsck", "backup", "recovery", "day", "dead-disk", "memory master")) {
       assertTrue(text.contains("\"growth " + step + " "), text);
     }
     assertTrue(text.contains("\"volume-snapshots\":1980,"), text);
