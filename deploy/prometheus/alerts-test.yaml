@@ -192,7 +192,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, code: BACKUP_OLD, level: WARN}
             exp_annotations:
-              summary: "The metadata backup on the disks is old or missing. Run 'ashlar metadata backup'."
+              summary: "The archive of the metadata on the disks is behind or missing. 'ashlar health' says why."
   - interval: 1m
     input_series:
       - {series: 'ashlar_replication_snapshot_timestamp_seconds{source="/a"}', values: -1800+0x60}

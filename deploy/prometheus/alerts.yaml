@@ -74,12 +74,12 @@ groups:
         annotations:
           summary: "{{ or $labels.path \"A directory\" }} uses over 90% of its quota. Run 'ashlar quota list'."
       - alert: AshlarBackupOld
-        # The leader knows the configured interval, so this rule needs no threshold of its own.
+        # The leader knows how far the archive is behind, so this rule needs no threshold of its own.
         expr: max without (instance, pod) (ashlar_health_reasons{code="BACKUP_OLD"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The metadata backup on the disks is old or missing. Run 'ashlar metadata backup'."
+          summary: "The archive of the metadata on the disks is behind or missing. 'ashlar health' says why."
       - alert: AshlarReplicationLag
         expr: time() - ashlar_replication_snapshot_timestamp_seconds > 3600
         for: 5m

@@ -85,8 +85,8 @@ record HealthView(
     void print(PrintStream out) {
       if (archiveBehindMs != null) {
         out.printf(
-            "backup      the disks have the metadata of %s; %s%s%n",
-            archiveBehindMs < 1_000 ? "now" : archiveBehindMs / 1_000 + " s ago",
+            "backup      the archive on the disks is %s; %s%s%n",
+            archiveBehindMs < 1_000 ? "current" : archiveBehindMs / 1_000 + " s behind",
             lastRestoreTest == null
                 ? "no restore test yet"
                 : "a restore test passed at " + lastRestoreTest,

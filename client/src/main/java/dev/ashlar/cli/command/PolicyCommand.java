@@ -79,7 +79,7 @@ public final class PolicyCommand extends ActionCommand {
       throw new FailedException(
           "With "
               + policy
-              + ", one failed disk would destroy new files and the metadata backups: choose a policy with parity, or add --force");
+              + ", one failed disk would destroy  new files: choose a policy with parity, or add --force");
     }
     try (Connection connection = Connection.open(in)) {
       PrintStream out = in.terminal().out();

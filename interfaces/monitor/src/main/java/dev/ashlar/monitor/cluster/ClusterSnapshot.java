@@ -28,7 +28,8 @@ public record ClusterSnapshot(
     ScrubReply.Status scrub,
     MonitorReply.Activity activity,
     MonitorReply.Processes processes,
-    RecoveryReply.Protection protection) {
+    RecoveryReply.Protection protection,
+    long restoreTestMs) {
   static ClusterSnapshot fetch(AshlarFileSystem fs) throws AshlarException {
     HealthReport health = fs.admin().health(); // waits for a leader, which the status does not
     ClusterStatus status = fs.admin().status();
@@ -45,7 +46,8 @@ public record ClusterSnapshot(
         fs.admin().scrubStatus(),
         fetchActivity(fs),
         ProcessesQuery.fetch(fs.admin()),
-        fs.admin().protection());
+        fs.admin().protection(),
+        fs.admin().archive().testedMs());
   }
 
   private static MonitorReply.Activity fetchActivity(AshlarFileSystem fs) throws AshlarException {

@@ -201,8 +201,12 @@ public final class ClusterMetrics {
     RecoveryReply.Protection all = cluster.protection();
     out.gauge(
         "metadata_backup_timestamp_seconds",
-        "Time of the newest metadata backup on the disks; NaN before the first.",
+        "Time up to which the disks have the metadata; NaN if they have none.",
         all.backups().isEmpty() ? Double.NaN : all.backups().getFirst().info().timeMs() / 1e3);
+    out.gauge(
+        "metadata_restore_test_timestamp_seconds",
+        "Time of the last successful restore test of the archive; NaN before the first.",
+        cluster.restoreTestMs() == 0 ? Double.NaN : cluster.restoreTestMs() / 1e3);
     out.gauge(
         "metadata_backup_pinned_bytes",
         "Deleted data that is kept for metadata backups.",

@@ -20,7 +20,7 @@ final class CleaningPolicy {
   /** Writers clean too at this much garbage per live block, or at four times the free share. */
   private static final double MAX_GARBAGE_RATIO = 0.40;
 
-  /** Backups pin the old copies for hours, which must not raise health's warning at 20 %. */
+  /** The old copies stay for a while, which must not raise health's warning at 20 %. */
   private static final double AMPLE_FREE_SHARE = 0.25;
 
   /** Under load, a checkpoint should free this many times its own size. */
