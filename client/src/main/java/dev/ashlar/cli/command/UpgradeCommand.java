@@ -1,39 +1,57 @@
 package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.ProcessesQuery;
+import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.cli.remote.Connection;
-import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Release;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureReply.Features;
+import dev.ashlar.protocol.message.MonitorReply.ServerRelease;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.InterruptedIOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
 import org.apache.commons.cli.Options;
 
 /** upgrade: raises the cluster's feature level and follows the migration. */
 public final class UpgradeCommand extends DescribedCommand {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
   private static final int POLLS_PER_LINE = 10;
+  private static final int STANDARD_INPUT = 0;
+  private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");
 
   public UpgradeCommand() {
     super(
-        "upgrade [--status] [--ignore-servers NAME,...] [--json]",
+        "upgrade [--status] [--yes] [--ignore-servers NAME,...] [--json]",
         "enable this version's features after all servers have been updated",
         """
         Raises the feature level if every master and chunk server supports it, then waits while
         the masters migrate the metadata. The cluster stays online and no file data moves. The
         migration continues if this command is interrupted or a master restarts.
 
-        The level cannot be lowered: older masters cannot open the cluster afterwards.
+        The level cannot be lowered: older masters cannot open the cluster afterwards. On a terminal,
+        the command therefore asks first. It fails and names the servers that are behind.
         """,
         "ashlar upgrade --status",
         "ashlar upgrade");
@@ -46,6 +64,7 @@ public final class UpgradeCommand extends DescribedCommand {
         .addOption(
             CommandOptions.value(
                 "ignore-servers", "NAME,...", "chunk servers that are gone for good"))
+        .addOption(CommandOptions.flag("yes", "do not ask before raising the level"))
         .addOption(CommandOptions.flag("json", "print one JSON object"));
   }
 
@@ -56,9 +75,14 @@ public final class UpgradeCommand extends DescribedCommand {
       throw new UsageException("--status cannot be combined with --ignore-servers");
     }
     try (Connection connection = Connection.open(in)) {
-      Features features =
-          in.has("status") ? connection.fs().admin().features() : upgrade(connection.fs(), in);
+      ClusterAdmin admin = connection.fs().admin();
+      Features features = in.has("status") ? admin.features() : upgrade(admin, in);
       in.terminal().out().println(in.has("json") ? Json.pretty(features) : describe(features));
+      List<String> behind = behind(admin, features);
+      if (!behind.isEmpty()) {
+        in.terminal().out().flush();
+        in.terminal().err().println("Not updated and restarted yet: " + String.join(", ", behind));
+      }
       return ExitCode.GOOD;
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.UNSUPPORTED_VERSION) {
@@ -71,10 +95,20 @@ public final class UpgradeCommand extends DescribedCommand {
     }
   }
 
-  private static Features upgrade(AshlarFileSystem fs, Invocation in) throws IOException {
+  private static Features upgrade(ClusterAdmin admin, Invocation in) throws IOException {
+    Features before = admin.features();
+    if (before.supported() < FeatureLevel.LATEST) {
+      throw notRaised(admin, before); // the leader would stop at its own level, and report success
+    }
+    if (before.level() < before.supported() && !in.has("yes")) {
+      confirm(in.terminal(), before);
+    }
     String ignored = in.text("ignore-servers");
     Features features =
-        fs.admin().upgrade(ignored == null ? List.of() : List.of(ignored.split(",", -1)));
+        admin.upgrade(ignored == null ? List.of() : List.of(ignored.split(",", -1)));
+    if (features.level() < FeatureLevel.LATEST) {
+      throw notRaised(admin, features); // an older master has taken over meanwhile
+    }
     for (int poll = 1; features.migrating(); poll++) {
       if (poll % POLLS_PER_LINE == 0) {
         in.terminal().err().println(describe(features));
@@ -85,21 +119,91 @@ public final class UpgradeCommand extends DescribedCommand {
         Thread.currentThread().interrupt();
         throw new InterruptedIOException("Interrupted; the masters continue the migration");
       }
-      features = fs.admin().features();
+      features = admin.features();
     }
     return features;
   }
 
+  /** Only a person is asked. */
+  private static void confirm(Terminal terminal, Features f) throws IOException {
+    if (!terminal.errIsTerminal() || !Libc.isTerminal(STANDARD_INPUT)) {
+      return;
+    }
+    terminal
+        .err()
+        .print(
+            "Raise the feature level from "
+                + f.level()
+                + " to "
+                + f.supported()
+                + "? No host can go back to an older release afterwards. [y/N] ");
+    terminal.err().flush();
+    String answer =
+        new BufferedReader(new InputStreamReader(terminal.in(), StandardCharsets.UTF_8)).readLine();
+    if (answer == null || !answer.matches("(?i)\\s*y(es)?\\s*")) {
+      throw new FailedException("Not confirmed: the cluster stays at feature level " + f.level());
+    }
+  }
+
+  private static FailedException notRaised(ClusterAdmin admin, Features f) throws AshlarException {
+    return new FailedException(
+        "The cluster is still at feature level "
+            + f.level()
+            + ", because these servers run an older release: "
+            + String.join(", ", behind(admin, f))
+            + ". Install Ashlar "
+            + Release.VERSION
+            + " on their hosts, restart them, and run 'ashlar upgrade' again");
+  }
+
+  private static List<String> behind(ClusterAdmin admin, Features f) throws AshlarException {
+    List<ServerRelease> known = new ArrayList<>(ProcessesQuery.fetch(admin).servers());
+    if (known.isEmpty() && f.supported() >= FeatureLevel.LATEST) {
+      return List.of();
+    }
+    ClusterStatus status = admin.status();
+    if (known.isEmpty()) { // a leader before 0.6.0 knows no releases
+      known.add(new ServerRelease(true, status.leader(), Release.of("", f.supported())));
+    }
+    Map<String, String> addresses = new HashMap<>();
+    status.masters().forEach(m -> addresses.put("master " + m.name(), m.clientAddress()));
+    status.servers().forEach(s -> addresses.put("chunk server " + s.name(), s.address()));
+    List<String> behind = new ArrayList<>();
+    for (ServerRelease server : known) {
+      String name = (server.master() ? "master " : "chunk server ") + server.name();
+      if (addresses.containsKey(name) && isOlder(server.release())) {
+        behind.add(
+            Terminal.harmless(name + " (" + server.release() + " at " + addresses.get(name) + ")"));
+      }
+    }
+    return behind.stream().sorted().toList();
+  }
+
+  /** Whether a release is older than this one, apart from fixes, which add no feature level. */
+  static boolean isOlder(String release) {
+    return Arrays.compare(majorAndMinor(release), majorAndMinor(Release.VERSION)) < 0;
+  }
+
+  private static int[] majorAndMinor(String release) {
+    return NUMBER
+        .matcher(release)
+        .results()
+        .limit(2)
+        .mapToInt(n -> Integer.parseInt(n.group()))
+        .toArray();
+  }
+
   static String describe(Features f) {
     String level = "Feature level " + f.level();
+    if (f.supported() < FeatureLevel.LATEST && !f.migrating()) {
+      return level
+          + ": the leading master runs an older version. Update and restart all servers, then run 'ashlar upgrade'";
+    }
     if (f.level() < f.supported()) {
       return level + "; run 'ashlar upgrade' to raise it to " + f.supported();
     }
     if (!f.migrating()) {
-      return level
-          + (f.supported() < FeatureLevel.LATEST
-              ? ": the leading master runs an older version. Update and restart all servers, then run 'ashlar upgrade' again"
-              : ": the cluster is up to date");
+      return level + ": the cluster is up to date";
     }
     return level
         + ": migrating, "

@@ -103,6 +103,15 @@ public final class Libc {
     }
   }
 
+  public static boolean isTerminal(int fd) {
+    try (Arena arena = Arena.ofConfined()) {
+      ioctl(fd, TIOCGWINSZ, arena.allocate(JAVA_CHAR, 4));
+      return true;
+    } catch (Errno e) {
+      return false;
+    }
+  }
+
   private static byte[] bytes(Path path) {
     return FileNames.toBytes(LocalPaths.text(path));
   }
