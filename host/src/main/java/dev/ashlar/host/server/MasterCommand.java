@@ -139,7 +139,7 @@ public final class MasterCommand extends DescribedCommand {
         CommandOptions.value("map-size", "SIZE", "maximum size of the metadata store (default 1t)"),
         CommandOptions.flag(
             "no-read-lease",
-            "confirm every read through the log; for machines that may be suspended or live-migrated"),
+            "confirm every read with the other masters; for machines that may be suspended or live-migrated"),
         CommandOptions.flag(
             "accept-torn-end",
             "start although the end of the log is unreadable; only if a power failure left no majority"),

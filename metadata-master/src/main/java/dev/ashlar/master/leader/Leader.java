@@ -35,6 +35,7 @@ import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterIdentity;
 import dev.ashlar.master.state.AppliedChanges;
+import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
@@ -95,7 +96,7 @@ public final class Leader {
   private final LeaderDuties duties;
 
   /**
-   * Starts the term. Blocks on a read barrier and on the first log commands.
+   * Starts the term. Blocks on the first log commands.
    *
    * @param pauses the pause detector of this process
    * @param wakeUp requests an early run of the {@link LeaderDuties}
@@ -117,7 +118,7 @@ public final class Leader {
     this.metadata = metadata;
     clock = world::nanoTime;
     LongSupplier wallMs = world::wallMs;
-    metadata.barrier();
+    metadata.proposeAndWait(new LogCommand.Tick()); // reveals a gap since the log's last entry
     clusterClock =
         new ClusterClock(
             clock, wallMs, metadata.applied().map(AppliedChanges::gapNs).orElse(0L) / 1_000_000);

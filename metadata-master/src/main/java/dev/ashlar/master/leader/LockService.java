@@ -39,6 +39,15 @@ public final class LockService {
   private static final long MIN_TERM_MS = 1_000;
   private static final long MIN_TICK_MS = 1_000;
   private static final long MAX_TICK_MS = 60_000;
+
+  /**
+   * The interval of readings after {@link #IDLE_AFTER_MS} without a change. Every running lock is
+   * then older than that, so a failover loses less than the tenth of its term that it may lose.
+   */
+  private static final long IDLE_TICK_MS = 240_000;
+
+  private static final long IDLE_AFTER_MS = 10 * IDLE_TICK_MS;
+
   private static final long CLOCK_SKEW_MS = 3_600_000;
   private static final int PAGE = 512;
 
@@ -48,6 +57,9 @@ public final class LockService {
 
   private byte[] cursor = Table.SNAPSHOT_PROTECTIONS.key();
   private CompletableFuture<?> proposal = CompletableFuture.completedFuture(null);
+
+  private long seenChanges = -1;
+  private long changedMs;
 
   LockService(Metadata metadata, Timing timing, ClockReader clocks) {
     this.metadata = metadata;
@@ -246,6 +258,16 @@ public final class LockService {
         || now.monotonicMs() - stored.reading().monotonicMs() >= tickMs;
   }
 
+  private boolean mayRest(LockClock stored, ClockReading now) {
+    long changes = metadata.changes();
+    if (changes != seenChanges) {
+      seenChanges = changes;
+      changedMs = now.monotonicMs();
+    }
+    return now.monotonicMs() - changedMs >= IDLE_AFTER_MS
+        && now.monotonicMs() - stored.reading().monotonicMs() < IDLE_TICK_MS;
+  }
+
   private void advance(ClockReading now, List<Found<ProtectionRow>> page) {
     LockClock stored = storedClock();
     LockClock clock = stored.at(now, 0);
@@ -256,7 +278,7 @@ public final class LockService {
         due.add(ProtectionRow.Target.of(found.key()));
       }
     }
-    if (!due.isEmpty() || isTickDue(stored, now)) {
+    if (!due.isEmpty() || (isTickDue(stored, now) && !mayRest(stored, now))) {
       proposal = metadata.propose(new ContentLogCommand.EndLocks(now, due));
     }
   }

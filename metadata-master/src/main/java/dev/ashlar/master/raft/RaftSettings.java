@@ -5,14 +5,14 @@ import java.time.Duration;
 /**
  * The configurable Raft settings. All others are fixed in {@code RatisProperties}.
  *
- * @param timeoutMin the shortest election timeout; see {@code ElectionTimeouts} for the read lease
+ * @param timeoutMin the shortest election timeout, which also limits the read lease
  * @param timeoutMax the longest election timeout
  * @param snapshotThreshold log entries between copies of the store; see {@code SnapshotPolicy}
  * @param logPreserved entries kept in the log, so that a follower can catch up after a short outage
  * @param segmentBytes the size of a log segment. Ratis keeps the entries of the newest segments on
  *     the heap, where small entries take up to eleven times their size
- * @param readLease false sends every read through the log, for virtual machines whose clock may
- *     stop during suspension or live migration
+ * @param readLease false confirms every read with the followers, for virtual machines whose clock
+ *     may stop during suspension or live migration
  * @param mapSizeBytes the maximum size of the store; it reserves only address space
  * @param acceptTornEnd whether to start after a power cut although the log's tail is unreadable;
  *     see {@code StartCheck}
@@ -29,17 +29,11 @@ public record RaftSettings(
   /** Ratis rejects larger entries. */
   public static final int MAX_ENTRY_BYTES = 4 << 20;
 
-  /** How often a leader proposes a tick to keep the read lease. */
+  /** How often a master checks its Raft server and its disk. */
   public static final Duration TICK = Duration.ofMillis(200);
 
   /** The lowest election timeout that any release accepts. */
   public static final Duration LOWEST_TIMEOUT = Duration.ofMillis(400);
-
-  /** How long after the last read the lease is still renewed. */
-  public static final Duration READ_IDLE_AFTER = Duration.ofSeconds(1);
-
-  /** How often a leader proposes a tick that the read lease does not need. */
-  public static final Duration IDLE_TICK = Duration.ofSeconds(2);
 
   /**
    * The defaults. A Ratis follower sleeps for one random timeout after another, and checks after

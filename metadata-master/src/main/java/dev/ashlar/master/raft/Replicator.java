@@ -25,7 +25,7 @@ public interface Replicator extends AutoCloseable {
 
   /**
    * Completes when this master's store holds everything that was acknowledged anywhere before the
-   * call: at once while the read lease holds, else after a round through the log.
+   * call: at once while the read lease holds, else after a round of heartbeats.
    */
   CompletableFuture<Void> readBarrier();
 

@@ -13,7 +13,7 @@ import java.util.TreeMap;
 public final class AppliedChanges {
 
   /**
-   * A leader logs a tick every few seconds, so a longer gap is an outage or a jump of the clock.
+   * A leader logs a tick every few minutes, so a longer gap is an outage or a jump of the clock.
    */
   private static final long MAX_GAP_NS = Duration.ofHours(1).toNanos();
 

@@ -9,6 +9,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.server.LocalReplicator;
 import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.store.MemoryStore;
@@ -19,8 +20,10 @@ import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.TreeCommand;
+import java.util.HashSet;
 import java.util.LongSummaryStatistics;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -104,15 +107,36 @@ class LockServiceTest {
 
   @Test
   void lockEndsAtItsDateAndThenCostsNothing() throws Exception {
-    long idle = metadata.changes();
+    LockClock idle = metadata.read(LockClock::of);
     pass(YEAR);
-    assertEquals(idle, metadata.changes());
+    assertEquals(idle, metadata.read(LockClock::of));
     lock("s", 30 * DAY);
     assertEquals(30 * DAY, timeUntilUnlocked("s"));
-    idle = metadata.changes();
+    idle = metadata.read(LockClock::of);
     failOver();
     pass(DAY);
-    assertEquals(idle, metadata.changes());
+    assertEquals(idle, metadata.read(LockClock::of));
+  }
+
+  private int readingsIn(int minutes) {
+    Set<LockClock> clocks = new HashSet<>(Set.of(metadata.read(LockClock::of)));
+    for (int i = 0; i < minutes; i++) {
+      trueMs += 60_000;
+      service.run();
+      clocks.add(metadata.read(LockClock::of));
+    }
+    return clocks.size() - 1;
+  }
+
+  @Test
+  void clockIsStoredLessOftenWhileNothingChanges() throws Exception {
+    lock("s", YEAR);
+    assertEquals(40, readingsIn(40));
+    long changes = metadata.changes();
+    assertEquals(30 * 24 * 15, readingsIn(30 * 24 * 60));
+    assertEquals(changes, metadata.changes(), "a reading must not cause a checkpoint");
+    lock("t", HOUR);
+    assertEquals(40, readingsIn(40));
   }
 
   @ParameterizedTest

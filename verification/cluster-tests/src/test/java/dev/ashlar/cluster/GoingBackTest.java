@@ -151,7 +151,9 @@ final class GoingBackTest {
   }
 
   private boolean listens(String name) throws IOException {
-    assertTrue(running.get(name).isAlive(), Files.readString(dir.resolve(name + ".log")));
+    assertTrue(
+        Objects.requireNonNull(running.get(name)).isAlive(),
+        Files.readString(dir.resolve(name + ".log")));
     String address = address(name);
     int port = Integer.parseInt(address.substring(address.indexOf(':') + 1));
     try (var _ = new Socket(InetAddress.getLoopbackAddress(), port)) {

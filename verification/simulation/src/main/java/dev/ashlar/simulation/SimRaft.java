@@ -3,13 +3,16 @@ package dev.ashlar.simulation;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
+import dev.ashlar.master.raft.lease.ReadLease;
+import dev.ashlar.master.raft.lease.VotePromise;
 import dev.ashlar.master.raft.replication.DiskStallDetector;
-import dev.ashlar.master.raft.replication.ReadLease;
+import dev.ashlar.master.raft.replication.TickSchedule;
 import dev.ashlar.master.server.EmbeddedMaster;
 import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.internal.SlowDisk;
 import dev.ashlar.protocol.internal.archive.LogBatch;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -32,7 +35,7 @@ final class SimRaft implements Replicator {
   private static final long MS = 1_000_000;
   private static final long TICK_NS = 100 * MS;
   private static final long HEARTBEAT_NS = 200 * MS;
-  private static final long PROPOSE_TICK_NS = 500 * MS;
+
   private static final long ELECTION_NS = 1_000 * MS;
   private static final long BATCH_DELAY_NS = 200_000;
   private static final long SYNC_NS = 1_000_000;
@@ -45,7 +48,7 @@ final class SimRaft implements Replicator {
     LEADER
   }
 
-  private record Proposal(byte @Nullable [] command, CompletableFuture<byte[]> reply) {}
+  private record Proposal(byte[] command, CompletableFuture<byte[]> reply) {}
 
   private final String name;
   private final List<String> members;
@@ -58,10 +61,12 @@ final class SimRaft implements Replicator {
   private final Runnable io;
   private final DiskStallDetector stalls;
 
-  private final ReadLease lease = new ReadLease(() -> ELECTION_NS * 7 / 10, true);
+  private final ReadLease lease;
+  private final VotePromise promise;
+  private final TickSchedule ticks;
   private final List<Proposal> waiting = new ArrayList<>();
   private final TreeMap<Long, List<Proposal>> inFlight = new TreeMap<>();
-  private final Map<Long, Long> submitted = new HashMap<>();
+
   private final Map<String, Long> nextIndex = new HashMap<>();
   private final Map<String, Long> matchIndex = new HashMap<>();
   private final Map<String, Long> lastResponseNs = new HashMap<>();
@@ -73,7 +78,7 @@ final class SimRaft implements Replicator {
   private long committed;
   private long firstOfTerm;
   private long lastHeartbeatNs;
-  private long tickedNs;
+
   private boolean batching;
   private boolean dropReplies;
 
@@ -101,6 +106,10 @@ final class SimRaft implements Replicator {
     this.random = random;
     committed = Math.max(0, disk.store().applied().index());
     stalls = new DiskStallDetector(RaftSettings.DEFAULT.diskLimit(), now());
+    lease = new ReadLease(name, true, Runnable::run);
+    promise = new VotePromise(Duration.ofNanos(ELECTION_NS), now());
+    var _ = promise.give(0, () -> 0, now()); // like the delayed start of a real master
+    ticks = new TickSchedule(now());
     running.put(name, this);
     resetElectionTimer();
     tick();
@@ -148,6 +157,7 @@ final class SimRaft implements Replicator {
             disk.synced(),
             role == Role.LEADER ? matchIndex : Map.of(),
             !leader.isEmpty());
+    lease.expire(isLeader() ? disk.term : -1, now);
     if (action == DiskStallDetector.Action.HAND_OVER) {
       becomeFollower(disk.term, "");
     } else if (role == Role.LEADER) {
@@ -159,8 +169,7 @@ final class SimRaft implements Replicator {
               replicate(o);
             });
       }
-      if (isLeader() && now - tickedNs >= PROPOSE_TICK_NS) {
-        tickedNs = now;
+      if (isLeader() && ticks.isDue(now, stalls.needsProbe())) {
         var _ = propose(EmbeddedMaster.tick());
       }
       if (others().stream()
@@ -173,7 +182,7 @@ final class SimRaft implements Replicator {
     } else if (now - lastLeaderContactNs >= electionTimeoutNs) {
       leader = "";
       if (action == DiskStallDetector.Action.NONE) {
-        startElection(false);
+        startElection();
       }
     }
   }
@@ -212,10 +221,7 @@ final class SimRaft implements Replicator {
     }
   }
 
-  /**
-   * @param invited whether the leader has stepped down for this master
-   */
-  private void startElection(boolean invited) {
+  private void startElection() {
     role = Role.CANDIDATE;
     disk.term++;
     disk.votedFor = name;
@@ -226,15 +232,12 @@ final class SimRaft implements Replicator {
     long term = disk.term;
     long last = disk.last();
     long lastTerm = disk.termAt(last);
-    others().forEach(o -> request(o, r -> r.onVoteRequest(name, term, last, lastTerm, invited)));
+    others().forEach(o -> request(o, r -> r.onVoteRequest(name, term, last, lastTerm)));
     maybeBecomeLeader();
   }
 
-  private void onVoteRequest(
-      String candidate, long term, long last, long lastTerm, boolean invited) {
-    boolean hasLiveLeader =
-        role == Role.LEADER || !leader.isEmpty() && now() - lastLeaderContactNs < ELECTION_NS;
-    if (hasLiveLeader && !(invited && term > disk.term)) {
+  private void onVoteRequest(String candidate, long term, long last, long lastTerm) {
+    if (role == Role.LEADER || promise.binds(now())) {
       return; // read leases depend on this refusal
     }
     if (term > disk.term) {
@@ -289,7 +292,7 @@ final class SimRaft implements Replicator {
       waiting.clear();
       inFlight.values().forEach(lost::addAll);
       inFlight.clear();
-      submitted.clear();
+
       lost.forEach(p -> p.reply.completeExceptionally(retry("This master leads no longer")));
     }
     role = Role.FOLLOWER;
@@ -305,9 +308,7 @@ final class SimRaft implements Replicator {
   private long append(List<Proposal> proposals) {
     List<byte[]> commands = new ArrayList<>();
     for (Proposal p : proposals) {
-      if (p.command != null) {
-        commands.add(p.command);
-      }
+      commands.add(p.command);
     }
     disk.append(new RaftDisk.Entry(disk.term, world.wallNs(), commands));
     if (!survivesIo()) {
@@ -315,7 +316,7 @@ final class SimRaft implements Replicator {
     }
     long index = disk.last();
     inFlight.put(index, proposals);
-    submitted.put(index, now());
+
     long term = disk.term;
     later(
         syncNs(),
@@ -347,7 +348,22 @@ final class SimRaft implements Replicator {
     long before = from - 1;
     long beforeTerm = disk.termAt(before);
     long commit = committed;
-    request(other, r -> r.onAppendEntries(name, term, before, beforeTerm, entries, commit));
+    ReadLease.Request request = lease.sending(term, now());
+    request(
+        other,
+        r -> {
+          r.onAppendEntries(name, term, before, beforeTerm, entries, commit);
+          r.acknowledge(name, request);
+        });
+  }
+
+  /** Answers without waiting for the disk, like the separate heartbeats of the real transport. */
+  private void acknowledge(String from, ReadLease.Request request) {
+    if (disk.term == request.term() && !world.process().dead()) {
+      long promisedNs =
+          request.asksPromise() ? promise.give(request.term(), () -> disk.term, now()) : 0;
+      send(from, r -> r.lease.acknowledged(name, request, promisedNs));
+    }
   }
 
   private void onAppendEntries(
@@ -451,10 +467,7 @@ final class SimRaft implements Replicator {
       txn.commit();
     }
     disk.applied(index);
-    Long at = submitted.remove(index);
-    if (at != null && role == Role.LEADER) {
-      lease.renew(disk.term, at);
-    }
+
     List<Proposal> proposals = inFlight.remove(index);
     if (proposals != null) {
       answer(proposals, replies);
@@ -464,7 +477,7 @@ final class SimRaft implements Replicator {
   private void answer(List<Proposal> proposals, List<byte[]> replies) {
     int n = 0;
     for (Proposal p : proposals) {
-      byte[] reply = p.command == null ? new byte[0] : replies.get(n++);
+      byte[] reply = replies.get(n++);
       if (dropReplies && random.nextBoolean()) {
         p.reply.completeExceptionally(retry("The reply is not known any more; repeat the command"));
       } else {
@@ -475,6 +488,7 @@ final class SimRaft implements Replicator {
 
   @Override
   public CompletableFuture<byte[]> propose(byte[] command) {
+    ticks.proposed(now());
     return enqueue(new Proposal(command, new CompletableFuture<>()));
   }
 
@@ -505,10 +519,20 @@ final class SimRaft implements Replicator {
 
   @Override
   public CompletableFuture<Void> readBarrier() {
-    if (isLeader() && lease.valid(disk.term, now())) {
-      return CompletableFuture.completedFuture(null);
+    if (world.process().dead()) {
+      return new CompletableFuture<>();
     }
-    return enqueue(new Proposal(null, new CompletableFuture<>())).thenAccept(reply -> {});
+    if (!isLeader()) {
+      return CompletableFuture.failedFuture(
+          role == Role.LEADER
+              ? retry("not ready to lead")
+              : new ReplicationException(ReplicationException.Kind.NOT_LEADER, "not the leader"));
+    }
+    CompletableFuture<Void> barrier = lease.barrier(disk.term, List.of(members), now());
+    if (!barrier.isDone()) {
+      others().forEach(this::replicate);
+    }
+    return barrier;
   }
 
   @Override
@@ -561,14 +585,24 @@ final class SimRaft implements Replicator {
 
   @Override
   public void transfer(String member) {
-    if (role == Role.LEADER) {
-      long term = disk.term;
+    long term = disk.term;
+    var _ = lease.suspend();
+    later(
+        VotePromise.MAX_LENGTH.toNanos() + 100 * MS,
+        () -> {
+          lease.resume();
+          invite(member, term);
+        });
+  }
+
+  private void invite(String member, long term) {
+    if (role == Role.LEADER && disk.term == term) {
       becomeFollower(term, "");
       request(
           member,
           r -> {
             if (r.disk.term == term) {
-              r.startElection(true);
+              r.startElection();
             }
           });
     }

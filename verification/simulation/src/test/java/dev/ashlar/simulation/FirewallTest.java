@@ -286,7 +286,7 @@ class FirewallTest {
   private void lead(String master) {
     if (!leader().equals(master)) {
       cluster.leader().raft().transfer(master);
-      pass(1);
+      pass(2);
     }
     assertEquals(master, leader());
   }

@@ -4,6 +4,7 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.AppliedChanges;
+import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.Continuations;
 import dev.ashlar.master.state.FeatureGate;
 import dev.ashlar.master.state.Footprints;
@@ -180,8 +181,7 @@ public final class Metadata {
     return replicator
         .propose(RecordCodec.encodeTagged((Record) command))
         .thenApply(reply -> {
-          if (!(command instanceof HistoryCommand.Checkpoint
-              || command instanceof LogCommand.AppendTimeSeries)) {
+          if (!isRoutine(command)) {
             changes.incrementAndGet();
             longPolls.stateChanged();
           }
@@ -189,9 +189,16 @@ public final class Metadata {
         });
   }
 
+  /** Whether an idle cluster logs this command too. Its loss in a rollback would do no harm. */
+  private static boolean isRoutine(LogCommand command) {
+    return command instanceof HistoryCommand.Checkpoint
+        || command instanceof LogCommand.AppendTimeSeries
+        || (command instanceof ContentLogCommand.EndLocks locks && locks.due().isEmpty());
+  }
+
   /**
-   * Counts the commands of this process that were applied. It leaves out checkpoints and the time
-   * series, which must not make the disks of an idle cluster store a new stamp.
+   * Counts the commands of this process that were applied. It leaves out routine ones, which must
+   * not make the disks of an idle cluster store a new stamp.
    */
   public long changes() {
     return changes.get();

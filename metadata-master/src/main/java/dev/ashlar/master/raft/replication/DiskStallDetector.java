@@ -56,6 +56,10 @@ public final class DiskStallDetector {
       averageNs += (long) ((syncNs() - averageNs) * Math.min(1, 2.0 * stepNs / limitNs));
     }
 
+    boolean endedSlowly() {
+      return runningNs == 0 && finishedNs > SLOW_SYNC_NS / 2;
+    }
+
     /** The duration of the last sync, or of the running one if that is longer. */
     long syncNs() {
       return Math.max(runningNs, finishedNs);
@@ -120,6 +124,14 @@ public final class DiskStallDetector {
       return Action.HALT;
     }
     return due ? Action.HAND_OVER : Action.ABSTAIN;
+  }
+
+  /**
+   * Whether the last sync of some master was slow, or nearly so by the coarse measure of this
+   * leader. Each master keeps that verdict until its next sync.
+   */
+  public boolean needsProbe() {
+    return own.endedSlowly() || followers.values().stream().anyMatch(SyncTimer::endedSlowly);
   }
 
   /** The followers whose disks are much faster than this leader's. */

@@ -68,12 +68,9 @@ final class ProposalBatcher implements AutoCloseable {
     CompletableFuture<List<byte[]>> append(Entry entry);
   }
 
-  /**
-   * @param command null for a barrier, which needs a log entry but adds no command to it
-   */
-  private record Proposal(byte @Nullable [] command, CompletableFuture<byte[]> reply) {
+  private record Proposal(byte[] command, CompletableFuture<byte[]> reply) {
     int size() {
-      return command == null ? 0 : command.length;
+      return command.length;
     }
   }
 
@@ -103,11 +100,6 @@ final class ProposalBatcher implements AutoCloseable {
                   + ". Split the operation"));
     }
     return enqueue(new Proposal(command, new CompletableFuture<>()));
-  }
-
-  /** Completes when an entry that was submitted after this call is applied here. */
-  CompletableFuture<byte[]> barrier() {
-    return enqueue(new Proposal(null, new CompletableFuture<>()));
   }
 
   private CompletableFuture<byte[]> enqueue(Proposal p) {
@@ -196,9 +188,7 @@ final class ProposalBatcher implements AutoCloseable {
   private void submit(List<Proposal> batch) {
     List<byte[]> commands = new ArrayList<>(batch.size());
     for (Proposal p : batch) {
-      if (p.command != null) {
-        commands.add(p.command);
-      }
+      commands.add(p.command);
     }
     CompletableFuture<List<byte[]>> done;
     try {
@@ -215,17 +205,15 @@ final class ProposalBatcher implements AutoCloseable {
           if (failure != null) {
             batch.forEach(p -> p.reply.completeExceptionally(failure));
           } else {
-            answer(batch, commands.size(), replies);
+            answer(batch, replies);
           }
         });
   }
 
-  private static void answer(List<Proposal> batch, int commands, List<byte[]> replies) {
+  private static void answer(List<Proposal> batch, List<byte[]> replies) {
     int next = 0;
     for (Proposal p : batch) {
-      if (p.command == null) {
-        p.reply.complete(new byte[0]);
-      } else if (replies.size() == commands) {
+      if (replies.size() == batch.size()) {
         p.reply.complete(replies.get(next++));
       } else {
         p.reply.completeExceptionally(

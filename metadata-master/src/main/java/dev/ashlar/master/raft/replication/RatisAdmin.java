@@ -3,6 +3,8 @@ package dev.ashlar.master.raft.replication;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.Replicator.Member;
 import dev.ashlar.master.raft.apply.LogStateMachine;
+import dev.ashlar.master.raft.lease.ReadLease;
+import dev.ashlar.master.raft.lease.VotePromise;
 import dev.ashlar.master.raft.transport.PeerLink;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -138,8 +140,10 @@ public final class RatisAdmin {
           "There is no master named " + member + ": the masters are " + names());
     }
     transferring = true;
-    lease.suspend();
     try {
+      if (lease.suspend() && division.getInfo().isLeader()) {
+        awaitEndOfPromises();
+      }
       check(
           "hand leadership to " + member,
           () ->
@@ -152,8 +156,18 @@ public final class RatisAdmin {
                       RaftPeerId.valueOf(member),
                       TRANSFER_TIMEOUT.toMillis())));
     } finally {
-      lease.resume(System.nanoTime());
+      lease.resume();
       transferring = false;
+    }
+  }
+
+  /** Commands and reads go on meanwhile. The margin covers a request that is still on its way. */
+  private static void awaitEndOfPromises() throws AshlarException {
+    try {
+      Thread.sleep(VotePromise.MAX_LENGTH.plusMillis(100));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AshlarException(ErrorCode.UNAVAILABLE, "This master is stopping", e);
     }
   }
 

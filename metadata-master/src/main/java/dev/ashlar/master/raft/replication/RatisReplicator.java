@@ -8,10 +8,11 @@ import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.ReplicationException.Kind;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.raft.apply.LogStateMachine;
+import dev.ashlar.master.raft.lease.ReadLease;
+import dev.ashlar.master.raft.lease.VotePromise;
 import dev.ashlar.master.raft.log.AcknowledgementFile;
 import dev.ashlar.master.raft.log.Entry;
 import dev.ashlar.master.raft.log.StartFailure;
-import dev.ashlar.master.raft.transport.ElectionTimeouts;
 import dev.ashlar.master.raft.transport.PeerRpc;
 import dev.ashlar.master.raft.transport.PeerRpcType;
 import dev.ashlar.master.store.EnvironmentFaults;
@@ -28,6 +29,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -49,6 +51,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.exceptions.NotLeaderException;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -61,9 +64,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Implements {@link Replicator} with Apache Ratis, which is used only as a replicated log. Ratis
  * reads are avoided, because in the bundled version they return stale data once one read was
- * confirmed at an index. Instead, every committed entry renews a {@link ReadLease}, and a {@link
- * TickSchedule} adds entries while there are reads. Without a valid lease, a read goes through the
- * log.
+ * confirmed at an index. Reads wait for the {@link ReadLease} instead.
  */
 public final class RatisReplicator implements Replicator {
   private static final Duration FULL_TRANSFER_INTERVAL = Duration.ofMinutes(1);
@@ -113,8 +114,8 @@ public final class RatisReplicator implements Replicator {
     RatisCompatibility.require();
     StartFailure.checkEnvironment(setup);
     awaitLeaseExpiry(
-        Collections.max(List.of(setup.settings().timeoutMin(), ElectionTimeouts.MAX_TRUSTED)));
-    ElectionTimeouts timeouts = new ElectionTimeouts(setup.settings().timeoutMin());
+        Collections.max(List.of(setup.settings().timeoutMin(), VotePromise.MAX_LENGTH)));
+
     AcknowledgementFile acknowledgements;
     try {
       acknowledgements = AcknowledgementFile.open(setup.dir());
@@ -122,12 +123,17 @@ public final class RatisReplicator implements Replicator {
       throw openFailure(setup, e);
     }
     LogStateMachine machine = new LogStateMachine(setup, acknowledgements, applier, fatal);
+    // The pool has no thread before its first task, so a failed start leaves none.
+    ExecutorService replies =
+        Executors.newFixedThreadPool(REPLY_THREADS, WorkerThread.factory(setup.name() + "-reply"));
+    ReadLease lease = new ReadLease(setup.name(), setup.settings().readLease(), replies);
     RaftServer server = null;
     try {
       machine.check();
-      server = build(setup, machine, address, timeouts);
+      server = build(setup, machine, address, lease);
       server.start();
-      RatisReplicator started = new RatisReplicator(setup, machine, server, timeouts, tick, fatal);
+      RatisReplicator started =
+          new RatisReplicator(setup, machine, server, lease, replies, tick, fatal);
       server = null;
       return started;
     } catch (IOException | RuntimeException e) {
@@ -175,10 +181,7 @@ public final class RatisReplicator implements Replicator {
   }
 
   private static RaftServer build(
-      RaftSetup setup,
-      LogStateMachine machine,
-      InetSocketAddress address,
-      ElectionTimeouts timeouts)
+      RaftSetup setup, LogStateMachine machine, InetSocketAddress address, ReadLease lease)
       throws IOException {
     RaftGroupId id = RaftGroupId.valueOf(setup.group());
     List<RaftPeer> peers = setup.members().stream().map(RatisAdmin::peer).toList();
@@ -190,7 +193,12 @@ public final class RatisReplicator implements Replicator {
         .setParameters(
             PeerRpcType.of(
                 new PeerRpcType.Self(
-                    setup.name(), address, setup.addresses(), timeouts, setup.credentials())))
+                    setup.name(),
+                    address,
+                    setup.addresses(),
+                    setup.settings().timeoutMin(),
+                    lease,
+                    setup.credentials())))
         .setStateMachine(machine)
         .setOption(RaftStorage.StartupOption.RECOVER)
         .build();
@@ -204,7 +212,8 @@ public final class RatisReplicator implements Replicator {
       RaftSetup setup,
       LogStateMachine machine,
       RaftServer server,
-      ElectionTimeouts timeouts,
+      ReadLease lease,
+      ExecutorService replies,
       Supplier<byte[]> tick,
       FatalHandler fatal)
       throws IOException {
@@ -215,9 +224,8 @@ public final class RatisReplicator implements Replicator {
     group = RaftGroupId.valueOf(setup.group());
     division = server.getDivision(group);
     submitter = (RaftClientAsynchronousProtocol) division;
-    lease = new ReadLease(timeouts::leaseNs, setup.settings().readLease());
-    replies =
-        Executors.newFixedThreadPool(REPLY_THREADS, WorkerThread.factory(setup.name() + "-reply"));
+    this.lease = lease;
+    this.replies = replies;
     batcher =
         new ProposalBatcher(
             setup.name(),
@@ -229,8 +237,16 @@ public final class RatisReplicator implements Replicator {
     rpc = (PeerRpc) server.getServerRpc();
     disk = new DiskStallDetector(setup.settings().diskLimit(), System.nanoTime());
     ticker = new WorkerThread(setup.name() + "-tick");
-    machine.snapshots().start(admin::offerSnapshot);
+    machine.snapshots().start(() -> offerSnapshot(tick));
     ticker.every(RaftSettings.TICK, () -> tick(tick));
+  }
+
+  /** Ratis shortens its log only if an entry follows the snapshot. */
+  private void offerSnapshot(Supplier<byte[]> tick) {
+    if (isLeader() && log().getNextIndex() - 1 <= machine.snapshots().finished()) {
+      var _ = propose(tick.get());
+    }
+    admin.offerSnapshot();
   }
 
   private static long wallClockNs() {
@@ -242,8 +258,9 @@ public final class RatisReplicator implements Replicator {
     long now = System.nanoTime();
     checkHealth(now);
     checkFreeSpace(now);
-    if (isLeader() && !admin.transferring() && ticks.tryTick(now)) {
-      var _ = batcher.propose(command.get());
+    lease.expire(isLeader() ? term() : -1, now);
+    if (isLeader() && !admin.transferring() && ticks.isDue(now, disk.needsProbe())) {
+      var _ = propose(command.get());
     }
   }
 
@@ -331,24 +348,39 @@ public final class RatisReplicator implements Replicator {
 
   @Override
   public CompletableFuture<byte[]> propose(byte[] command) {
-    CompletableFuture<byte[]> reply = batcher.propose(command);
     ticks.proposed(System.nanoTime());
-    var _ = reply.whenComplete((_, _) -> ticks.answered());
-    return reply;
+    return batcher.propose(command);
   }
 
   @Override
   public CompletableFuture<Void> readBarrier() {
-    ticks.read(System.nanoTime());
-    if (isLeader() && lease.valid(term(), System.nanoTime())) {
-      return CompletableFuture.completedFuture(null);
+    long term = term();
+    if (!isLeader() || term() != term) {
+      return CompletableFuture.failedFuture(
+          division.getInfo().isLeader()
+              ? new ReplicationException(Kind.RETRY, "This master is not ready to lead")
+              : new ReplicationException(Kind.NOT_LEADER, "This master is not the leader"));
     }
-    return batcher.barrier().thenApply(reply -> null);
+    CompletableFuture<Void> barrier = lease.barrier(term, memberships(), System.nanoTime());
+    if (!barrier.isDone()) {
+      rpc.confirmLeadership();
+    }
+    return barrier;
+  }
+
+  private List<List<String>> memberships() {
+    RaftConfiguration conf = division.getRaftConf();
+    List<String> current = names(conf.getCurrentPeers());
+    List<String> previous = names(conf.getPreviousPeers());
+    return previous.isEmpty() ? List.of(current) : List.of(current, previous);
+  }
+
+  private static List<String> names(Collection<RaftPeer> peers) {
+    return peers.stream().map(peer -> peer.getId().toString()).toList();
   }
 
   private CompletableFuture<List<byte[]>> append(Entry entry) {
-    long term = term();
-    long submitted = System.nanoTime();
+
     CompletableFuture<RaftClientReply> done;
     try {
       done = submitter.submitClientRequestAsync(request(entry.encode()));
@@ -360,7 +392,7 @@ public final class RatisReplicator implements Replicator {
         done.whenCompleteAsync(
                 (reply, failure) -> {
                   if (reply != null && reply.isSuccess()) {
-                    lease.renew(term, submitted);
+
                     result.complete(
                         Entry.decodeReplies(
                             reply.getMessage().getContent().asReadOnlyByteBuffer()));
@@ -489,6 +521,7 @@ public final class RatisReplicator implements Replicator {
     machine.stopping();
     closeQuietly(server);
     machine.acknowledgements().close();
+    lease.expire(-1, System.nanoTime());
     replies.shutdown();
   }
 

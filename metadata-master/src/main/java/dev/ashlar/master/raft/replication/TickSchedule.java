@@ -1,47 +1,33 @@
 package dev.ashlar.master.raft.replication;
 
-import dev.ashlar.master.raft.RaftSettings;
+import java.time.Duration;
 
 /**
- * Decides when the leader proposes a tick. Each costs a sync on every master, and delays the next
- * command by as much. Ticks are therefore rare without reads, and while commands renew the read
- * lease. Thread-safe.
+ * Decides when an idle leader proposes a tick, an entry that only carries the time. Each costs
+ * every master three syncs and some heap, so ticks are rare. Thread-safe.
  */
-final class TickSchedule {
-  /** A command this recent renews even the shortest lease until after the next tick. */
-  private static final long RECENT_NS = RaftSettings.TICK.toNanos() / 4;
+public final class TickSchedule {
+  /** Far below the hour after which a pause in the log's time counts as an outage. */
+  static final Duration IDLE_INTERVAL = Duration.ofMinutes(5);
 
-  private volatile long readNs;
-  private long tickedNs;
-  private long proposedNs;
-  private int pendingCommands;
+  /** Only further syncs can tell a slow disk from a single slow sync. */
+  static final Duration PROBE_INTERVAL = Duration.ofSeconds(2);
 
-  TickSchedule(long nowNs) {
-    readNs = nowNs;
-    tickedNs = nowNs;
+  private volatile long proposedNs;
+
+  public TickSchedule(long nowNs) {
     proposedNs = nowNs;
   }
 
-  void read(long nowNs) {
-    readNs = nowNs;
-  }
-
-  synchronized void proposed(long nowNs) {
+  /** Records any proposal, including a tick. */
+  public void proposed(long nowNs) {
     proposedNs = nowNs;
-    pendingCommands++;
   }
 
-  synchronized void answered() {
-    pendingCommands--;
-  }
-
-  /** Returns whether to propose a tick now. Called every {@link RaftSettings#TICK}. */
-  synchronized boolean tryTick(long nowNs) {
-    boolean busy = pendingCommands > 0 || nowNs - proposedNs < RECENT_NS;
-    boolean due =
-        (!busy && nowNs - readNs < RaftSettings.READ_IDLE_AFTER.toNanos())
-            || nowNs - tickedNs >= RaftSettings.IDLE_TICK.toNanos();
-    tickedNs = due ? nowNs : tickedNs;
-    return due;
+  /**
+   * @param probing see {@link DiskStallDetector#needsProbe}
+   */
+  public boolean isDue(long nowNs, boolean probing) {
+    return nowNs - proposedNs >= (probing ? PROBE_INTERVAL : IDLE_INTERVAL).toNanos();
   }
 }

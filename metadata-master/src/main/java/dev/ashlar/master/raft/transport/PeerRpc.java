@@ -1,6 +1,8 @@
 package dev.ashlar.master.raft.transport;
 
 import dev.ashlar.master.raft.apply.LogStateMachine;
+import dev.ashlar.master.raft.lease.ReadLease;
+import dev.ashlar.master.raft.lease.VotePromise;
 import dev.ashlar.master.raft.snapshot.SnapshotFiles;
 import dev.ashlar.master.raft.snapshot.SnapshotManager;
 import dev.ashlar.protocol.RealWorld;
@@ -33,6 +35,7 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.server.leader.FollowerInfo;
@@ -91,6 +94,8 @@ public final class PeerRpc implements RaftServerRpc {
   /** Followers that have not responded since a snapshot chunk failed to reach them. */
   private final Set<RaftPeerId> unresponsive = ConcurrentHashMap.newKeySet();
 
+  private final Set<RaftPeerId> confirming = ConcurrentHashMap.newKeySet();
+  private final VotePromise promise;
   private final Object appendLock = new Object();
 
   /** One mark for each request whose entries the log has not written yet. */
@@ -103,6 +108,7 @@ public final class PeerRpc implements RaftServerRpc {
     this.raft = raft;
     this.type = type;
     this.self = self;
+    promise = new VotePromise(self.electionTimeout(), System.nanoTime());
     watcher = new WorkerThread(self.name() + "-raft-watch");
     server = new PeerServer(self.name(), self.address(), this::handle, self.credentials());
   }
@@ -128,12 +134,15 @@ public final class PeerRpc implements RaftServerRpc {
       case PeerMessage.VOTE -> {
         RequestVoteRequestProto vote = RequestVoteRequestProto.parseFrom(body);
         requireAddressedToSelf(vote.getServerRequest());
-        yield raft.requestVote(vote);
+        yield handleVote(vote);
       }
       case PeerMessage.APPEND -> {
         AppendEntriesRequestProto append = AppendEntriesRequestProto.parseFrom(body);
         requireAddressedToSelf(append.getServerRequest());
-        yield self.timeouts().announce(handleAppend(append));
+        long receivedNs = System.nanoTime();
+        AppendEntriesReplyProto reply = handleAppend(append);
+        yield LeaseFields.stating(
+            reply, self.electionTimeout(), promise(append, reply, receivedNs));
       }
       case PeerMessage.SNAPSHOT -> {
         InstallSnapshotRequestProto snapshot = InstallSnapshotRequestProto.parseFrom(body);
@@ -147,6 +156,31 @@ public final class PeerRpc implements RaftServerRpc {
       }
       default -> throw new IOException("Unknown request kind " + message.kind());
     };
+  }
+
+  private RequestVoteReplyProto handleVote(RequestVoteRequestProto request) throws IOException {
+    if (request.getPreVote()) {
+      return raft.requestVote(request);
+    }
+    if (!promise.beginVote(System.nanoTime())) {
+      throw new IOException(self.name() + " has promised its leader not to vote yet");
+    }
+    try {
+      return raft.requestVote(request);
+    } finally {
+      promise.endVote();
+    }
+  }
+
+  /** Gives the promise that a leader asks for. Returns its length, or 0. */
+  private long promise(
+      AppendEntriesRequestProto request, AppendEntriesReplyProto reply, long receivedNs)
+      throws IOException {
+    if (!LeaseFields.asksPromise(request) || reply.getResult() == AppendResult.NOT_LEADER) {
+      return 0;
+    }
+    DivisionInfo info = raft.getDivision(group(request.getServerRequest())).getInfo();
+    return promise.give(request.getLeaderTerm(), info::getCurrentTerm, receivedNs);
   }
 
   /**
@@ -282,6 +316,9 @@ public final class PeerRpc implements RaftServerRpc {
     if (!unwritten.isEmpty()) {
       throw new IOException("Entries from the previous leader are not written yet");
     }
+    if (promise.binds(System.nanoTime())) {
+      throw new IOException(self.name() + " has promised its leader not to stand yet");
+    }
     if (abstaining) {
       throw new IOException("The disk of " + self.name() + " is slow, so others stand first");
     }
@@ -313,15 +350,47 @@ public final class PeerRpc implements RaftServerRpc {
   }
 
   private AppendEntriesReplyProto sendAppend(AppendEntriesRequestProto request) throws IOException {
+    ReadLease.Request sent = self.lease().sending(request.getLeaderTerm(), System.nanoTime());
     AppendEntriesReplyProto reply =
         AppendEntriesReplyProto.parseFrom(
             call(
                 request.getServerRequest(),
                 PeerMessage.APPEND,
-                request,
+                sent.asksPromise() ? LeaseFields.askingPromise(request) : request,
                 request.getEntriesCount() == 0 ? HEARTBEAT_TIMEOUT : TIMEOUT));
-    self.timeouts().observe(reply);
+    if (reply.getResult() != AppendResult.NOT_LEADER) {
+      String follower = request.getServerRequest().getReplyId().toStringUtf8();
+      self.lease().acknowledged(follower, sent, LeaseFields.promisedNs(reply));
+    }
     return reply;
+  }
+
+  /**
+   * Sends heartbeats for the reads that wait in the {@link ReadLease}. They bypass the appenders,
+   * which wait for the followers' disks, and would send no entries while reads keep coming.
+   */
+  public void confirmLeadership() {
+    appenders.values().forEach(this::startConfirmation);
+  }
+
+  private void startConfirmation(LogAppender appender) {
+    RaftPeerId follower = appender.getFollowerId();
+    if (appender.isRunning() && self.lease().awaits(follower.toString())) {
+      startOnce(confirming, follower, "-raft-confirm-", () -> confirm(appender));
+    }
+  }
+
+  private void confirm(LogAppender appender) {
+    try {
+      var _ = appendEntries(appender.newAppendEntriesRequest(CallId.getAndIncrement(), true));
+    } catch (IOException | RuntimeException e) {
+      LOG.debug(
+          "{} is not confirmed by {}: {}", self.name(), appender.getFollowerId(), e.toString());
+      LockSupport.parkNanos(RETRY_NS);
+    } finally {
+      confirming.remove(appender.getFollowerId());
+    }
+    startConfirmation(appender);
   }
 
   @Override
@@ -438,12 +507,17 @@ public final class PeerRpc implements RaftServerRpc {
   }
 
   private void startHeartbeat(LogAppender appender) {
-    if (sendingHeartbeat.add(appender.getFollowerId())) {
+    startOnce(
+        sendingHeartbeat, appender.getFollowerId(), "-raft-beat-", () -> sendHeartbeat(appender));
+  }
+
+  /** Starts a task unless the follower is in the set. The task must remove it from there. */
+  private void startOnce(Set<RaftPeerId> running, RaftPeerId follower, String name, Runnable task) {
+    if (running.add(follower)) {
       try {
-        RealWorld.INSTANCE.startLight(
-            self.name() + "-raft-beat-" + appender.getFollowerId(), () -> sendHeartbeat(appender));
+        RealWorld.INSTANCE.startLight(self.name() + name + follower, task);
       } catch (RuntimeException | VirtualMachineError | LinkageError e) {
-        sendingHeartbeat.remove(appender.getFollowerId());
+        running.remove(follower);
         throw e;
       }
     }

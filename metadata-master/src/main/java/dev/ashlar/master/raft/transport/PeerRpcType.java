@@ -1,9 +1,11 @@
 package dev.ashlar.master.raft.transport;
 
+import dev.ashlar.master.raft.lease.ReadLease;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.Map;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.rpc.RpcFactory;
@@ -32,7 +34,8 @@ public final class PeerRpcType implements RpcType {
       String name,
       InetSocketAddress address,
       Map<String, String> others,
-      ElectionTimeouts timeouts,
+      Duration electionTimeout,
+      ReadLease lease,
       @Nullable Credentials credentials) {}
 
   /** Returns the parameters that Ratis passes to {@link #newFactory}. */

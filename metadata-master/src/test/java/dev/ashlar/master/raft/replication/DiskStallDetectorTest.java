@@ -116,13 +116,27 @@ class DiskStallDetectorTest {
   @Test
   void idleFollowerIsSlowUntilItsSyncsAreQuickAgain() {
     leads = false;
-    entryEveryMs = RaftSettings.IDLE_TICK.toMillis();
+    entryEveryMs = TickSchedule.PROBE_INTERVAL.toMillis();
     run(20, 1_000);
     assertEquals(List.of(Action.ABSTAIN), run(60, 1_000).stream().distinct().toList());
     run(5, 10);
     assertTrue(isSlow());
     run(15, 10);
     assertFalse(isSlow());
+  }
+
+  @Test
+  void idleLeaderProbesAfterASlowSyncButNotForADeadFollower() {
+    entryEveryMs = 10_000;
+    run(15, 10, 10, 10);
+    assertFalse(detector.needsProbe());
+    run(10, 10, 600, 10);
+    assertTrue(detector.needsProbe());
+    run(10, 600, 10, 10);
+    assertTrue(detector.needsProbe());
+    run(10, 10, 600, 10);
+    run(10, 10, HANGS, 10);
+    assertFalse(detector.needsProbe());
   }
 
   @Test

@@ -9,7 +9,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.raft.Replicator;
-import dev.ashlar.master.raft.transport.ElectionTimeouts;
+import dev.ashlar.master.raft.lease.ReadLease;
+import dev.ashlar.master.raft.transport.LeaseFields;
 import dev.ashlar.master.raft.transport.PeerLink;
 import dev.ashlar.master.raft.transport.PeerMessage;
 import dev.ashlar.master.raft.transport.PeerRpc;
@@ -124,7 +125,7 @@ public final class PeerRpcTest {
   @Test
   void masterDoesNotRequestVotesWhileTruncatingItsLog() throws Exception {
     CompletableFuture<Void> asked = new CompletableFuture<>();
-    try (TestGroup group = new TestGroup(dir, 3, TestGroup.SETTINGS);
+    try (TestGroup group = new TestGroup(dir, 3, LeaderReadsTest.settings(600, false));
         HeldLog held = new HeldLog(group, group.followerName())) {
       AppendEntriesRequestProto request = held.replaceLastEntry();
       // Ratis itself waits for the entries, but only until it has voted.
@@ -404,7 +405,7 @@ public final class PeerRpcTest {
 
   @Test
   void followerWithANewVoteDoesNotAcknowledgeTheOldLeader() throws Exception {
-    try (TestGroup group = new TestGroup(dir, 3, TestGroup.SETTINGS)) {
+    try (TestGroup group = new TestGroup(dir, 3, LeaderReadsTest.settings(600, false))) {
       assertEquals(1, group.count("a"));
       RatisReplicator leader = group.leader();
       String follower = group.followerName();
@@ -437,6 +438,34 @@ public final class PeerRpcTest {
         assertTrue(voter.term() > term);
       }
       assertNotEquals(AppendResult.SUCCESS, answer.get(60, TimeUnit.SECONDS));
+    }
+  }
+
+  /** The candidate has collected its pre-votes earlier, so Ratis alone would grant the vote. */
+  @Test
+  void followerGivesNoVoteWhileItsLeaderHoldsALease() throws Exception {
+    try (TestGroup group = new TestGroup(dir, 2, LeaderReadsTest.settings(800, true))) {
+      group.count("a");
+      RatisReplicator leader = group.leader();
+      String name = group.leaderName();
+      String follower = group.followerName();
+      long term = leader.term();
+
+      long askedNs = System.nanoTime();
+      AppendEntriesRequestProto heartbeat =
+          request(group, follower, leader.log().getNextIndex() - 1).toBuilder()
+              .clearEntries()
+              .build();
+      long promisedNs =
+          LeaseFields.promisedNs(
+              ask(group, follower, LeaseFields.askingPromise(heartbeat), PATIENCE));
+      assertTrue(promisedNs > 0);
+      try {
+        vote(group, name, follower, term + 1);
+        assertTrue(System.nanoTime() - askedNs >= promisedNs, "It voted during its promise");
+      } catch (IOException e) {
+        assertTrue(String.valueOf(e.getMessage()).contains("promised"), e.toString());
+      }
     }
   }
 
@@ -501,6 +530,7 @@ public final class PeerRpcTest {
       List<RatisReplicator> others =
           Stream.of("n1", "n2", "n3").map(group::get).filter(r -> r != hanging).toList();
       synchronized (hanging.acknowledgements()) {
+        var _ = hanging.propose("b".getBytes(UTF_8));
         TestGroup.await("another to lead", () -> others.stream().anyMatch(Replicator::isLeader));
         RatisReplicator successor =
             others.stream().filter(Replicator::isLeader).findFirst().orElseThrow();
@@ -591,7 +621,8 @@ public final class PeerRpcTest {
             "n1",
             address(address),
             Map.of(),
-            new ElectionTimeouts(RaftSettings.DEFAULT.timeoutMin()),
+            RaftSettings.DEFAULT.timeoutMin(),
+            new ReadLease("n1", true, Runnable::run),
             null));
   }
 

@@ -19,6 +19,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.testing.Ports;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryMXBean;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -66,6 +68,28 @@ final class RatisReplicatorTest {
       TestGroup.get(r.readBarrier());
       assertEquals(3000, TestGroup.read(r, "x"));
     }
+  }
+
+  /** Ratis keeps the entries of its newest segments on the heap. */
+  @Test
+  @Tag("slow")
+  void ticksOfAnIdleMonthTakeLittleHeap() throws Exception {
+    try (TestGroup g = new TestGroup(dir, 1, RaftSettings.DEFAULT)) {
+      g.count("t");
+      long before = liveHeap();
+      for (long i = Duration.ofDays(30).dividedBy(TickSchedule.IDLE_INTERVAL); i > 0; i--) {
+        g.count("t");
+      }
+      // The replies stay in the retry cache of Ratis for a few seconds.
+      TestGroup.await("the heap to shrink", () -> liveHeap() - before < 10 << 20);
+      System.out.println("An idle month takes " + ((liveHeap() - before) >> 10) + " KiB of heap");
+    }
+  }
+
+  private static long liveHeap() {
+    MemoryMXBean memory = ManagementFactory.getMemoryMXBean();
+    memory.gc();
+    return memory.getHeapMemoryUsage().getUsed();
   }
 
   @Test
