@@ -19,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -27,6 +28,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntBinaryOperator;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -54,6 +56,7 @@ abstract class ConversionFixture extends StoreFixture {
 
   private final Random writerRandom = new Random(random.nextLong());
   private AttachedVolume writer;
+  private final BitSet everWritten = new BitSet();
   private int lastTag = 1 << 20;
 
   private DoomedClient doomed;
@@ -241,6 +244,7 @@ abstract class ConversionFixture extends StoreFixture {
           Arrays.fill(tags, block, block + 2, 0);
         } else {
           write(writer, tags, block, 2, ++lastTag);
+          everWritten.set(block, block + 2);
         }
         writer.flush();
       } catch (AshlarException e) {
@@ -257,9 +261,11 @@ abstract class ConversionFixture extends StoreFixture {
       long changed =
           differences(states.put("copy", now), now).stream().filter(at -> now[at] != 0).count();
       String said = run(replication());
+      // A comparison waits for the job to become exact, but this job runs only between the rounds.
       assertTrue(
-          said.contains("(" + Sizes.human(changed * BLOCK) + " of data)"),
-          changed + " blocks changed: " + said);
+          LongStream.rangeClosed(changed, everWritten.cardinality())
+              .anyMatch(blocks -> said.contains("(" + Sizes.human(blocks * BLOCK) + " of data)")),
+          changed + " blocks have changed: " + said);
     }
   }
 

@@ -33,7 +33,7 @@ final class ReleasedGateway implements AutoCloseable {
 
   /** Fails with the gateway's reason if it refuses the export. */
   Connection open(String name) throws IOException {
-    InProcessCluster.await("the gateway", () -> Files.exists(socket));
+    InProcessCluster.await("the gateway", () -> Files.readString(log).contains("Serving "));
     SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
     OpenExport export;
     try {
