@@ -46,7 +46,7 @@ public final class RollbackFindings {
         out.println("  changed or removed, and back as in the backup: " + Terminal.harmless(path)));
     if (changed.incomplete) {
       out.println(
-          "  and more: the disks record only the first 100,000 changed files and 20,000 changes of locks");
+          "  and perhaps more: the list ends after 100,000 files, or if the archive is unreadable");
     }
     printLostPaths(report, out);
     out.println(

@@ -47,6 +47,10 @@ public final class LaterChanges {
   private volatile Set<Long> examinedDisks = Set.of();
   private volatile boolean comparing;
   private volatile String failure = "";
+
+  /** Whether no complete archive was found, although disks that have not answered may have one. */
+  private volatile boolean mayBeHidden = true;
+
   private boolean incomplete;
   private HistoryTable.@Nullable Position compared;
 
@@ -87,8 +91,12 @@ public final class LaterChanges {
           incomplete |= omitted;
         }
       }
-      ArchiveCatalog catalog =
-          new ArchiveCatalog(archive.list(disks, Duration.ofSeconds(10), (_, _) -> {}));
+      var listings = archive.list(disks, Duration.ofSeconds(10), (_, _) -> {});
+      ArchiveCatalog catalog = new ArchiveCatalog(listings);
+      mayBeHidden =
+          catalog.bases().isEmpty()
+              && (!catalog.files().isEmpty()
+                  || listings.size() < metadata.topology().disks().size());
       if (!catalog.bases().isEmpty()) {
         compare(
             new ArchiveReader(archive, catalog), catalog.bases().getFirst(), restrictions, proceed);
@@ -156,19 +164,24 @@ public final class LaterChanges {
 
   /** A sentence for the operator if later revocations and locks may be missing; otherwise empty. */
   public String warning() {
-    return failure.isEmpty()
+    String reason =
+        failure.isEmpty() && mayBeHidden && !metadata.topology().disks().isEmpty()
+            ? "too few disks answer"
+            : failure;
+    return reason.isEmpty()
         ? ""
         : ". The archive on the disks could not be restored ("
-            + failure
+            + reason
             + "), so repeat the revocations, key removals and locks that are newer than this metadata";
   }
 
-  /** Fails with RETRY until all disks that are in service have been examined. */
+  /** Fails with RETRY until the servers have had time to report, and their disks are examined. */
   public synchronized RecoveryReply.Changes changes() throws AshlarException {
     if (recovery.get().holdReason().isEmpty()) {
       return new RecoveryReply.Changes(new long[0], false);
     }
-    if (!examinedDisks.containsAll(readableDisks.get())) {
+    boolean serversAwaited = clocks.get().isEmpty();
+    if (serversAwaited || !examinedDisks.containsAll(readableDisks.get())) {
       throw new AshlarException(
           ErrorCode.RETRY,
           "The leader is still looking for later revocations and locks on the disks, which takes as long as a restore: try again later");

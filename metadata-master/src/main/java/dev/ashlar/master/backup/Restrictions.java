@@ -51,7 +51,7 @@ record Restrictions(
     }
   }
 
-  /** Repeats commands in order; see {@link LockReplay}. */
+  /** Repeats commands in order; see {@link dev.ashlar.master.state.LockReplay}. */
   void lock(List<Command> commands) throws AshlarException {
     for (List<Command> some :
         commands.stream().gather(Gatherers.windowFixed(LOCKS_PER_COMMAND)).toList()) {

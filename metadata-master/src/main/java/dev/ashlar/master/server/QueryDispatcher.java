@@ -67,7 +67,8 @@ record QueryDispatcher(IdentityService identities) {
       case RecoveryRequest.GetState _ -> leader.rollback().state();
       case RecoveryRequest.Accept _ -> {
         var _ = leader.laterChanges().changes(); // nothing may be deleted before the locks are back
-        yield new MasterReply.Text(leader.rollback().accept() + leader.laterChanges().warning());
+        String warning = leader.rollback().held() ? leader.laterChanges().warning() : "";
+        yield new MasterReply.Text(leader.rollback().accept() + warning);
       }
       case RecoveryRequest.Purge p -> new MasterReply.Text(leader.rollback().purge(p.force()));
       case RecoveryRequest.ReadBackup b -> leader.backups().read(b, node.backups());

@@ -1,6 +1,7 @@
 package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -138,9 +139,10 @@ class LaterChangesTest {
         versions.setLegalHold(file, false);
         fs.snapshots().lock(bucket, "s", Duration.ofDays(1));
       }
-      restore(cluster, backup);
+      restore(cluster, backup, /* awaitDisks= */ false);
       try (AshlarFileSystem fs = cluster.connect()) {
-        cluster.run("metadata", "accept", "--yes").mustSucceed();
+        assertFalse(
+            cluster.run("metadata", "accept", "--yes").mustSucceed().out().contains("repeat"));
 
         assertEquals(
             new ObjectLock(ObjectLock.Mode.COMPLIANCE, untilMs, false),
@@ -208,6 +210,10 @@ class LaterChangesTest {
   }
 
   private void restore(InProcessCluster cluster, Path backup) throws Exception {
+    restore(cluster, backup, /* awaitDisks= */ true);
+  }
+
+  private void restore(InProcessCluster cluster, Path backup, boolean awaitDisks) throws Exception {
     cluster.stopMasters();
     LocalCluster.deleteTree(dir.resolve("masters"));
     CommandRun.of(
@@ -219,7 +225,11 @@ class LaterChangesTest {
             "--dir=" + cluster.masterDir(1))
         .asText()
         .mustSucceed();
-    cluster.start();
+    if (awaitDisks) {
+      cluster.start();
+    } else {
+      cluster.startMaster(1);
+    }
   }
 
   @Test

@@ -6,8 +6,9 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * The files in which one disk keeps its part of the metadata archive; see {@link ArchiveRequest}.
- * The simulation provides its own implementation. Methods block. Thread-safe.
+ * The files in which one disk keeps its part of the metadata archive; see {@link
+ * dev.ashlar.protocol.message.ArchiveRequest}. The simulation provides its own implementation.
+ * Methods block. Thread-safe.
  */
 public interface ArchiveFolder {
   List<ChunkReply.ArchiveFiles.Entry> list() throws IOException;
