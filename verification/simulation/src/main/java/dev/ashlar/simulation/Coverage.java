@@ -22,8 +22,8 @@ enum Coverage {
   LARGE_JOURNAL_ABANDONED,
   JOURNAL_REPLICA_LOST,
   LEADER_KILLED_IN_FOLD,
-  ALL_MASTERS_LOST,
-  MAJORITY_LOST,
+  /** The cluster worked again after the loss of all masters, or of all but one. */
+  MASTERS_RECOVERED,
   VERSION_DELETED,
   DELETE_MARKER,
   /** A new "null" version replaced an older one. */

@@ -119,7 +119,7 @@ final class MasterLossDrill {
     }
     startFrom(history, store);
     verify(safeNs, safe);
-    scheduler.trace().count(survivor == null ? Coverage.ALL_MASTERS_LOST : Coverage.MAJORITY_LOST);
+    scheduler.trace().count(Coverage.MASTERS_RECOVERED);
   }
 
   private void pass(long ns) {

@@ -44,8 +44,6 @@ class MasterLossTest {
     if (outcome.violation() != null) {
       fail(outcome.line(), outcome.violation());
     }
-    assertTrue(
-        outcome.coverage().containsKey(Coverage.ALL_MASTERS_LOST)
-            || outcome.coverage().containsKey(Coverage.MAJORITY_LOST));
+    assertTrue(outcome.coverage().containsKey(Coverage.MASTERS_RECOVERED));
   }
 }
