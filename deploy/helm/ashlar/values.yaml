@@ -35,7 +35,7 @@ cluster:
   policy: ""
   # Holds back the drain of a node while data or writes depend on it. A change applies to new pods.
   guardDrains: true
-  # Only after the loss of a majority of the masters: a new word, with which each master recovers the last backup once.
+  # Only after the loss of a majority of the masters: a new word, with which each master recovers the newest metadata once.
   # An upgrade with a word is refused while the cluster works.
   recovery: ""
   # Further flags, such as --require-encryption.

@@ -18,6 +18,7 @@ import dev.ashlar.host.setup.InviteCommand;
 import dev.ashlar.host.setup.JoinCommand;
 import dev.ashlar.host.setup.LeaveCommand;
 import dev.ashlar.host.setup.ReaddressCommand;
+import dev.ashlar.host.setup.RecoverCommand;
 import dev.ashlar.host.setup.ReplicationCommand;
 import dev.ashlar.launcher.demo.DemoCommand;
 import dev.ashlar.launcher.local.DownCommand;
@@ -75,6 +76,7 @@ final class Commands {
             new JoinCommand(Host.LOCAL),
             new LeaveCommand(Host.LOCAL),
             new ReaddressCommand(Host.LOCAL),
+            new RecoverCommand(Host.LOCAL, new LocalRecovery()),
             new DoctorCommand(),
             new ClusterCommand(Host.LOCAL),
             new DiskCommand(DiskActions.ALL),
@@ -96,7 +98,7 @@ final class Commands {
             all.take("Serve data to programs", "mount umount volume nbd s3 csi"),
             all.take(
                 "Protect data",
-                "snapshot policy quota replicate replication promote send receive metadata"),
+                "snapshot policy quota replicate replication promote send receive metadata recover"),
             all.take(
                 "Check a cluster",
                 "health status acknowledge events notify jobs df console risk fsck scrub journal wait-healthy"),

@@ -44,7 +44,7 @@ record HealthView(
     @Nullable Protection protection,
     List<Acknowledgement> acknowledged) {
   private static final String NO_LEADER_REMEDY =
-      "Check --cluster, and start the masters that are stopped. If a majority runs, check the firewalls: their client and Raft ports must take incoming connections. 'ashlar doctor' tests the ports";
+      "Check --cluster, and start the masters that are stopped. If a majority runs, check the firewalls: their client and Raft ports must take incoming connections. 'ashlar doctor' tests the ports. If a majority is lost for good, run 'ashlar recover'";
 
   /**
    * The backups and snapshots. Sizes are before encoding.

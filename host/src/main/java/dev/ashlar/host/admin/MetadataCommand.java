@@ -1,6 +1,7 @@
 package dev.ashlar.host.admin;
 
 import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Progress;
@@ -16,14 +17,11 @@ import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClusterAdmin;
-import dev.ashlar.client.DiskBackups;
 import dev.ashlar.host.server.ChunkServerCommand;
 import dev.ashlar.maintenance.ArchiveWaits;
 import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.BackupFile;
 import dev.ashlar.master.backup.RestoredDirectory;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.RecoveryReply;
@@ -40,7 +38,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 import org.apache.commons.cli.Option;
 
 /** metadata: backup and restore of the masters' state. */
@@ -51,10 +48,17 @@ public final class MetadataCommand extends CompoundCommand {
     /** The directories of its masters, or none if this is another kind of directory. */
     List<Path> masters(Path dir) throws IOException;
 
-    /** Writes the newest backup on its disks to a file. */
-    void download(Path dir, Path file, Terminal terminal, Consumer<String> warnings)
-        throws IOException, InterruptedException;
+    /** Fills the directories of its masters with the newest state, and starts nothing. */
+    void restore(Path dir, Terminal terminal)
+        throws UsageException, IOException, InterruptedException;
+
+    /** Also starts it, and resumes writes. */
+    void recover(Path dir, Terminal terminal, Confirmation confirmation)
+        throws UsageException, IOException, InterruptedException;
   }
+
+  private static final String NEXT_STEPS =
+      "Start the masters once all are restored. They stay read-only: run 'ashlar fsck', then 'ashlar metadata accept'.";
 
   private final LocalClusters local;
 
@@ -63,6 +67,7 @@ public final class MetadataCommand extends CompoundCommand {
         "metadata",
         "back up the metadata, or restore it after losing the masters",
         """
+        After the loss of the masters, 'ashlar recover' does all the work for hosts from 'init' and for 'ashlar up'.
         A backup holds no file data. To restore one, stop all old masters, fill a directory for every master from
         the same backup, and start them as usual. A directory of 'ashlar up' stands for all its masters.
         Masters that were restored, or started from an old copy of their directories, are read-only until 'accept'.
@@ -100,13 +105,17 @@ public final class MetadataCommand extends CompoundCommand {
             dir),
         Action.of(
             "recover",
-            "fill a master directory from the newest backup on the disks",
+            "fill a master directory with the newest state of the disks, or of a surviving master",
             in -> recover(in, directory(in)),
             dir,
             CommandOptions.value(
                 "servers",
                 "HOST:PORT,...",
-                "the running chunk servers; not needed for a directory of 'ashlar up', which may be stopped")),
+                "the running chunk servers; not needed for a directory of 'ashlar up', which may be stopped"),
+            CommandOptions.value(
+                "from",
+                "DIR",
+                "also read this directory of a stopped master, which is not changed")),
         Action.withExitCode(
             "status",
             "show whether the masters are waiting for a decision; exit with 1 if they are",
@@ -213,11 +222,6 @@ public final class MetadataCommand extends CompoundCommand {
     return info;
   }
 
-  private static Consumer<String> warnings(Invocation in) {
-    return warning ->
-        in.terminal().err().println("ashlar metadata: warning: " + Terminal.harmless(warning));
-  }
-
   private void recover(Invocation in, Path dir)
       throws UsageException, IOException, InterruptedException {
 
@@ -232,17 +236,36 @@ public final class MetadataCommand extends CompoundCommand {
           Addresses.hostPort(
               Setting.flag("--servers", address.strip()), ChunkServerCommand.DEFAULT_PORT));
     }
-    List<Path> targets = emptyTargets(dir);
-    Path file = RestoredDirectory.scratchFile(targets.getFirst());
-    try {
-      if (servers.isEmpty()) {
-        local.download(dir, file, in.terminal(), warnings(in));
-      } else {
-        DiskBackups.download(servers, CredentialsOption.load(in), file, warnings(in));
+    PrintStream out = in.terminal().out();
+    if (servers.isEmpty()) {
+      if (in.has("from")) {
+        throw new UsageException(
+            "--from needs --servers. A cluster of 'ashlar up' uses its surviving directories anyway");
       }
-      restore(file, targets, in.terminal().out());
-    } finally {
-      Files.deleteIfExists(file);
+      local.restore(dir, in.terminal());
+      out.println(NEXT_STEPS);
+      return;
+    }
+    List<Path> survivors =
+        in.has("from") ? List.of(Path.of(in.text("from", "")).toAbsolutePath()) : List.of();
+    for (Path survivor : survivors) {
+      if (!Files.isDirectory(survivor)) {
+        throw new FailedException("--from: " + survivor + " is not a directory");
+      }
+    }
+    List<Path> targets = emptyTargets(dir);
+    try (RecoverySurvey survey =
+        new RecoverySurvey(
+            new RecoverySources(survivors, List.of(), List.of(), servers, false),
+            CredentialsOption.load(in),
+            RestoredDirectory.scratchDirectory(targets.getFirst()),
+            in.terminal())) {
+      BackupInfo info = survey.run();
+      for (Path target : targets) {
+        survey.writeTo(target);
+        out.println("Restored " + describe(info) + " into " + target);
+      }
+      advise(info, out);
     }
   }
 
@@ -262,8 +285,11 @@ public final class MetadataCommand extends CompoundCommand {
       RestoredDirectory.create(file, target);
       out.println("Restored " + describe(info) + " into " + target);
     }
-    out.println(
-        "Start the masters once all are restored. They stay read-only: run 'ashlar fsck', then 'ashlar metadata accept'.");
+    advise(info, out);
+  }
+
+  private static void advise(BackupInfo info, PrintStream out) {
+    out.println(NEXT_STEPS);
     out.println(
         "Files, S3 versions and snapshots that were created after this backup are lost, even locked ones. Later locks on older ones "
             + (info.featureLevel() < FeatureLevel.BUCKET_HISTORY
@@ -275,7 +301,7 @@ public final class MetadataCommand extends CompoundCommand {
     }
   }
 
-  private static String describe(BackupInfo info) {
+  static String describe(BackupInfo info) {
     return "the metadata of cluster "
         + Long.toHexString(info.cluster())
         + " ("
@@ -293,15 +319,12 @@ public final class MetadataCommand extends CompoundCommand {
           consequence + ". Review 'ashlar fsck', then repeat the command with --yes");
     }
     try (Connection connection = Connection.open(in)) {
-      if (request instanceof RecoveryRequest.Purge(boolean force) && !force) {
-        RollbackFindings.requireCompleteFiles(connection.fs(), in.terminal());
-      }
-      if (request instanceof RecoveryRequest.Purge) {
-        replaceRecoveredBackup(in, connection.fs().admin());
-      }
       in.terminal()
           .out()
-          .println(connection.fs().admin().recovery(request, MasterReply.Text.class).text());
+          .println(
+              request instanceof RecoveryRequest.Purge(boolean force)
+                  ? new RecoveryCompletion(connection.fs(), in.terminal()).purge(force)
+                  : connection.fs().admin().recovery(request, MasterReply.Text.class).text());
     }
   }
 
@@ -323,32 +346,6 @@ public final class MetadataCommand extends CompoundCommand {
                       new Status(state.retaining(), !state.holdReason().isEmpty(), advice))
                   : advice);
       return state.retaining() ? ExitCode.FAILED : ExitCode.GOOD;
-    }
-  }
-
-  /** Takes a new backup. The recovered one does not list its own blocks, so a purge deletes it. */
-  private static void replaceRecoveredBackup(Invocation in, ClusterAdmin admin) throws IOException {
-    RecoveryReply.State state =
-        admin.recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
-    try (Progress progress = Progress.start("metadata", in.terminal())) {
-      if (state.retaining()
-          && state.holdReason().isEmpty()
-          && new ArchiveWaits(admin).awaitCurrent().isEmpty()) {
-        var _ =
-            StoredBackup.take(
-                admin,
-                new SecureRandom().nextLong(),
-                RecoveryRequest.PinBackup.DEFAULT,
-                progress::warn,
-                progress::bytes);
-      }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
-        warnings(in)
-            .accept(
-                "The disks may have no backup of the metadata until 'ashlar metadata backup' succeeds: "
-                    + e.getMessage());
-      }
     }
   }
 }

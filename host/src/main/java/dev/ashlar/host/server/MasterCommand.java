@@ -15,6 +15,7 @@ import dev.ashlar.master.placement.PlacementSettings;
 import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
+import dev.ashlar.master.server.RecoveryFence;
 import dev.ashlar.master.server.Rejoin;
 import dev.ashlar.monitor.HttpSettings;
 import dev.ashlar.monitor.Monitor;
@@ -150,6 +151,10 @@ public final class MasterCommand extends DescribedCommand {
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     ServerArguments a = ServerArguments.of(in, options());
     MasterConfig config = config(a);
+    String refusal = a.on("rejoin") ? "" : RecoveryFence.refusal(config.dir());
+    if (!refusal.isEmpty()) {
+      throw new UsageException(refusal); // with this exit code, systemd does not start it again
+    }
     if (config.requireEncryption()) {
       Encryption.require(config.dir());
     }

@@ -78,7 +78,7 @@ final class EarlierData {
     }
     if (!hasCa && masters.containsValue(true)) {
       throw new FailedException(
-          "The master's disk holds the metadata of %s, one of several masters. If the cluster still runs, join it with 'ashlar invite'. Otherwise copy %s from another host, and add --ca COPY. If the other masters are lost, move that directory away, to recover the older backup"
+          "The master's disk holds the metadata of %s, one of several masters. If the cluster still runs, join it with 'ashlar invite'. Otherwise copy %s from another host, and add --ca COPY. If the other masters are lost, 'ashlar recover' then continues from it"
               .formatted(String.join("", masters.keySet()), host.ca));
     }
     return masters.keySet().stream().findAny();

@@ -89,7 +89,7 @@ final class HostChecks {
     if (client != null && hasCredentials) {
       check(
           "cluster and versions",
-          "Start the masters that are stopped, and open the ports that are named below. If the servers have moved, run 'ashlar readdress' with their new addresses",
+          "Start the masters that are stopped, and open the ports that are named below. If the servers have moved, run 'ashlar readdress' with their new addresses. If a majority of the masters is lost for good, run 'ashlar recover'",
           this::checkCluster);
     }
     if (server != null || master != null) {
@@ -163,8 +163,8 @@ final class HostChecks {
 
   private String replaceMaster() {
     return Host.isMarked(host.etc)
-        ? "run 'systemctl stop %s' here, and '%s --master-disk DISK' on another server. If no majority of the masters is left, %s"
-            .formatted(Host.MASTER_UNIT, joinAgain(), Recovery.REMEDY)
+        ? "run 'systemctl stop %s' here, and '%s --master-disk DISK' on another server. If no majority of the masters is left, run 'ashlar recover'"
+            .formatted(Host.MASTER_UNIT, joinAgain())
         : "start a master with a new name, an empty directory and --join, and run 'ashlar masters replace'";
   }
 

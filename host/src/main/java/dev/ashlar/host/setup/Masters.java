@@ -2,7 +2,10 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.host.admin.Confirmation;
+import dev.ashlar.host.admin.RecoverySources;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.HealthReport;
@@ -43,13 +46,22 @@ interface Masters extends AutoCloseable {
   /** Whether the cluster is read-only until its older metadata is accepted. */
   boolean isHeld() throws IOException;
 
-  /**
-   * Fills a master's directory from the backup on the disks. It needs no master.
-   *
-   * @return false while the first of the chunk servers does not answer
-   */
-  boolean recover(List<String> servers, Path directory, Consumer<String> warnings)
-      throws IOException;
+  /** Whether it is read-only, or keeps the blocks that its older metadata does not know. */
+  boolean awaitsDecision() throws IOException;
+
+  /** Like the next two methods, this needs no leader. */
+  boolean serverAnswers(String address);
+
+  void requireNoMajority(List<String> masters) throws IOException;
+
+  /** Reports the newest state of the metadata, and fills a master's directory with it. */
+  void recover(
+      RecoverySources sources, Path directory, Terminal terminal, Confirmation confirmation)
+      throws UsageException, IOException;
+
+  /** See {@link RecoveryCompletion}. */
+  void completeRecovery(Terminal terminal, Confirmation beforeAccept)
+      throws UsageException, IOException, InterruptedException;
 
   /** Runs a command of the command line, and returns its exit code. */
   int run(CliCommand command, Invocation in)

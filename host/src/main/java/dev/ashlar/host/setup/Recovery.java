@@ -6,7 +6,8 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.config.Addresses;
 import dev.ashlar.cli.internal.config.Setting;
-import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.host.admin.Confirmation;
+import dev.ashlar.host.admin.RecoverySources;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Inventory;
@@ -18,13 +19,6 @@ import java.util.List;
 /** The steps with which {@code init} restores the metadata from the backup on a cluster's disks. */
 record Recovery(Host host, Invocation in) {
 
-  /**
-   * A master that still runs would pass for a standby, and the newest backup may need the disks of
-   * other hosts.
-   */
-  static final String REMEDY =
-      "run 'systemctl stop ashlar-master' on all hosts, and 'ashlar init --master-disk DISK --servers HOSTS' here, which recovers the last backup. Name all other hosts in --servers, or leave it out if there are none";
-
   /** The chunk servers of --servers. */
   List<String> otherServers() throws UsageException {
     List<String> servers = new ArrayList<>();
@@ -32,16 +26,6 @@ record Recovery(Host host, Invocation in) {
       servers.add(Addresses.hostPort(Setting.flag("--servers", text.strip()), Host.SERVER_PORT));
     }
     return servers;
-  }
-
-  /** Whether a master has run in a directory, or a backup awaits it there. */
-  static boolean hasMetadata(Path directory) throws IOException {
-    try {
-      RestoredDirectory.requireEmpty(directory);
-      return false;
-    } catch (AshlarException e) {
-      return true;
-    }
   }
 
   /**
@@ -56,16 +40,23 @@ record Recovery(Host host, Invocation in) {
               .formatted(earlier.cluster()));
     }
     servers.addFirst(ownServer);
+    String ownMaster = Quorum.hostOf(ownServer) + ":" + Host.MASTER_PORT;
     plan.add(
-        "Recover the cluster %x from the newest backup of its metadata on the disks"
-            .formatted(earlier.cluster()),
+        "Recover the cluster %x from the newest metadata on the disks".formatted(earlier.cluster()),
         () -> {
           host.run("systemctl", "restart", Host.SERVER_UNIT);
           try (Cluster cluster = Cluster.open(host, in.terminal())) {
             cluster.awaitService(
                 Host.SERVER_UNIT,
                 "The chunk server has not opened its disks:",
-                () -> cluster.masters().recover(servers, masterDirectory, cluster::warn));
+                () -> cluster.masters().serverAnswers(ownServer));
+            cluster
+                .masters()
+                .recover(
+                    new RecoverySources(List.of(), List.of(ownMaster), List.of(), servers, true),
+                    masterDirectory,
+                    in.terminal(),
+                    Confirmation.GIVEN);
           } catch (AshlarException e) {
             if (e.code() != ErrorCode.DATA_LOST && e.code() != ErrorCode.NOT_FOUND) {
               throw e;
@@ -95,9 +86,6 @@ record Recovery(Host host, Invocation in) {
               .formatted(String.join(", ", absent)));
     }
     cluster.print(
-        "'ashlar fsck' lists the changes that are lost, and 'ashlar metadata accept --yes' resumes writes."
-            + (cluster.servers().size() > 1
-                ? " After that, run 'ashlar invite NAME | ssh NAME ashlar join -' for each other host, which renews its master."
-                : ""));
+        "'ashlar recover' lists the changes that are lost, resumes writes, and says how any other hosts rejoin.");
   }
 }

@@ -2,11 +2,16 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
-import dev.ashlar.client.DiskBackups;
+import dev.ashlar.host.admin.Confirmation;
+import dev.ashlar.host.admin.RecoveryCompletion;
+import dev.ashlar.host.admin.RecoverySources;
+import dev.ashlar.host.admin.RecoverySurvey;
+import dev.ashlar.host.admin.RunningMasters;
 import dev.ashlar.maintenance.ArchiveWaits;
 import dev.ashlar.maintenance.StoredBackup;
 import dev.ashlar.master.backup.RestoredDirectory;
@@ -28,7 +33,6 @@ import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -128,22 +132,47 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
   }
 
   @Override
-  public boolean recover(List<String> servers, Path directory, Consumer<String> warnings)
-      throws IOException {
+  public boolean awaitsDecision() throws IOException {
+    return fs.admin()
+        .recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class)
+        .retaining();
+  }
+
+  @Override
+  public boolean serverAnswers(String address) {
     try (RpcClient rpc = new RpcClient("recovery", Role.CHUNK_SERVER, fs.credentials())) {
-      rpc.call(servers.getFirst(), new ChunkRequest.GetServerState(), Duration.ofSeconds(5))
-          .close();
+      rpc.call(address, new ChunkRequest.GetServerState(), Duration.ofSeconds(5)).close();
+      return true;
     } catch (AshlarException e) {
       return false;
     }
-    Path file = RestoredDirectory.scratchFile(directory);
-    try {
-      DiskBackups.download(servers, fs.credentials(), file, warnings);
-      RestoredDirectory.create(file, directory);
-      return true;
-    } finally {
-      Files.deleteIfExists(file);
+  }
+
+  @Override
+  public void requireNoMajority(List<String> masters) throws IOException {
+    try (RunningMasters running = new RunningMasters(fs.credentials())) {
+      running.requireNoMajority(masters);
     }
+  }
+
+  @Override
+  public void recover(
+      RecoverySources sources, Path directory, Terminal terminal, Confirmation confirmation)
+      throws UsageException, IOException {
+    try (RecoverySurvey survey =
+        new RecoverySurvey(
+            sources, fs.credentials(), RestoredDirectory.scratchDirectory(directory), terminal)) {
+      var _ = survey.run();
+      confirmation.require("Recover the cluster from this state?");
+      survey.writeTo(directory);
+      survey.requireNoBetterMaster();
+    }
+  }
+
+  @Override
+  public void completeRecovery(Terminal terminal, Confirmation beforeAccept)
+      throws UsageException, IOException, InterruptedException {
+    new RecoveryCompletion(fs, terminal).run(beforeAccept);
   }
 
   @Override

@@ -13,6 +13,7 @@ import dev.ashlar.cli.remote.HostDefaults;
 import dev.ashlar.host.config.DiskSyntax;
 import dev.ashlar.host.server.HttpOption;
 import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.message.Inventory;
@@ -26,7 +27,6 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -70,6 +70,11 @@ final class ServerSetup {
   private final String address;
   private final Plan plan = new Plan();
   private final EarlierData earlier;
+
+  /**
+   * Whether the cluster gets no heartbeats from this host, as after a recovery on a former standby.
+   */
+  private boolean isUnheard;
 
   ServerSetup(Host host, Invocation in, Invitation invitation) throws UsageException, IOException {
     this.host = host;
@@ -206,13 +211,15 @@ final class ServerSetup {
           configure(masterName, masterDirectory, disks);
         });
     if (founder && earlier.cluster() != 0 && (master == null || !master.join())) {
-      bringBack(masterDirectory, master != null && Recovery.hasMetadata(masterDirectory));
+      bringBack(masterDirectory, master != null && !RestoredDirectory.isEmpty(masterDirectory));
     }
     plan.add(
         "Enable and start their services",
         () -> {
           if (server != null && host.succeeds("systemctl", "is-active", Host.SERVER_UNIT)) {
-            host.run("systemctl", "reload", Host.SERVER_UNIT); // it may have got further disks
+            // It may have got further disks. Only a restart makes it read the addresses of the
+            // masters.
+            host.run("systemctl", isUnheard ? "restart" : "reload", Host.SERVER_UNIT);
           }
           host.run("systemctl", "enable", "--now", Host.MASTER_UNIT, Host.SERVER_UNIT);
         });
@@ -274,7 +281,7 @@ final class ServerSetup {
             && (!founder || (old.join() && !Files.isDirectory(old.dir().resolve("raft"))));
     if (!lost && !Storage.holds(host, source, old.dir())) {
       throw new FailedException(
-          "This host's master is in %s. To replace it, run 'systemctl stop %s', and join with an invitation from another host. If no majority of the masters is left, also move that directory away, and use 'ashlar init'"
+          "This host's master is in %s. To replace it, run 'systemctl stop %s', and join with an invitation from another host. If no majority of the masters is left, run 'ashlar recover'"
               .formatted(old.dir(), Host.MASTER_UNIT));
     }
     return lost;
@@ -365,6 +372,10 @@ final class ServerSetup {
                     + namesake.get().address()
                     + ": invite this one under another name");
           }
+          isUnheard =
+              namesake.isEmpty()
+                  && server != null
+                  && !server.masters().containsAll(invitation.masters());
           earlier.expect(cluster, name);
           MasterConfig own = master;
           PeerFile peers = own == null ? null : PeerFile.read(own.dir());
@@ -495,9 +506,7 @@ final class ServerSetup {
       host.edit(host.masterConfig, "join=true"::equals, "join=true");
       if (founder && !cluster.hasLeader()) {
         throw new FailedException(
-            "The master runs, but finds no majority. Start the other masters, and run 'ashlar init' again. If they are lost, stop this one and move %s away. Then %s"
-                .formatted(
-                    Objects.requireNonNull(host.master(in.terminal())).dir(), Recovery.REMEDY));
+            "The master runs, but finds no majority. Start the other masters, and run 'ashlar init' again. If they are lost, run 'ashlar recover'");
       }
       if (cluster.masters().isHeld()) {
         cluster.awaitService(

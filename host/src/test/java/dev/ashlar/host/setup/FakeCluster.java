@@ -6,7 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.cli.CliCommand;
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.host.admin.Confirmation;
+import dev.ashlar.host.admin.RecoverySources;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -232,12 +237,43 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   @Override
-  public boolean recover(List<String> servers, Path directory, Consumer<String> warnings)
-      throws IOException {
+  public boolean awaitsDecision() throws AshlarException {
+    return isHeld();
+  }
+
+  @Override
+  public boolean serverAnswers(String address) {
+    return machine.runs(FakeMachine.NAME, Host.SERVER_UNIT);
+  }
+
+  @Override
+  public void requireNoMajority(List<String> masters) throws FailedException {
+    try {
+      new FakeCluster(machine, masters).requireLeader();
+    } catch (AshlarException e) {
+      return;
+    }
+    throw new FailedException("A majority of the masters still runs");
+  }
+
+  @Override
+  public void recover(
+      RecoverySources sources, Path directory, Terminal terminal, Confirmation confirmation)
+      throws UsageException, IOException {
     assertTrue(machine.runs(FakeMachine.NAME, Host.SERVER_UNIT));
+    confirmation.require("Recover?");
     machine.effect("recover");
     Files.createFile(Files.createDirectories(directory).resolve("restored"));
-    return true;
+  }
+
+  @Override
+  public void completeRecovery(Terminal terminal, Confirmation beforeAccept)
+      throws UsageException, IOException {
+    if (isHeld()) {
+      beforeAccept.require("Accept?");
+      machine.effect("accept");
+      facts().remove("held");
+    }
   }
 
   @Override

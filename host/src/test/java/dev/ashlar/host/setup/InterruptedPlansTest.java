@@ -14,6 +14,7 @@ import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.DiskCommand;
 import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterConfig.Peer;
@@ -104,6 +105,26 @@ class InterruptedPlansTest {
     assertEquals("h1", machine.facts.get("member " + host.master(machine.terminal).name()));
     assertEquals(List.of("h1", "h2", "h3"), voters());
     assertEquals(2, machine.all("mount").size());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", " --master-disk /dev/sdd"})
+  void recoverFromTheOnlySurvivor(String option) throws Exception {
+    run(invite(false));
+    Path old = host.master(machine.terminal).dir();
+    assertTrue(assertRefused("recover --yes" + option).contains("majority"));
+    machine.facts.keySet().removeIf(key -> key.matches("running h[23] " + Host.MASTER_UNIT));
+    if (option.isEmpty()) {
+      assertThrows(UsageException.class, () -> run("recover"));
+      assertEquals(old, host.master(machine.terminal).dir());
+    }
+
+    interruptEverywhere("recover --yes" + option);
+
+    assertEquals(List.of("h1"), voters());
+    assertFalse(machine.facts.containsKey("held"));
+    assertTrue(host.master(machine.terminal).join(), "it must never found a second cluster");
+    assertTrue(Files.exists(Path.of(old + ".before-recovery").resolve("raft")));
   }
 
   @Test
@@ -665,6 +686,7 @@ class InterruptedPlansTest {
           case "leave" -> new LeaveCommand(host);
           case "readdress" -> new ReaddressCommand(host, Duration.ZERO);
           case "cluster" -> new ClusterCommand(host);
+          case "recover" -> new RecoverCommand(host, null);
           default -> new DiskCommand(new DiskActions(host, Duration.ZERO).actions());
         };
     assertEquals(

@@ -50,8 +50,12 @@ public record ClusterDirectory(Path root) {
     return root.resolve("logs").resolve(name + ".console");
   }
 
+  Path masters() {
+    return root.resolve("masters");
+  }
+
   public Path master(String name) {
-    return root.resolve("masters").resolve(name);
+    return masters().resolve(name);
   }
 
   /**

@@ -1,19 +1,43 @@
 package dev.ashlar.launcher.local;
 
 import dev.ashlar.cli.Terminal;
-import dev.ashlar.cli.internal.process.PidFile;
-import dev.ashlar.client.DiskBackups;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.host.admin.Confirmation;
 import dev.ashlar.host.admin.MetadataCommand;
+import dev.ashlar.host.admin.RecoveryCompletion;
+import dev.ashlar.host.admin.RecoverySources;
+import dev.ashlar.host.admin.RecoverySurvey;
+import dev.ashlar.host.admin.RunningMasters;
 import dev.ashlar.host.server.HttpOption;
+import dev.ashlar.linux.AtomicFile;
+import dev.ashlar.linux.LocalFiles;
+import dev.ashlar.master.backup.KeptDirectory;
+import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
-import java.util.function.Consumer;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Reads the metadata backup of a local cluster that has lost its masters. */
+/**
+ * Recovers a local cluster that has lost a majority of its masters. The new directories of all
+ * masters replace the old ones in one step, which a repeated run finishes.
+ */
 public final class LocalRecovery implements MetadataCommand.LocalClusters {
+  private static final Duration LEADER_SEARCH = Duration.ofSeconds(5);
+
   @Override
   public List<Path> masters(Path dir) throws IOException {
     ClusterDirectory local = new ClusterDirectory(dir);
@@ -22,29 +46,159 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
         : List.of();
   }
 
-  /** If the cluster is stopped, its chunk servers run meanwhile. */
   @Override
-  public void download(Path dir, Path file, Terminal terminal, Consumer<String> warnings)
-      throws IOException, InterruptedException {
+  public void restore(Path dir, Terminal terminal)
+      throws UsageException, IOException, InterruptedException {
+    ClusterDirectory directory = new ClusterDirectory(dir);
+    try (var _ = directory.lock()) {
+      List<Path> masters = masters(dir);
+      if (2 * count(masters, master -> !RestoredDirectory.isEmpty(master)) > masters.size()) {
+        throw new AshlarException(
+            ErrorCode.NOT_EMPTY,
+            "A majority of the directories in %s is not empty: start the cluster with 'ashlar up'. If they are damaged, run 'ashlar recover --dir %s'"
+                .formatted(directory.masters(), dir));
+      }
+      replaceMasters(directory, terminal, Confirmation.GIVEN);
+    }
+  }
+
+  @Override
+  public void recover(Path dir, Terminal terminal, Confirmation confirmation)
+      throws UsageException, IOException, InterruptedException {
     ClusterDirectory directory = new ClusterDirectory(dir);
     ClusterSettings settings = ClusterSettings.load(directory.settings());
+    LocalCredentials credentials = new LocalCredentials(directory, settings);
+    try (var _ = directory.lock()) {
+      Confirmation beforeAccept = confirmation;
+      if (!awaitsDecision(directory, settings, terminal)) {
+        replaceMasters(directory, terminal, confirmation);
+        beforeAccept = Confirmation.GIVEN;
+      }
+      directory.create();
+      LocalCluster cluster = new LocalCluster(directory, settings, terminal);
+      var _ = cluster.start(true);
+      try (AshlarFileSystem fs = credentials.connect()) {
+        new RecoveryCompletion(fs, terminal).run(beforeAccept);
+      }
+      cluster.startS3(false);
+    }
+  }
+
+  private static boolean awaitsDecision(
+      ClusterDirectory directory, ClusterSettings settings, Terminal terminal) throws IOException {
+    if (runningMasters(directory, settings).isEmpty()) {
+      return false;
+    }
+    try (AshlarFileSystem fs =
+        AshlarFileSystem.connect(
+            ClientConfig.of(addresses(settings)).withMasterDeadline(LEADER_SEARCH),
+            new LocalCredentials(directory, settings).admin())) {
+      return new RecoveryCompletion(fs, terminal).state().retaining();
+    } catch (AshlarException e) {
+      if (!Retry.isTemporary(e)) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /** The client tries the neighboring ports of a single address, unless it is listed twice. */
+  private static List<String> addresses(ClusterSettings settings) {
+    return Stream.concat(
+            settings.masterAddresses().stream(), settings.masterAddresses().stream().limit(1))
+        .toList();
+  }
+
+  private static long count(List<Path> directories, Predicate<Path> condition) {
+    return directories.stream().filter(condition).count();
+  }
+
+  private static Map<String, ProcessHandle> runningMasters(
+      ClusterDirectory directory, ClusterSettings settings) throws IOException {
+    Map<String, ProcessHandle> running = Processes.running(directory);
+    running
+        .keySet()
+        .removeIf(
+            name -> !name.equals(LocalCluster.EMBEDDED) && !settings.masterNames().contains(name));
+    return running;
+  }
+
+  private static void replaceMasters(
+      ClusterDirectory directory, Terminal terminal, Confirmation confirmation)
+      throws UsageException, IOException, InterruptedException {
+    ClusterSettings settings = ClusterSettings.load(directory.settings());
+    Path partial = directory.root().resolve("masters.recovering");
+    Path complete = directory.root().resolve("masters.recovered");
+    List<Path> directories = new ArrayList<>();
+    for (String name : settings.masterNames()) {
+      directories.add(directory.master(name));
+      directories.add(complete.resolve(name)); // the result of an interrupted run
+    }
+    LocalFiles.delete(partial);
+    try {
+      prepare(directory, settings, directories, partial, terminal, confirmation);
+      var _ = DownCommand.stop(runningMasters(directory, settings));
+      if (Files.exists(complete)) {
+        var _ = KeptDirectory.keep(complete);
+      }
+      AtomicFile.install(partial, complete);
+    } finally {
+      LocalFiles.discard(partial);
+    }
+    if (count(
+            directories,
+            master -> master.startsWith(directory.masters()) && !RestoredDirectory.isEmpty(master))
+        > 0) {
+      terminal
+          .out()
+          .println(
+              "The old directories are now in " + KeptDirectory.keep(directory.masters()) + ".");
+    } else {
+      LocalFiles.delete(directory.masters());
+    }
+    AtomicFile.rename(complete, directory.masters());
+  }
+
+  /** If the cluster is stopped, its chunk servers run meanwhile. */
+  private static void prepare(
+      ClusterDirectory directory,
+      ClusterSettings settings,
+      List<Path> directories,
+      Path target,
+      Terminal terminal,
+      Confirmation confirmation)
+      throws UsageException, IOException, InterruptedException {
     List<LocalServers.Member> servers = new LocalServers(directory, settings).servers();
     List<String> addresses =
         servers.stream()
             .map(server -> ClusterSettings.HOST + ":" + server.ports().getFirst())
             .toList();
-    boolean running = false;
-    for (String name :
-        Stream.concat(Stream.of(LocalCluster.EMBEDDED), settings.serverNames().stream()).toList()) {
-      running |= new PidFile(directory.pid(name)).process().isPresent();
+    Set<String> running = Processes.running(directory).keySet();
+    boolean stopped =
+        !running.contains(LocalCluster.EMBEDDED)
+            && Collections.disjoint(running, settings.serverNames());
+    List<String> masters =
+        runningMasters(directory, settings).isEmpty() ? List.of() : settings.masterAddresses();
+    Credentials admin = new LocalCredentials(directory, settings).admin();
+    try (RunningMasters others = new RunningMasters(admin)) {
+      others.requireNoMajority(masters);
     }
-    try (var _ = directory.lock();
-        EmbeddedCluster _ =
-            running
-                ? null
-                : EmbeddedCluster.start(directory, servers, true, HttpOption.OFF, terminal)) {
-      DiskBackups.download(
-          addresses, new LocalCredentials(directory, settings).admin(), file, warnings);
+    try (EmbeddedCluster _ =
+            stopped
+                ? EmbeddedCluster.start(directory, servers, true, HttpOption.OFF, terminal)
+                : null;
+        RecoverySurvey survey =
+            new RecoverySurvey(
+                new RecoverySources(directories, masters, List.of(), addresses, false),
+                admin,
+                target.resolve("scratch"),
+                terminal)) {
+      var _ = survey.run();
+      confirmation.require("Recover the cluster from this state?");
+      survey.requireNoBetterMaster();
+      for (String name : settings.masterNames()) {
+        survey.writeTo(target.resolve(name));
+      }
     }
   }
 }

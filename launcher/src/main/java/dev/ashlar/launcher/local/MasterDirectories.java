@@ -49,7 +49,7 @@ final class MasterDirectories {
               + Plural.of(settings.masters(), "master")
               + " lost the data in "
               + directory.root().resolve("masters")
-              + ": bring the directories back, or move the remaining ones away and run 'ashlar metadata recover --dir "
+              + ": bring the directories back, or run 'ashlar recover --dir "
               + directory.root()
               + "'");
     }

@@ -68,10 +68,14 @@ public final class ArchivedEntries {
     return Integer.toUnsignedLong(Checksums.crc(ByteBuffer.wrap(withoutKeys(item).payload())));
   }
 
-  /** Whether no recovery may undo a command once it has been acknowledged. */
+  /**
+   * Whether no recovery may undo a command once it has been acknowledged. A hold for a send
+   * precedes every transfer, so no second site gets a snapshot that a recovery would lose.
+   */
   static boolean mustPrecedeReply(Command command) {
     return LockReplay.subject(command) != 0
         || command instanceof ObjectCommand.RemoveAccessKey
-        || command instanceof TreeCommand.CreateLockedSnapshot;
+        || command instanceof TreeCommand.CreateLockedSnapshot
+        || command instanceof TreeCommand.HoldSnapshotForSend;
   }
 }

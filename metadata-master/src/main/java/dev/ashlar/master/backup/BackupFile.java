@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import dev.ashlar.protocol.internal.archive.ArchiveCopy;
 import dev.ashlar.protocol.internal.archive.ArchiveFrame;
 import dev.ashlar.protocol.internal.archive.LogBatch;
@@ -18,6 +19,7 @@ import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -134,8 +136,19 @@ public final class BackupFile {
   /** Returns the state after the last log entry. */
   static BackupInfo read(Path file, Receiver<BackupPage> each, Receiver<List<LogBatch.Item>> log)
       throws IOException {
-    try (DataInputStream in =
-        new DataInputStream(new BufferedInputStream(Files.newInputStream(file)))) {
+    return read(file, each, log, ProgressMeter.unobserved());
+  }
+
+  static BackupInfo read(
+      Path file,
+      Receiver<BackupPage> each,
+      Receiver<List<LogBatch.Item>> log,
+      ProgressMeter progress)
+      throws IOException {
+    try (ProgressMeter.Task task = progress.begin("loading the metadata", file.toFile().length());
+        DataInputStream in =
+            new DataInputStream(
+                new BufferedInputStream(counted(Files.newInputStream(file), task)))) {
       byte[] magic = Files.isRegularFile(file) ? in.readNBytes(MAGIC.length) : new byte[0];
       boolean archived = Arrays.equals(magic, ARCHIVE_MAGIC);
       if (!archived && !Arrays.equals(magic, MAGIC)) {
@@ -167,6 +180,17 @@ public final class BackupFile {
     } catch (DecodeException e) {
       throw damaged(file, String.valueOf(e.getMessage()));
     }
+  }
+
+  private static InputStream counted(InputStream source, ProgressMeter.Task task) {
+    return new FilterInputStream(source) {
+      @Override
+      public int read(byte[] buffer, int offset, int length) throws IOException {
+        int count = super.read(buffer, offset, length);
+        task.advance(Math.max(0, count));
+        return count;
+      }
+    };
   }
 
   private static void requireKnownLevel(Path file, BackupInfo info) throws AshlarException {

@@ -2,21 +2,15 @@ package dev.ashlar.master.backup;
 
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.linux.LocalFiles;
-import dev.ashlar.master.raft.RaftSettings;
 import dev.ashlar.master.raft.RaftSetup;
 import dev.ashlar.master.raft.snapshot.InitialSnapshot;
-import dev.ashlar.master.state.HistoryTable;
-import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.LmdbStore;
-import dev.ashlar.master.store.StoreException;
-import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.message.RecoveryReply.BackupInfo;
+import dev.ashlar.protocol.internal.ProgressMeter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.stream.Stream;
 
 /**
@@ -24,12 +18,28 @@ import java.util.stream.Stream;
  * Raft group under any names and addresses, and can never vote together with the old ones.
  */
 public final class RestoredDirectory {
-  private static final String READY = "restored";
+  static final String READY = "restored";
+
+  /** A complete newer state from another master, which is about to replace {@link #READY}. */
+  static final String FETCHED = "fetched";
+
   private static final String PARTIAL = "restoring";
-  private static final String DOWNLOAD = "downloaded-backup";
-  private static final String ID_FILE = "backup-id";
+  private static final String SCRATCH = "downloaded-backup";
+  static final String ID_FILE = "backup-id";
 
   private RestoredDirectory() {}
+
+  /**
+   * Whether a directory has no metadata, or only an interrupted restore. Unreadable ones have some.
+   */
+  public static boolean isEmpty(Path dir) {
+    try {
+      requireEmpty(dir);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
 
   /** Refuses a directory that holds anything but an interrupted restore. */
   public static void requireEmpty(Path dir) throws IOException {
@@ -38,64 +48,48 @@ public final class RestoredDirectory {
     }
     try (Stream<Path> entries = Files.list(dir)) {
       if (entries.anyMatch(
-          e -> !e.endsWith(PARTIAL) && !e.endsWith(DOWNLOAD) && !e.endsWith("lost+found"))) {
+          e -> !e.endsWith(PARTIAL) && !e.endsWith(SCRATCH) && !e.endsWith("lost+found"))) {
         throw new AshlarException(
             ErrorCode.NOT_EMPTY,
             dir
-                + " is not empty, and a restore never overwrites anything: stop its master and move the directory aside, or give another --dir");
+                + " is not empty, and a restore never overwrites anything: give another --dir. 'ashlar recover' and 'ashlar metadata recover --from' use a surviving directory");
       }
     }
   }
 
-  /** A temporary file for a backup that is about to be restored. The caller deletes it. */
-  public static Path scratchFile(Path dir) throws IOException {
-    return Files.createDirectories(dir).resolve(DOWNLOAD);
+  /** A place for the temporary files of a restore into this directory. The caller deletes it. */
+  public static Path scratchDirectory(Path dir) {
+    return dir.resolve(SCRATCH);
   }
 
   /** Restores a backup into a new or empty directory. */
   public static void create(Path backup, Path dir) throws IOException {
+    ProgressMeter progress = ProgressMeter.unobserved();
     requireEmpty(dir);
-    Path partial = dir.resolve(PARTIAL);
-    Path scratch = partial.resolve("store");
-    LocalFiles.delete(partial);
-    try (LmdbStore store = new LmdbStore(scratch, RaftSettings.DEFAULT.mapSizeBytes())) {
-      BackupInfo info = load(backup, store);
-      InitialSnapshot.write(store, partial);
-      LocalFiles.sync(
-          Files.writeString(
-              partial.resolve(ID_FILE),
-              "the backup of cluster "
-                  + Long.toHexString(info.cluster())
-                  + " at log index "
-                  + info.index()
-                  + " ("
-                  + Instant.ofEpochMilli(info.timeMs())
-                  + ")"));
-    } catch (StoreException e) {
-      throw new AshlarException(
-          ErrorCode.UNAVAILABLE, "Cannot restore into " + dir + ": " + e.getMessage(), e);
-    } finally {
-      LocalFiles.discard(scratch);
+    LocalFiles.delete(dir.resolve(PARTIAL));
+    Files.createDirectories(dir.resolve(PARTIAL));
+    try (RecoveredState state = RecoveredState.ofBackup(backup, scratchDirectory(dir), progress)) {
+      state.writeTo(dir, "", progress);
     }
-    AtomicFile.install(partial, dir.resolve(READY));
-    LocalFiles.syncParent(dir);
   }
 
-  private static BackupInfo load(Path backup, LmdbStore store) throws IOException {
-    Replay replay = new Replay(store);
-    BackupInfo info = BackupFile.read(backup, replay::add, replay::apply);
-    try (WriteTxn txn = store.write()) {
-      HistoryTable.markRestored(txn, info.timeMs(), info.index());
-      txn.setApplied(new Applied(info.term(), info.index()));
-      txn.commit();
-    }
-    return info;
+  static void write(LmdbStore store, String id, Path dir, ProgressMeter progress)
+      throws IOException {
+    requireEmpty(dir);
+    Path partial = dir.resolve(PARTIAL);
+    LocalFiles.delete(partial);
+    InitialSnapshot.write(store, partial, progress);
+    LocalFiles.sync(Files.writeString(partial.resolve(ID_FILE), id));
+    AtomicFile.install(partial, dir.resolve(READY));
+    LocalFiles.syncParent(dir);
   }
 
   /** Names the backup that awaits the first start of this directory; empty if there is none. */
   public static String pendingBackup(Path dir) throws AshlarException {
     if (Files.exists(dir.resolve(PARTIAL))
-        || (Files.exists(dir.resolve(DOWNLOAD)) && Files.notExists(dir.resolve(READY)))) {
+        || (Files.exists(dir.resolve(SCRATCH))
+            && Files.notExists(dir.resolve(READY))
+            && Files.notExists(dir.resolve(FETCHED)))) {
       throw new AshlarException(
           ErrorCode.INVALID,
           "The restore into "
@@ -104,6 +98,10 @@ public final class RestoredDirectory {
     }
     Path ready = dir.resolve(READY);
     try {
+      if (Files.exists(dir.resolve(FETCHED))) {
+        LocalFiles.delete(ready);
+        AtomicFile.rename(dir.resolve(FETCHED), ready);
+      }
       return Files.exists(ready) ? Files.readString(ready.resolve(ID_FILE)) : "";
     } catch (IOException e) {
       throw unusable(dir, e);
@@ -115,6 +113,7 @@ public final class RestoredDirectory {
     Path ready = setup.dir().resolve(READY);
     try {
       if (Files.exists(ready)) {
+        LocalFiles.delete(scratchDirectory(setup.dir()));
         InitialSnapshot.install(ready, setup);
       }
     } catch (IOException e) {

@@ -189,7 +189,7 @@ public final class Leader {
         new TaskDispatcher(term << 36, timing.rebuildBytesPerSecond(), clock);
     health.register(_ -> clusterClock.healthReasons(config.name()));
     leases = new LeaseMonitor(metadata, timing, clock, () -> wallMs.getAsLong() * 1_000_000);
-    rollback = new RollbackGuard(metadata, liveness::compareSoon);
+    rollback = new RollbackGuard(metadata, identity.groupHash(), liveness::compareSoon);
     health.register(_ -> rollback.healthReasons());
     backups = new BackupService(metadata, rollback::held, clusterClock::trustedMs);
     health.register(_ -> backups.healthReasons(config.archive()));

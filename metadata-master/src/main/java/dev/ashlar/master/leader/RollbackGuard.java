@@ -6,6 +6,9 @@ import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.HistoryTable;
 import dev.ashlar.master.state.HistoryTable.RecoveryRow;
 import dev.ashlar.master.state.HistoryTable.Stamp;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.SessionQueries;
+import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
@@ -47,8 +50,9 @@ public final class RollbackGuard {
   private static final Logger LOG = LoggerFactory.getLogger(RollbackGuard.class);
   private static final long CHECKPOINT_INTERVAL_NS = TimeUnit.SECONDS.toNanos(1);
   private static final byte[] KEEP_STAMP = {};
+  private static final int SESSIONS_PER_COMMAND = 256;
   private static final String REMEDY =
-      "If newer master directories exist, stop the masters and put them back. Otherwise run 'ashlar fsck' to see what changed, then 'ashlar metadata accept'";
+      "If newer master directories exist, stop the masters and put them back. Otherwise stop them and run 'ashlar recover', which takes the newest state from the disks. To continue from this state, run 'ashlar fsck' to see what changed, then 'ashlar metadata accept'";
 
   /** The point in the history that one disk has seen. */
   private record Evidence(String disk, Stamp stamp, long highestChunk) {}
@@ -56,6 +60,7 @@ public final class RollbackGuard {
   private final Metadata metadata;
   private final LongConsumer compareDisk;
   private final long leaderId;
+  private final long group;
   private final Map<Long, Evidence> ahead = new ConcurrentSkipListMap<>();
   private volatile RecoveryRow row;
   private volatile Optional<Stamp> stamp = Optional.empty();
@@ -68,7 +73,8 @@ public final class RollbackGuard {
   /**
    * @param compareDisk schedules a comparison of a disk with the metadata
    */
-  RollbackGuard(Metadata metadata, LongConsumer compareDisk) {
+  RollbackGuard(Metadata metadata, long group, LongConsumer compareDisk) {
+    this.group = group;
     this.metadata = metadata;
     this.compareDisk = compareDisk;
     leaderId = metadata.world().secure().nextLong();
@@ -151,7 +157,10 @@ public final class RollbackGuard {
     if (held()) {
       return;
     }
-    stamp = metadata.read(t -> new HistoryTable(t).stamp(leaderId));
+    stamp =
+        metadata
+            .read(t -> new HistoryTable(t).stamp(leaderId))
+            .map(point -> point.by(group, row.firstChunk()));
     long changes = metadata.changes();
     long now = metadata.world().nanoTime();
     boolean due = changes != checkpointedChanges || checkpoint.isCompletedExceptionally();
@@ -235,10 +244,32 @@ public final class RollbackGuard {
             .mapToLong(e -> Math.max(e.highestChunk, e.stamp.nextChunk()))
             .max()
             .orElse(0);
+    endSessions();
     metadata.proposeAndWait(new HistoryCommand.Accept(highest));
     refresh();
     LOG.warn("An operator accepted the older metadata; writes and rebuilds resume");
     return "Writes and rebuilds resume. Blocks that the metadata does not know are kept until 'ashlar metadata purge'";
+  }
+
+  /**
+   * Ends every lease, lock and delegation, because their holders may remember later changes. The
+   * hold has kept them from taking new ones.
+   */
+  private void endSessions() throws AshlarException {
+    for (long after = 0; ; ) {
+      long cursor = after;
+      long[] clients =
+          metadata.read(t -> new SessionQueries(t).sessions(cursor, SESSIONS_PER_COMMAND)).stream()
+              .mapToLong(session -> Keys.number(session.key(), 0))
+              .toArray();
+      if (clients.length > 0) {
+        metadata.proposeAndWait(new LogCommand.ExpireSessions(clients));
+      }
+      if (clients.length < SESSIONS_PER_COMMAND) {
+        return;
+      }
+      after = clients[clients.length - 1];
+    }
   }
 
   /** Ends the retention. Returns a message for the operator. */

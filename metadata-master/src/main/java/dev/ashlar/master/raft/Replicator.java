@@ -1,5 +1,6 @@
 package dev.ashlar.master.raft;
 
+import dev.ashlar.master.store.Applied;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.SlowDisk;
 import dev.ashlar.protocol.internal.archive.LogBatch;
@@ -39,6 +40,11 @@ public interface Replicator extends AutoCloseable {
 
   /** Last log index in the store, -1 if none. */
   long appliedIndex();
+
+  /** The last entry of the log, which may not be committed. */
+  default Applied lastLogged() {
+    return new Applied(term(), appliedIndex());
+  }
 
   /**
    * Returns the next entries that the store has applied, in order.

@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.master.backup.RestoredTransfer;
 import dev.ashlar.master.server.MasterConfig.Peer;
 import dev.ashlar.master.server.MasterIdentity.Founder;
 import dev.ashlar.protocol.AshlarException;
@@ -28,6 +29,7 @@ import java.util.UUID;
  *       earlier.
  *   <li>If one has recorded another incarnation under this name, the directory was lost. Startup
  *       fails with instructions for replacing the master.
+ *   <li>If one was recovered to a newer state, this master first takes that state from it.
  *   <li>If one does not respond, this master waits, because that one might know of an earlier
  *       incarnation.
  * </ul>
@@ -45,12 +47,20 @@ final class ClusterBootstrap {
     Introduced introduce(Peer peer) throws AshlarException;
   }
 
+  /** Replaces the recovered state of this master by the newer one of a peer. */
+  @FunctionalInterface
+  interface Fetcher {
+    void fetch(Peer peer, String backup) throws AshlarException;
+  }
+
   private final MasterConfig config;
+  private final Fetcher fetcher;
   private final PeerClient ask;
   private final Map<String, Long> incarnations = new LinkedHashMap<>();
   private String waitingFor = "";
 
-  ClusterBootstrap(MasterConfig config, PeerClient ask) {
+  ClusterBootstrap(MasterConfig config, PeerClient ask, Fetcher fetcher) {
+    this.fetcher = fetcher;
     this.config = config;
     this.ask = ask;
   }
@@ -132,6 +142,11 @@ final class ClusterBootstrap {
         }
         if (r.formed()) {
           formedWithoutMe = r.name();
+        } else if (RestoredTransfer.isNewer(r.restoredFrom(), backup)) {
+          fetcher.fetch(p, r.restoredFrom());
+          return me; // the next attempt compares the new state
+        } else if (RestoredTransfer.isNewer(backup, r.restoredFrom())) {
+          silent.add(p.name() + " (fetches the newer metadata)");
         } else if (!r.restoredFrom().equals(backup)) {
           throw new AshlarException(
               ErrorCode.INVALID,

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * directory) it has recorded for the caller. See {@link ClusterBootstrap}. Thread-safe.
  */
 final class IdentityService {
-  private final String restoredFrom;
+  private volatile String restoredFrom;
   private final boolean encrypted;
   private final BooleanSupplier diskFull;
   private volatile MasterIdentity identity;
@@ -36,6 +36,11 @@ final class IdentityService {
   /** To be called after the identity was saved. */
   void update(MasterIdentity saved) {
     identity = saved;
+  }
+
+  /** To be called after the directory has got another master's newer state. */
+  void restoredFrom(String backup) {
+    restoredFrom = backup;
   }
 
   void discoverWith(PeerDiscovery started) {

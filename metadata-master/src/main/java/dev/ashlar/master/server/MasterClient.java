@@ -8,6 +8,8 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MonitorReply.PeerAddresses;
 import dev.ashlar.protocol.message.MonitorRequest.AnnounceMaster;
 import dev.ashlar.protocol.message.MonitorRequest.RejoinMaster;
+import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
@@ -19,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 /** RPC client that asks other masters for their identity. Calls block. Thread-safe. */
 final class MasterClient implements PeerDiscovery.PeerClient, AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration MEMBERSHIP_TIMEOUT = Duration.ofMinutes(3);
 
   private final String name;
@@ -41,6 +44,13 @@ final class MasterClient implements PeerDiscovery.PeerClient, AutoCloseable {
 
   Introduced join(String address, long incarnation) throws AshlarException {
     return viaLeader(address, leader -> ask(leader, new MasterRequest.Join(name, incarnation)));
+  }
+
+  RecoveryReply.RestoredPart readRestored(String address, RecoveryRequest.ReadRestored request)
+      throws AshlarException {
+    try (RpcReply reply = client.call(address, request, TRANSFER_TIMEOUT)) {
+      return (RecoveryReply.RestoredPart) reply.message();
+    }
   }
 
   /** Returns the leader's message. */

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Properties;
+import java.util.UUID;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +53,11 @@ public record MasterIdentity(
     return !group.isEmpty();
   }
 
+  /** Identifies the Raft group in the stamps of the disks. It is never 0. */
+  public long groupHash() {
+    return UUID.nameUUIDFromBytes(group.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits();
+  }
+
   MasterIdentity formed(String raftGroup, List<Founder> first) {
     return new MasterIdentity(name, incarnation, raftGroup, List.copyOf(first), false, false);
   }
@@ -66,6 +72,15 @@ public record MasterIdentity(
     return Files.exists(file)
         ? load(file, properties(file).getProperty("name", fallbackName))
         : null;
+  }
+
+  /** The name of a directory's master; empty if it cannot be read. */
+  public static String nameOf(Path dir) {
+    try {
+      return properties(dir.resolve(FILE)).getProperty("name", "");
+    } catch (IOException e) {
+      return "";
+    }
   }
 
   /** Reads the directory's identity, or gives a new directory one. */

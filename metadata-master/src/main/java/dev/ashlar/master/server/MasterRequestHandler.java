@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.backup.RestoredTransfer;
 import dev.ashlar.master.leader.Allocator;
 import dev.ashlar.master.leader.JobService;
 import dev.ashlar.master.leader.Leader;
@@ -31,6 +32,7 @@ import dev.ashlar.protocol.message.MonitorRequest;
 import dev.ashlar.protocol.message.NodeRequest;
 import dev.ashlar.protocol.message.ObjectRequest;
 import dev.ashlar.protocol.message.PosixRequest;
+import dev.ashlar.protocol.message.RecoveryRequest;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.StaleRequest;
 import dev.ashlar.protocol.message.TypedError;
@@ -74,6 +76,10 @@ final class MasterRequestHandler implements RpcHandler {
   private final IdentityService identities;
   volatile LongFunction<AlertReply.Told> told = _ -> AlertReply.Told.NOBODY;
   private final ProgressMeter progress;
+
+  /** Set before the node is supplied. The simulation has none. */
+  volatile @Nullable RecoveryFence fence;
+
   private final QueryDispatcher queries;
   private final Supplier<@Nullable MasterNode> nodes;
 
@@ -119,7 +125,15 @@ final class MasterRequestHandler implements RpcHandler {
       return;
     }
     MasterNode node = nodes.get();
-    if (request instanceof MasterRequest.Introduce i) {
+    RecoveryFence guard = fence;
+    if (guard != null) {
+      guard.admit(request);
+    }
+    if (request instanceof RecoveryRequest.GetMasterPosition && guard != null) {
+      pooled(r, guard::position);
+    } else if (request instanceof RecoveryRequest.ReadRestored m) {
+      pooled(r, () -> RestoredTransfer.serve(config.dir(), m));
+    } else if (request instanceof MasterRequest.Introduce i) {
       pooled(r, () -> identities.answer(i, node));
     } else if (request instanceof MonitorRequest.AnnounceMaster other && node != null) {
       pooled(r, () -> identities.answer(other));

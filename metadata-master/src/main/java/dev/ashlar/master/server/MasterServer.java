@@ -1,6 +1,7 @@
 package dev.ashlar.master.server;
 
 import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.master.backup.RestoredTransfer;
 import dev.ashlar.master.leader.MasterProbes;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.FatalHandler;
@@ -53,6 +54,7 @@ public final class MasterServer implements AutoCloseable {
   private final CompletableFuture<Void> started = new CompletableFuture<>();
   private final WorkerThread starter;
   private final WorkerThread peerWatcher;
+  private final WorkerThread fenceWatcher;
   private volatile @Nullable MasterNode node;
   private volatile boolean closed;
 
@@ -68,6 +70,10 @@ public final class MasterServer implements AutoCloseable {
    * @throws AshlarException with a message for the operator; nothing is left running
    */
   public static MasterServer start(MasterConfig config, FatalHandler fatal) throws AshlarException {
+    String refusal = RecoveryFence.refusal(config.dir());
+    if (!refusal.isEmpty()) {
+      throw new AshlarException(ErrorCode.INVALID, refusal);
+    }
     String restoredFrom = RestoredDirectory.pendingBackup(config.dir());
     MasterIdentity identity = MasterIdentity.loadOrCreate(config.dir(), config.name());
     return new MasterServer(config, identity, restoredFrom, fatal);
@@ -104,6 +110,7 @@ public final class MasterServer implements AutoCloseable {
     }
     revocations.start();
     peerWatcher = new WorkerThread(config.name() + "-peers");
+    fenceWatcher = new WorkerThread(config.name() + "-fence");
     starter = new WorkerThread(config.name() + "-start").start(() -> begin(identity));
   }
 
@@ -128,7 +135,15 @@ public final class MasterServer implements AutoCloseable {
               toServers,
               requestHandler.progress(),
               fatal);
-      node = n;
+      RecoveryFence fence =
+          new RecoveryFence(config, formed, n, others.sender(), toServers, this::superseded);
+      requestHandler.fence = fence;
+      try {
+        var _ = fence.round(true);
+      } finally {
+        node = n;
+      }
+      fenceWatcher.repeat(RecoveryFence.INTERVAL, () -> fence.round(false));
       peerWatcher.repeat(PeerDiscovery.INTERVAL, new PeerWatch(config.name(), n, discovery)::round);
       if (closed) {
         n.close();
@@ -145,6 +160,22 @@ public final class MasterServer implements AutoCloseable {
     }
   }
 
+  private void superseded(AshlarException reason) {
+    if (!started.completeExceptionally(reason)) {
+      fatal.stopped(String.valueOf(reason.getMessage()), reason);
+    }
+  }
+
+  private void fetchNewerState(MasterConfig.Peer peer, String backup) throws AshlarException {
+    LOG.info("{} takes the newer metadata of {}: {}", config.name(), peer.name(), backup);
+    RestoredTransfer.fetch(
+        config.dir(),
+        backup,
+        request -> others.readRestored(peer.clientAddress(), request),
+        requestHandler.progress());
+    identities.restoredFrom(backup);
+  }
+
   private MasterIdentity form(MasterIdentity identity)
       throws AshlarException, InterruptedException {
     long incarnation = identity.incarnation();
@@ -154,7 +185,8 @@ public final class MasterServer implements AutoCloseable {
             peer ->
                 config.join()
                     ? others.join(peer.clientAddress(), incarnation)
-                    : others.introduce(peer.clientAddress(), incarnation));
+                    : others.introduce(peer.clientAddress(), incarnation),
+            this::fetchNewerState);
     long sayNs = System.nanoTime() + LOG_INTERVAL_NS;
     while (true) {
       MasterIdentity formed = formation.attempt(identity);
@@ -261,6 +293,7 @@ public final class MasterServer implements AutoCloseable {
     rpc.close();
     var _ = starter.interrupt().join(Duration.ofSeconds(60));
     var _ = peerWatcher.interrupt().join(Duration.ofSeconds(10));
+    var _ = fenceWatcher.interrupt().join(Duration.ofSeconds(10));
     pools.close();
     MasterNode n = node;
     if (n != null) {

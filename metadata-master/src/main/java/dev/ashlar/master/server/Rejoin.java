@@ -29,6 +29,7 @@ public final class Rejoin {
 
   /** The configuration with the name that the directory has, or that it needs. */
   public static MasterConfig configure(MasterConfig config) throws IOException {
+    RecoveryFence.setAside(config.dir());
     MasterIdentity found = MasterIdentity.find(config.dir(), config.name());
     if (found != null && found.formed()) {
       return config.as(found.name(), found.founders().isEmpty());

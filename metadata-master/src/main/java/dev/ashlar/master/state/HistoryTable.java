@@ -9,6 +9,8 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.message.DecodeException;
+import dev.ashlar.protocol.message.RecordCodec;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -22,9 +24,31 @@ public record HistoryTable(Tables tables) {
    *
    * @param checkpoint count of this leader's checkpoints; 0 at feature level 1, which has none
    * @param groupChanges grows whenever a placement group changes; used at feature level 1 only
+   * @param group a hash of the id of the leader's Raft group; 0 before 0.7.0
+   * @param timeline the leader's {@link RecoveryRow#firstChunk}; 0 before 0.7.0
    */
-  public record Stamp(long leader, long checkpoint, long nextChunk, long groupChanges) {
+  public record Stamp(
+      long leader, long checkpoint, long nextChunk, long groupChanges, long group, long timeline) {
     public static final Stamp NONE = new Stamp(0, 0, 0, 0);
+
+    public Stamp(long leader, long checkpoint, long nextChunk, long groupChanges) {
+      this(leader, checkpoint, nextChunk, groupChanges, 0, 0);
+    }
+
+    public Stamp by(long raftGroup, long leadersTimeline) {
+      return new Stamp(leader, checkpoint, nextChunk, groupChanges, raftGroup, leadersTimeline);
+    }
+
+    /** Returns empty if a disk has no stamp, or an invalid one. */
+    public static Optional<Stamp> parse(byte[] bytes) {
+      try {
+        return bytes.length == 0
+            ? Optional.empty()
+            : Optional.of(RecordCodec.decode(Stamp.class, bytes));
+      } catch (DecodeException e) {
+        return Optional.empty();
+      }
+    }
   }
 
   /**
@@ -86,6 +110,14 @@ public record HistoryTable(Tables tables) {
     return stamp.nextChunk <= tables.cluster().nextChunk()
         && stamp.checkpoint <= checkpoints(stamp.leader)
         && (tables.level() > FeatureLevel.INITIAL || stamp.groupChanges <= groupChanges());
+  }
+
+  /**
+   * How many checkpoints this metadata lacks at least, of which a leader commits one for each
+   * second with changes. It is 0 if the metadata covers the stamp.
+   */
+  public long checkpointsUntil(Stamp stamp) {
+    return covers(stamp) ? 0 : Math.max(1, stamp.checkpoint - checkpoints(stamp.leader));
   }
 
   private long checkpoints(long leader) {

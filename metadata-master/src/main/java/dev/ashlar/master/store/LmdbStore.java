@@ -194,6 +194,24 @@ public final class LmdbStore implements KeyValueStore {
     }
   }
 
+  /**
+   * Copies a store that nobody writes into a new directory, and verifies the copy.
+   *
+   * @return the damage as a sentence fragment, or null if there is none
+   */
+  public static @Nullable String copyClosed(Path dir, Path target, ProgressMeter progress)
+      throws IOException {
+    Path file = dir.resolve(DATA_FILE);
+    Path copy = Files.createDirectories(target).resolve(DATA_FILE);
+    try (var _ = progress.begin("copying " + dir, Files.size(file), copy.toFile()::length)) {
+      Files.copy(file, copy);
+    } catch (IOException e) {
+      EnvironmentFaults.rethrow(e);
+      return file + " cannot be read (" + e + ")";
+    }
+    return fault(target, true, progress);
+  }
+
   /** Whether the background verification has read everything and found no damage. */
   public boolean verified() {
     Opened o = opened;

@@ -52,7 +52,8 @@ final class ClusterBootstrapTest {
                 throw new AshlarException(ErrorCode.UNAVAILABLE, "nobody there");
               }
               return answer(asked, new Introduce(name, me.incarnation()));
-            });
+            },
+            (_, _) -> {});
     MasterIdentity now = f.attempt(me);
     masters.put(name, now);
     return now;

@@ -70,6 +70,14 @@ public final class OpenFileTable {
     this.holds = holds;
     this.smallFiles = smallFiles;
     this.timer = new WriteBackTimer(services.world());
+    lease.onRecovery(this::recovered);
+  }
+
+  private void recovered(long firstEpoch) {
+    all().forEach(file -> file.recovered(firstEpoch));
+    synchronized (this) {
+      recentlyClosed.clear();
+    }
   }
 
   private synchronized SharedFile use(long inode) {
@@ -92,7 +100,7 @@ public final class OpenFileTable {
       files.remove(file.inode());
       journaling.remove(file);
       Attr last = file.published().attr();
-      if (last != null) {
+      if (last != null && !file.published().isForgotten()) {
         recentlyClosed.putLast(file.inode(), last);
       }
     }

@@ -35,6 +35,7 @@ final class PublishedView {
   private long validatedInvalidations;
   private boolean deleted;
   private boolean closed;
+  private boolean forgotten;
 
   PublishedView(ClientServices services, long inode) {
     this.services = services;
@@ -56,8 +57,23 @@ final class PublishedView {
 
   synchronized void observe(Attr seen) {
     if (!deleted) {
-      attr = newer(attr, seen);
+      attr = forgotten ? seen : newer(attr, seen);
+      forgotten = false;
     }
+  }
+
+  /** After a recovery, the next attributes count although they may be older. */
+  void forget() {
+    synchronized (this) {
+      forgotten = true;
+      deleted = false;
+      invalidations++;
+    }
+    unpin();
+  }
+
+  synchronized boolean isForgotten() {
+    return forgotten;
   }
 
   /** Makes the next read ask the masters. */

@@ -62,6 +62,10 @@ public final class SharedFile {
   private final AtomicBoolean writeBackScheduled = new AtomicBoolean();
   private volatile @Nullable LeasedWriter writing;
   private volatile long modifiedNs;
+
+  /** Writers with lower epochs know a state that a recovery has given up. */
+  private volatile long firstValidEpoch;
+
   private volatile boolean shutDownCleanly;
 
   /** The modification time of writes whose fsync failed, so that their loss counts as reported. */
@@ -213,6 +217,9 @@ public final class SharedFile {
   /** The attributes, including unpublished changes. Sends nothing. */
   public Attr attr() {
     LeasedWriter w = writing;
+    if (w != null && w.lease().epoch() < firstValidEpoch) {
+      w = null;
+    }
     boolean dirty = w != null && w.file().isDirty(); // first: a commit may end meanwhile
     Attr known = Objects.requireNonNull(published.attr());
     Attr a = w == null ? known : PublishedView.newer(w.file().attr(), known);
@@ -471,14 +478,28 @@ public final class SharedFile {
     w.lease().closeInBackground();
   }
 
+  /** Fails the writable handles, because their programs may build on changes that are lost. */
+  void recovered(long firstEpoch) {
+    firstValidEpoch = firstEpoch;
+    handles.failWritable(
+        new AshlarException(
+            ErrorCode.LEASE_LOST,
+            "The cluster's metadata was recovered while file "
+                + inode
+                + " was open, so its last changes may be lost: open it again"));
+    published.forget();
+  }
+
   /** Fails every handle that is open now. */
   void fence(AshlarException failure) {
     handles.failAll(failure);
   }
 
   private void retire(LeasedWriter w) {
-    published.observe(
-        PublishedView.newer(w.file().attr(), Objects.requireNonNull(published.attr())));
+    if (w.lease().epoch() >= firstValidEpoch) {
+      published.observe(
+          PublishedView.newer(w.file().attr(), Objects.requireNonNull(published.attr())));
+    }
     published.invalidate();
     writing = null;
     w.file().discardChanges();

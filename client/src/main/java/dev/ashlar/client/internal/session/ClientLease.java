@@ -30,6 +30,10 @@ public final class ClientLease implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ClientLease.class);
   private static final long MAX_POLL_MS = 1_000;
   private static final int MAX_ATTEMPTS = 4;
+
+  /** A recovery skips twice as many epochs, and nothing else comes near. */
+  private static final long RECOVERY_GAP = 1L << 35;
+
   private static final Duration CLOSE_WAIT = Duration.ofSeconds(2);
 
   /** Further polls wait here instead, so that they cannot fill the connection to the leader. */
@@ -47,6 +51,11 @@ public final class ClientLease implements AutoCloseable {
   private final List<LongConsumer> revocationListeners = new CopyOnWriteArrayList<>();
   private final List<LongConsumer> lossListeners = new ArrayList<>();
   private final Semaphore pollSlots = new Semaphore(MAX_PARKED_POLLS);
+  private final List<LongConsumer> recoveryListeners = new CopyOnWriteArrayList<>();
+
+  /** The last lease that was granted. Guarded by {@link #opening}. */
+  private long lastGranted;
+
   private long epoch;
   private CompletableFuture<Boolean> resuming = CompletableFuture.completedFuture(true);
   private volatile boolean closed;
@@ -71,6 +80,14 @@ public final class ClientLease implements AutoCloseable {
    */
   public void onRevocation(LongConsumer listener) {
     revocationListeners.add(listener);
+  }
+
+  /**
+   * The listener learns that the cluster has gone back to older metadata, before anybody gets a
+   * lease on it. It receives an epoch that separates the earlier leases from the later ones.
+   */
+  public void onRecovery(LongConsumer listener) {
+    recoveryListeners.add(listener);
   }
 
   /** Returns once this client knows of every loss and revocation that is over a few seconds old. */
@@ -175,9 +192,15 @@ public final class ClientLease implements AutoCloseable {
     services.level().requireExtents("Writing shared files, locking or watching");
     try (var _ = opening.lock(services.config().masterDeadline())) {
       lease = current();
-      return lease != 0
-          ? lease
-          : adopt(services.masters().submit(openCommand(), PosixReply.Granted.class).token());
+      if (lease != 0) {
+        return lease;
+      }
+      long granted = services.masters().submit(openCommand(), PosixReply.Granted.class).token();
+      if (lastGranted != 0 && granted - lastGranted >= RECOVERY_GAP) {
+        recoveryListeners.forEach(listener -> listener.accept(granted));
+      }
+      lastGranted = granted;
+      return adopt(granted);
     }
   }
 

@@ -81,7 +81,7 @@ public final class LeaderSearch {
           new Diagnosis(
               "The masters have had no leader for %d s, although those at %s run"
                   .formatted(waited.toSeconds(), String.join(", ", named.keySet())),
-              "Unless they are still starting or lack a majority, check the firewalls: allow incoming and outgoing TCP connections to the Raft port (7425 by default) on all their hosts. 'ashlar doctor' there tests it",
+              "Unless they are still starting or lack a majority, check the firewalls: allow incoming and outgoing TCP connections to the Raft port (7425 by default) on all their hosts. 'ashlar doctor' there tests it. If a majority is lost for good, run 'ashlar recover'",
               last));
     }
     return Optional.empty();

@@ -248,6 +248,7 @@ public final class RoleTable {
         RecoveryRequest.PinBackup.class,
         RecoveryRequest.KeepBackup.class,
         RecoveryRequest.TestArchive.class,
+        RecoveryRequest.GetMasterPosition.class,
         ArchiveRequest.ListArchive.class,
         ArchiveRequest.ReadArchive.class,
         ManifestRequest.WriteManifest.class);
@@ -256,6 +257,7 @@ public final class RoleTable {
         ExtentCommand.ReplaceSnapshot.class,
         MasterRequest.Introduce.class,
         MasterRequest.Join.class,
+        RecoveryRequest.ReadRestored.class,
         MonitorRequest.AnnounceMaster.class,
         MonitorRequest.RejoinMaster.class,
         MonitorRequest.CallBack.class,

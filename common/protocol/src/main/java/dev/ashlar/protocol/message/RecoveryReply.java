@@ -35,6 +35,27 @@ public sealed interface RecoveryReply extends MasterReply.Recovery {
   record Row(byte[] key, byte[] value) {}
 
   /**
+   * Where the log of one master ends.
+   *
+   * @param cluster 0 if it has no metadata
+   * @param group a hash of the id of its Raft group
+   * @param timeline increases whenever an operator accepts older metadata
+   * @param restored whether its metadata was restored, and is not accepted yet
+   */
+  @Tag(6701)
+  record MasterPosition(
+      long cluster, long group, long timeline, long term, long index, boolean restored)
+      implements RecoveryReply {}
+
+  /**
+   * @param name the path of the file within the state
+   * @param files how many the state has
+   * @param bytes empty at the end of the file
+   */
+  @Tag(6703)
+  record RestoredPart(String name, int files, long size, byte[] bytes) implements RecoveryReply {}
+
+  /**
    * The archive of the metadata on the disks.
    *
    * @param enabled false if it is turned off, or if all chunk servers are too old for it

@@ -65,4 +65,18 @@ public sealed interface RecoveryRequest extends MasterRequest.Recovery {
   /** Starts a restore test of the archive. Answered by {@link RecoveryReply.Archive}. */
   @Tag(6607)
   record TestArchive() implements RecoveryRequest {}
+
+  /** Answered by any master, also without a leader, with {@link RecoveryReply.MasterPosition}. */
+  @Tag(6700)
+  record GetMasterPosition() implements RecoveryRequest {}
+
+  /**
+   * Reads the recovered state of a master that has not formed its cluster yet. Answered by {@link
+   * RecoveryReply.RestoredPart}.
+   *
+   * @param backup as in {@link MasterReply.Introduced#restoredFrom}
+   * @param file from 0
+   */
+  @Tag(6702)
+  record ReadRestored(String backup, int file, long offset) implements RecoveryRequest {}
 }

@@ -152,7 +152,7 @@ record StatusView(
         "NO_LEADER",
         "Only %s of %s masters can be reached from here, and a leader needs %s"
             .formatted(running, masters.size(), majority),
-        "Start %s, or repair the network. Clients wait until a majority is back"
+        "Start %s, or repair the network. Clients wait until a majority is back. If it is lost for good, run 'ashlar recover'"
             .formatted(String.join(" or ", absent)));
   }
 

@@ -180,6 +180,17 @@ public final class LogVerifier {
     return audit.term;
   }
 
+  /** Passes each valid entry of any segment to the reader. A torn tail counts as damage. */
+  public static void entriesToCleanEnd(Segment segment, Consumer<LogEntryProto> reader)
+      throws IOException {
+    LogVerifier audit = new LogVerifier(RaftSettings.MAX_ENTRY_BYTES);
+    audit.reader = reader;
+    audit.read(segment);
+    if (audit.torn >= 0) {
+      throw new Damaged(segment.path + " is unreadable from entry " + audit.next);
+    }
+  }
+
   /** Deletes the log, oldest segment first, so that an interruption leaves a valid log. */
   public static void delete(Path current) throws IOException {
     for (Segment s : segments(current)) {

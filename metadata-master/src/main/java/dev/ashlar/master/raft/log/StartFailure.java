@@ -60,7 +60,7 @@ public final class StartFailure {
   private static String replace(String name) {
     return "Give this master an empty directory and a new name, run 'ashlar masters replace "
         + name
-        + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join. If no majority of masters is left, see 'ashlar metadata --help'";
+        + " NEW-NAME RAFT-ADDRESS CLIENT-ADDRESS' against a running master, and start it with --join. If no majority of masters is left, run 'ashlar recover'";
   }
 
   private static AshlarException environment(RaftSetup setup, Throwable failure) {

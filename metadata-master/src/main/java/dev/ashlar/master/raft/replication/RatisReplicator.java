@@ -15,6 +15,7 @@ import dev.ashlar.master.raft.log.Entry;
 import dev.ashlar.master.raft.log.StartFailure;
 import dev.ashlar.master.raft.transport.PeerRpc;
 import dev.ashlar.master.raft.transport.PeerRpcType;
+import dev.ashlar.master.store.Applied;
 import dev.ashlar.master.store.EnvironmentFaults;
 import dev.ashlar.master.store.LmdbStore;
 import dev.ashlar.protocol.AshlarException;
@@ -450,6 +451,12 @@ public final class RatisReplicator implements Replicator {
   @Override
   public Optional<List<LogBatch.Item>> appliedEntries(long after, int maxBytes) {
     return AppliedEntries.read(log(), after, appliedIndex(), maxBytes);
+  }
+
+  @Override
+  public Applied lastLogged() {
+    TermIndex last = log().getLastEntryTermIndex();
+    return last == null ? machine.store().applied() : new Applied(last.getTerm(), last.getIndex());
   }
 
   @Override

@@ -20,13 +20,14 @@ public final class InitialSnapshot {
   private InitialSnapshot() {}
 
   /** Fills {@code storage} as Ratis expects it, with a snapshot of the store and no log or vote. */
-  public static void write(LmdbStore store, Path storage) throws IOException {
+  public static void write(LmdbStore store, Path storage, ProgressMeter progress)
+      throws IOException {
     Applied at = store.applied();
     Path snapshots = Files.createDirectories(storage.resolve("sm"));
     Path snapshot =
         snapshots.resolve(SimpleStateMachineStorage.getSnapshotFileName(at.term(), at.index()));
-    store.copyTo(snapshot, ProgressMeter.unobserved());
-    MD5FileUtil.saveMD5File(snapshot.toFile(), MD5FileUtil.computeMd5ForFile(snapshot.toFile()));
+    store.copyTo(snapshot, progress);
+    MD5FileUtil.saveMD5File(snapshot.toFile(), SnapshotFiles.md5(snapshot, progress));
     DirectorySync.sync(storage, snapshots);
     Path vote = Files.createDirectories(storage.resolve("current")).resolve(Vote.FILE);
     Files.writeString(vote, "term=" + at.term() + "\nvotedFor=\n");

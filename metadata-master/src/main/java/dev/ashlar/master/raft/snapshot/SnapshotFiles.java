@@ -159,7 +159,7 @@ public final class SnapshotFiles {
   }
 
   /** Describes the damage to a snapshot file, or returns null if it is intact. */
-  static @Nullable String fault(Path file, ProgressMeter progress) throws IOException {
+  public static @Nullable String fault(Path file, ProgressMeter progress) throws IOException {
     return fault(file, true, progress);
   }
 

@@ -1,0 +1,139 @@
+package dev.ashlar.host.admin;
+
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.fsck.RollbackFindings;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.maintenance.ArchiveWaits;
+import dev.ashlar.maintenance.StoredBackup;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.RecoveryReply;
+import dev.ashlar.protocol.message.RecoveryRequest;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Takes a cluster with older metadata back to normal: accepts that metadata, and purges the unknown
+ * blocks if no file can need them. It can be repeated.
+ */
+public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
+  private static final Duration SERVERS_WAIT = Duration.ofSeconds(20);
+  private static final Duration REPAIR_WAIT = Duration.ofSeconds(30);
+
+  /** The masters may have to restore the archive, to find the later revocations and locks. */
+  private static final Duration COMPARISON_WAIT = Duration.ofHours(2);
+
+  private static final String AGAIN = ", and then run 'ashlar recover' again";
+
+  public RecoveryReply.State state() throws AshlarException {
+    return fs.admin().recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
+  }
+
+  /**
+   * @param beforeAccept runs once the lost changes have been listed
+   */
+  public void run(Confirmation beforeAccept)
+      throws UsageException, IOException, InterruptedException {
+    if (!state().holdReason().isEmpty()) {
+      var _ = Deadline.await(SERVERS_WAIT, () -> absentDisks().isEmpty());
+      Retry retry = new Retry(RealWorld.INSTANCE, COMPARISON_WAIT);
+      RollbackFindings.Changed changed = retry.call(() -> RollbackFindings.changed(fs));
+      changed.paths().forEach(path -> print("  loses its later changes: " + path));
+      if (changed.incomplete()) {
+        print("  and others, which cannot be listed");
+      }
+      beforeAccept.require("Give up all later changes, and resume writes?");
+      print(
+          retry
+                  .call(() ->
+                      fs.admin().recovery(new RecoveryRequest.Accept(), MasterReply.Text.class))
+                  .text()
+                  .replace(
+                      ". Blocks that the metadata does not know are kept until 'ashlar metadata purge'",
+                      "")
+              + ".");
+    } else if (state().retaining()) {
+      beforeAccept.require("Delete the blocks that the metadata does not know?");
+    }
+    String obstacle = state().retaining() ? tryPurge() : "";
+    print(
+        obstacle.isEmpty()
+            ? "The cluster is writable, and all its files are complete."
+            : "The cluster is writable, but keeps the blocks that its metadata does not know. "
+                + obstacle
+                + ".");
+  }
+
+  private List<String> absentDisks() throws AshlarException {
+    return fs.admin().inventory().disks().stream()
+        .filter(disk -> !disk.mode().matches("removed|failed") && !disk.state().matches("up|full"))
+        .map(disk -> disk.server() + ":" + disk.path())
+        .toList();
+  }
+
+  /** Returns the operator's next step, or an empty string after the purge. */
+  private String tryPurge() throws IOException, InterruptedException {
+    List<String> absent = absentDisks();
+    if (!absent.isEmpty()) {
+      return "Bring back or remove the disks " + String.join(", ", absent) + AGAIN;
+    }
+    var _ =
+        Deadline.await(REPAIR_WAIT, () -> fs.admin().status().redundancy().missingBlocks() == 0);
+    try {
+      var _ = purge(false);
+      return "";
+    } catch (FailedException | AshlarException e) {
+      return Program.explain(e).replace(", or use --force", "") + AGAIN;
+    }
+  }
+
+  /** Returns the leader's message. */
+  String purge(boolean force) throws IOException {
+    if (!force) {
+      RollbackFindings.requireCompleteFiles(fs, terminal);
+    }
+    replaceRecoveredBackup();
+    return fs.admin().recovery(new RecoveryRequest.Purge(force), MasterReply.Text.class).text();
+  }
+
+  /** Waits for the archive of the new timeline, because a purge deletes what it came from. */
+  private void replaceRecoveredBackup() throws IOException {
+    RecoveryReply.State state = state();
+    try (Progress progress = Progress.start("metadata", terminal)) {
+      if (state.retaining()
+          && state.holdReason().isEmpty()
+          && new ArchiveWaits(fs.admin()).awaitCurrent().isEmpty()) {
+        var _ =
+            StoredBackup.take(
+                fs.admin(),
+                new SecureRandom().nextLong(),
+                RecoveryRequest.PinBackup.DEFAULT,
+                progress::warn,
+                progress::bytes);
+      }
+    } catch (AshlarException e) {
+      if (e.code() != ErrorCode.UNSUPPORTED_VERSION) {
+        terminal
+            .err()
+            .println(
+                "ashlar metadata: warning: The disks may have no backup of the metadata until 'ashlar metadata backup' succeeds: "
+                    + Terminal.harmless(String.valueOf(e.getMessage())));
+      }
+    }
+  }
+
+  private void print(String line) {
+    terminal.out().println(Terminal.harmless(line));
+    terminal.out().flush();
+  }
+}
