@@ -262,7 +262,7 @@ public final class MetadataCommand extends CompoundCommand {
             in.terminal())) {
       BackupInfo info = survey.run();
       for (Path target : targets) {
-        survey.writeTo(target);
+        survey.writeTo(target, false);
         out.println("Restored " + describe(info) + " into " + target);
       }
       advise(info, out);

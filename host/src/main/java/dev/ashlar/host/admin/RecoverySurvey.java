@@ -271,9 +271,9 @@ public final class RecoverySurvey implements AutoCloseable {
     }
   }
 
-  /** Fills an empty directory with the chosen state. */
-  public void writeTo(Path directory) throws IOException {
-    Objects.requireNonNull(newest).writeTo(directory, progress);
+  /** Fills an empty directory with the chosen state; see {@link RecoveredState#writeTo}. */
+  public void writeTo(Path directory, boolean acceptFollows) throws IOException {
+    Objects.requireNonNull(newest).writeTo(directory, acceptFollows, progress);
   }
 
   private void print(String line) {

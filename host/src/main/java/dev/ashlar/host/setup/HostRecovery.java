@@ -156,6 +156,7 @@ final class HostRecovery {
                   List.copyOf(servers),
                   true),
               directory,
+              true,
               in.terminal(),
               Confirmation.of(in));
     } catch (UsageException | IOException e) {

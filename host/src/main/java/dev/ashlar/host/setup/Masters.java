@@ -56,7 +56,11 @@ interface Masters extends AutoCloseable {
 
   /** Reports the newest state of the metadata, and fills a master's directory with it. */
   void recover(
-      RecoverySources sources, Path directory, Terminal terminal, Confirmation confirmation)
+      RecoverySources sources,
+      Path directory,
+      boolean acceptFollows,
+      Terminal terminal,
+      Confirmation confirmation)
       throws UsageException, IOException;
 
   /** See {@link RecoveryCompletion}. */

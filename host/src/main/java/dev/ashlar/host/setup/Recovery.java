@@ -55,6 +55,7 @@ record Recovery(Host host, Invocation in) {
                 .recover(
                     new RecoverySources(List.of(), List.of(ownMaster), List.of(), servers, true),
                     masterDirectory,
+                    false,
                     in.terminal(),
                     Confirmation.GIVEN);
           } catch (AshlarException e) {

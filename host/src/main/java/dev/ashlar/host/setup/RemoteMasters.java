@@ -157,14 +157,18 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
 
   @Override
   public void recover(
-      RecoverySources sources, Path directory, Terminal terminal, Confirmation confirmation)
+      RecoverySources sources,
+      Path directory,
+      boolean acceptFollows,
+      Terminal terminal,
+      Confirmation confirmation)
       throws UsageException, IOException {
     try (RecoverySurvey survey =
         new RecoverySurvey(
             sources, fs.credentials(), RestoredDirectory.scratchDirectory(directory), terminal)) {
       var _ = survey.run();
       confirmation.require("Recover the cluster from this state?");
-      survey.writeTo(directory);
+      survey.writeTo(directory, acceptFollows);
       survey.requireNoBetterMaster();
     }
   }

@@ -258,7 +258,11 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
 
   @Override
   public void recover(
-      RecoverySources sources, Path directory, Terminal terminal, Confirmation confirmation)
+      RecoverySources sources,
+      Path directory,
+      boolean acceptFollows,
+      Terminal terminal,
+      Confirmation confirmation)
       throws UsageException, IOException {
     assertTrue(machine.runs(FakeMachine.NAME, Host.SERVER_UNIT));
     confirmation.require("Recover?");

@@ -58,7 +58,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
             "A majority of the directories in %s is not empty: start the cluster with 'ashlar up'. If they are damaged, run 'ashlar recover --dir %s'"
                 .formatted(directory.masters(), dir));
       }
-      replaceMasters(directory, terminal, Confirmation.GIVEN);
+      replaceMasters(directory, false, terminal, Confirmation.GIVEN);
     }
   }
 
@@ -71,7 +71,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
     try (var _ = directory.lock()) {
       Confirmation beforeAccept = confirmation;
       if (!awaitsDecision(directory, settings, terminal)) {
-        replaceMasters(directory, terminal, confirmation);
+        replaceMasters(directory, true, terminal, confirmation);
         beforeAccept = Confirmation.GIVEN;
       }
       directory.create();
@@ -124,7 +124,10 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
   }
 
   private static void replaceMasters(
-      ClusterDirectory directory, Terminal terminal, Confirmation confirmation)
+      ClusterDirectory directory,
+      boolean acceptFollows,
+      Terminal terminal,
+      Confirmation confirmation)
       throws UsageException, IOException, InterruptedException {
     ClusterSettings settings = ClusterSettings.load(directory.settings());
     Path partial = directory.root().resolve("masters.recovering");
@@ -136,7 +139,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
     }
     LocalFiles.delete(partial);
     try {
-      prepare(directory, settings, directories, partial, terminal, confirmation);
+      prepare(directory, settings, directories, partial, acceptFollows, terminal, confirmation);
       var _ = DownCommand.stop(runningMasters(directory, settings));
       if (Files.exists(complete)) {
         var _ = KeptDirectory.keep(complete);
@@ -165,6 +168,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
       ClusterSettings settings,
       List<Path> directories,
       Path target,
+      boolean acceptFollows,
       Terminal terminal,
       Confirmation confirmation)
       throws UsageException, IOException, InterruptedException {
@@ -197,7 +201,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
       confirmation.require("Recover the cluster from this state?");
       survey.requireNoBetterMaster();
       for (String name : settings.masterNames()) {
-        survey.writeTo(target.resolve(name));
+        survey.writeTo(target.resolve(name), acceptFollows);
       }
     }
   }

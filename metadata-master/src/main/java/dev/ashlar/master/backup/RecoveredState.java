@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /** A candidate of a recovery, in a scratch store that closing deletes. Not thread-safe. */
 public final class RecoveredState implements AutoCloseable {
+  private static final String ACCEPT_FOLLOWS = ", to be accepted at once";
+
   private final Path scratch;
   private final LmdbStore store;
   private final BackupInfo info;
@@ -157,9 +159,18 @@ public final class RecoveredState implements AutoCloseable {
     }
   }
 
-  /** Fills an empty directory for a new master. */
-  public void writeTo(Path dir, ProgressMeter progress) throws IOException {
-    writeTo(dir, ", at " + position, progress);
+  /**
+   * Fills an empty directory for a new master.
+   *
+   * @param acceptFollows whether the caller accepts the state as soon as the master runs
+   */
+  public void writeTo(Path dir, boolean acceptFollows, ProgressMeter progress) throws IOException {
+    writeTo(dir, ", at " + position + (acceptFollows ? ACCEPT_FOLLOWS : ""), progress);
+  }
+
+  /** See {@link #writeTo} and {@link RestoredDirectory#pendingBackup}. */
+  public static boolean acceptFollows(String pendingBackup) {
+    return pendingBackup.endsWith(ACCEPT_FOLLOWS);
   }
 
   /**

@@ -1,5 +1,6 @@
 package dev.ashlar.master.server;
 
+import dev.ashlar.master.backup.RecoveredState;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.master.backup.RestoredTransfer;
 import dev.ashlar.master.leader.MasterProbes;
@@ -43,6 +44,7 @@ public final class MasterServer implements AutoCloseable {
   private static final long LOG_INTERVAL_NS = 10_000_000_000L;
 
   private final MasterConfig config;
+  private final boolean acceptFollows;
   private final FatalHandler fatal;
   private final IdentityService identities;
   private final MasterClient others;
@@ -84,6 +86,7 @@ public final class MasterServer implements AutoCloseable {
       throws AshlarException {
     this.config = config;
     this.fatal = fatal;
+    acceptFollows = RecoveredState.acceptFollows(restoredFrom);
     identities =
         new IdentityService(identity, restoredFrom, config.requireEncryption(), config::isDiskFull);
     revocations = LocalRevocations.load(config, () -> node);
@@ -136,7 +139,8 @@ public final class MasterServer implements AutoCloseable {
               requestHandler.progress(),
               fatal);
       RecoveryFence fence =
-          new RecoveryFence(config, formed, n, others.sender(), toServers, this::superseded);
+          new RecoveryFence(
+              config, formed, n, others.sender(), toServers, acceptFollows, this::superseded);
       requestHandler.fence = fence;
       try {
         var _ = fence.round(true);

@@ -2,6 +2,7 @@ package dev.ashlar.master.server;
 
 import dev.ashlar.linux.AtomicFile;
 import dev.ashlar.master.backup.KeptDirectory;
+import dev.ashlar.master.leader.Leader;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.HistoryTable;
@@ -56,6 +57,8 @@ public final class RecoveryFence {
   /** After a power cut, the disks that know of a recovery may open later than the masters. */
   private static final Duration DISK_WAIT = Duration.ofSeconds(20);
 
+  private static final Duration ACCEPT_WAIT = Duration.ofMinutes(2);
+
   /** An empty file that keeps the master from starting again. */
   private static final String FILE = "superseded";
 
@@ -65,6 +68,7 @@ public final class RecoveryFence {
   private final RpcSender toMasters;
   private final RpcSender toServers;
   private final Consumer<AshlarException> stop;
+  private final Deadline acceptWait;
   private final Deadline startWait = new Deadline(RealWorld.INSTANCE, DISK_WAIT);
   private final Set<String> heardServers = ConcurrentHashMap.newKeySet();
   private final AtomicReference<@Nullable AshlarException> superseded = new AtomicReference<>();
@@ -72,6 +76,7 @@ public final class RecoveryFence {
   private volatile boolean hasSeenDisk;
 
   /**
+   * @param acceptFollows whether clients should wait instead of finding the cluster read-only
    * @param stop is called once, on any thread
    */
   RecoveryFence(
@@ -80,7 +85,9 @@ public final class RecoveryFence {
       MasterNode node,
       RpcSender toMasters,
       RpcSender toServers,
+      boolean acceptFollows,
       Consumer<AshlarException> stop) {
+    acceptWait = new Deadline(RealWorld.INSTANCE, acceptFollows ? ACCEPT_WAIT : Duration.ZERO);
     this.config = config;
     group = identity.groupHash();
     this.node = node;
@@ -134,10 +141,18 @@ public final class RecoveryFence {
     if (known != null) {
       throw new AshlarException(ErrorCode.UNAVAILABLE, String.valueOf(known.getMessage()));
     }
+    if (isWrite(request) && !acceptWait.expired() && isReadOnly()) {
+      throw new AshlarException(ErrorCode.RETRY, "The cluster is being recovered");
+    }
     if (!hasSeenDisk && isWrite(request) && !startWait.expired()) {
       throw new AshlarException(
           ErrorCode.RETRY, "Master " + config.name() + " has just started, and waits for a disk");
     }
+  }
+
+  private boolean isReadOnly() {
+    Leader leader = node.leadership().leader();
+    return position().restored() || (leader != null && leader.rollback().held());
   }
 
   private static boolean isWrite(MasterRequest request) {

@@ -53,6 +53,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -244,7 +245,7 @@ class LostMastersTest {
         survey(List.of(cluster.masterDir(survivor)), List.of(address), List.of())) {
       var _ = survey.run();
       for (int master = 1; master <= 3; master++) {
-        survey.writeTo(dir.resolve("new/master-" + master));
+        survey.writeTo(dir.resolve("new/master-" + master), false);
       }
     }
     assertTrue(printed().contains("master master-" + (survivor % 3 + 1) + " at "), printed());
@@ -372,6 +373,40 @@ class LostMastersTest {
       ByteBuffer content = ByteBuffer.allocate(6 * BLOCK);
       device.read(0, content);
       assertArrayEquals(Arrays.copyOf(FixtureFiles.bytes(1, BLOCK), 6 * BLOCK), content.array());
+    }
+  }
+
+  @Test
+  void volumeThatLosesNothingWaitsForTheRecoveryAndGoesOn() throws Exception {
+    try (AshlarFileSystem fs = start(1, false)) {
+      Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofMinutes(2));
+      volumes.create(VOLUME, 1 << 20, "");
+      try (AttachedVolume device = volumes.attach(VOLUME, () -> Volumes.DEFAULT_MEMORY_BYTES)) {
+        for (int block = 0; block < 5; block++) {
+          write(device, block, block);
+        }
+        loseMasters();
+        try (RecoverySurvey survey = survey(List.of(old(1)), List.of(), List.of())) {
+          var _ = survey.run();
+          survey.writeTo(cluster.masterDir(1), true);
+        }
+        cluster.start();
+        FutureTask<Void> writer =
+            new FutureTask<>(() -> {
+              for (int block = 5; block < 10; block++) {
+                write(device, block, block);
+              }
+              return null;
+            });
+        Thread.ofVirtual().start(writer);
+        complete();
+        writer.get();
+        for (int block = 0; block < 10; block++) {
+          ByteBuffer content = ByteBuffer.allocate(BLOCK);
+          device.read((long) block * BLOCK, content);
+          assertArrayEquals(FixtureFiles.bytes(block, BLOCK), content.array());
+        }
+      }
     }
   }
 

@@ -65,7 +65,7 @@ class RoleTableTest {
       "CheckLimitedLockTerm PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
           + "SetLimitedBucketLock LiftReplicatedQuota SetRetention SetLegalHold SetLifecycle Transition ";
   private static final String BACKUP =
-      " ReadBackup PinBackup KeepBackup WriteManifest TestArchive ListArchive ReadArchive";
+      " ReadBackup PinBackup KeepBackup WriteManifest TestArchive ListArchive ReadArchive GetMasterPosition";
 
   @Test
   void clients() {
@@ -104,7 +104,7 @@ class RoleTableTest {
             + OBJECTS
             + "ReplaceSnapshot Introduce Join CheckIn ReportVolumes AppendArchive DeleteArchive ReadNotes WriteNotes FenceJournal DeleteJournal"
             + " FoldJournal ListEvents PollDeliveries AnnounceMaster GetMasterTold GetServerTold"
-            + " RejoinMaster GetProgress CallBack SurveyLinks CallMaster"
+            + " ReadRestored RejoinMaster GetProgress CallBack SurveyLinks CallMaster"
             + BACKUP);
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
