@@ -85,9 +85,10 @@ public final class DiskBackups {
     try (BackupDownload download = new BackupDownload(RealWorld.INSTANCE, credentials, warnings)) {
       List<BackupManifest.Backup> backups = download.find(servers);
       ArchiveDownload archive = download.archive();
+      long archivedMs = archive.newestMs();
       boolean archiveTried = false;
       for (BackupManifest.Backup backup : backups) {
-        if (!archiveTried && archive.newestFileMs() >= backup.info().timeMs()) {
+        if (!archiveTried && archivedMs >= backup.info().timeMs()) {
           archiveTried = true;
           if (archive.copyTo(file)) {
             return;
@@ -112,7 +113,7 @@ public final class DiskBackups {
       if (!archiveTried && archive.copyTo(file)) {
         return;
       }
-      boolean none = backups.isEmpty() && archive.newestFileMs() == 0;
+      boolean none = backups.isEmpty() && archivedMs == 0;
       throw new AshlarException(
           none ? ErrorCode.NOT_FOUND : ErrorCode.DATA_LOST,
           "These disks have no "

@@ -274,9 +274,11 @@ public final class Archive implements AutoCloseable {
               (status.state() == null
                       ? "The disks have had no complete archive of the metadata for " + lag
                       : "The archive of the metadata on the disks is " + lag + " behind")
-                  + (overtaken
-                      ? ", and data that it needs has been deleted to make room"
-                      : ", and deleted data keeps its space meanwhile")
+                  + (keeper.isUnsupported()
+                      ? ""
+                      : overtaken
+                          ? ", and data that it needs has been deleted to make room"
+                          : ", and deleted data keeps its space meanwhile")
                   + (status.problem().isEmpty() ? "" : " (" + status.problem() + ")"),
               remedy(status)));
     }

@@ -50,7 +50,11 @@ final class ArchiveContext {
   }
 
   void failed(long disk, AshlarException e) {
-    placement.failed(disk);
+    if (e.code() == ErrorCode.TIMEOUT) {
+      placement.timedOut(disk);
+    } else {
+      placement.failed(disk);
+    }
     lastFailure =
         new AshlarException(
             e.code(), "disk " + metadata.topology().diskName(disk) + ": " + e.getMessage(), e);

@@ -37,6 +37,9 @@ final class ArchiveKeeper {
   /** How long a new leader waits for the disks that may have an archive. */
   private static final long DISK_WAIT_NS = Duration.ofSeconds(4).toNanos();
 
+  /** How long it waits for those that may have the rest of one, while it continues the log. */
+  private static final long BASE_WAIT_NS = Duration.ofMinutes(2).toNanos();
+
   private static final long LIST_INTERVAL_NS = Duration.ofMinutes(1).toNanos();
   private static final Duration LOG_WAIT = Duration.ofSeconds(15);
 
@@ -61,7 +64,7 @@ final class ArchiveKeeper {
 
   private final ArchiveContext context;
   private final Runnable wakeLog;
-  private final long startNs;
+
   private final long startIndex;
   private final Map<Long, ChunkReply.ArchiveFiles> listings = new TreeMap<>();
   private final AtomicLong bases = new AtomicLong();
@@ -70,6 +73,18 @@ final class ArchiveKeeper {
   private long listedNs;
   private long restEndNs;
   private boolean damaged;
+
+  /** Since when some disks have answered, but have not shown a complete archive. */
+  private long waitingSinceNs;
+
+  private boolean listedAll;
+
+  /** Whether the chain was found on the disks, or has had a base. */
+  private boolean hadBase;
+
+  /** The files up to this one may belong to a base that is complete. */
+  private long lastBaseId;
+
   private volatile @Nullable LogArchiver log;
   private volatile @Nullable Content content;
   private volatile boolean unsupported;
@@ -88,8 +103,8 @@ final class ArchiveKeeper {
   ArchiveKeeper(ArchiveContext context, Runnable wakeLog) {
     this.context = context;
     this.wakeLog = wakeLog;
-    startNs = context.world.nanoTime();
-    restEndNs = startNs;
+    restEndNs = context.world.nanoTime();
+    waitingSinceNs = restEndNs;
     startIndex = context.metadata.replicator().appliedIndex();
   }
 
@@ -168,10 +183,13 @@ final class ArchiveKeeper {
     Piece tail = current == null ? null : current.tail(); // before the listing, which must have it
     ArchiveCatalog catalog = list(recovery);
     boolean seesAll = listings.keySet().containsAll(context.placement.suspect());
-    boolean mayWait = !seesAll && context.world.nanoTime() - startNs < DISK_WAIT_NS;
+    long now = context.world.nanoTime();
+    waitingSinceNs = listings.isEmpty() ? now : waitingSinceNs;
     if (current == null) {
       current = resume(catalog, recovery.firstChunk()).orElse(null);
-      if (current == null && (mayWait || listings.isEmpty())) {
+      hadBase = current != null;
+      if (current == null
+          && (listings.isEmpty() || (!seesAll && now - waitingSinceNs < DISK_WAIT_NS))) {
         return;
       }
       current = current == null ? LogArchiver.start(context, recovery.firstChunk()) : current;
@@ -179,18 +197,39 @@ final class ArchiveKeeper {
       log = current;
     }
     Content found = tail == null ? null : find(catalog, tail);
-    content = found;
     wakeLog.run();
-    if (found == null
-        ? !mayWait && !context.placement.readable().isEmpty()
-        : needsBase(found, seesAll) && isRested()) {
-      deleteAbandonedBases(catalog);
-      takeBase(current, found);
-    } else if (found != null && current.safeIndex() >= startIndex) {
-      deleteUnneeded(found, recovery);
+    if (found != null) {
+      content = found;
+      hadBase = true;
+      waitingSinceNs = now;
+      lastBaseId = Math.max(lastBaseId, found.base.end().id());
+      improve(current, found, seesAll, recovery);
+    } else if (hadBase && !(seesAll && listedAll) && now - waitingSinceNs < BASE_WAIT_NS) {
+      listed = null; // the missing files are probably on the disks that have not answered
     } else {
-      listed = null;
+      content = null;
+      if (!context.placement.readable().isEmpty()) {
+        deleteAbandonedBases(catalog);
+        takeBase(current, null);
+      }
     }
+  }
+
+  private void improve(
+      LogArchiver current, Content found, boolean seesAll, HistoryTable.RecoveryRow recovery)
+      throws AshlarException {
+    if (needsBase(found, seesAll) && isRested()) {
+      deleteAbandonedBases(found.catalog);
+      takeBase(current, found);
+    } else if (current.safeIndex() < startIndex) {
+      listed = null;
+    } else {
+      deleteUnneeded(found, recovery, seesAll && !isWeak(found));
+    }
+  }
+
+  private boolean isWeak(Content found) {
+    return found.pieces().stream().map(found.catalog::disks).anyMatch(context.placement.weakness());
   }
 
   private ArchiveCatalog list(HistoryTable.RecoveryRow recovery) {
@@ -207,7 +246,8 @@ final class ArchiveKeeper {
                 tooOld.add(disk);
               }
             });
-    unsupported = !tooOld.isEmpty() && tooOld.containsAll(inputs.readable);
+    listedAll = answers.size() + tooOld.size() == inputs.readable.size();
+    unsupported = !hadBase && !tooOld.isEmpty() && tooOld.containsAll(inputs.readable);
     listings
         .keySet()
         .removeIf(disk -> !inputs.readable.contains(disk) && !inputs.suspect.contains(disk));
@@ -252,10 +292,10 @@ final class ArchiveKeeper {
 
   private boolean needsBase(Content found, boolean seesAll) {
     long baseBytes = found.base.pieces().stream().mapToLong(Piece::bytes).sum();
-    Predicate<List<Long>> isWeak = context.placement.weakness();
+
     return damaged
         || found.bytes() - baseBytes > Math.max(MIN_LOG_BYTES, baseBytes / 2)
-        || (seesAll && found.pieces().stream().map(found.catalog::disks).anyMatch(isWeak));
+        || (seesAll && isWeak(found));
   }
 
   private boolean isRested() {
@@ -277,6 +317,7 @@ final class ArchiveKeeper {
         return; // that write has shown that no better disks are available
       }
       new BaseWriter(context, current).write();
+      lastBaseId = context.nextFileId();
       damaged = false;
       bases.incrementAndGet();
     } finally {
@@ -301,8 +342,12 @@ final class ArchiveKeeper {
     }
   }
 
-  /** The files of other timelines stay for as long as the blocks of those do. */
-  private void deleteUnneeded(Content found, HistoryTable.RecoveryRow recovery)
+  /**
+   * The files of other timelines stay for as long as the blocks of those do.
+   *
+   * @param redundant whether the content is known to have all its copies, and so replaces any chain
+   */
+  private void deleteUnneeded(Content found, HistoryTable.RecoveryRow recovery, boolean redundant)
       throws AshlarException {
     ArchiveFile tail = found.logs.getLast().file();
     Set<ArchiveFile> needed =
@@ -311,6 +356,9 @@ final class ArchiveKeeper {
     delete(
         found.catalog,
         file -> {
+          if (file.chain() != tail.chain() && !redundant) {
+            return false;
+          }
           if (file.timeline() != tail.timeline()) {
             return file.timeline() < tail.timeline() && !recovery.retaining();
           }
@@ -321,11 +369,7 @@ final class ArchiveKeeper {
 
   /** Attempts that keep failing must not fill the disks. */
   private void deleteAbandonedBases(ArchiveCatalog catalog) throws AshlarException {
-    Set<ArchiveFile> complete =
-        catalog.bases().stream()
-            .flatMap(base -> base.pieces().stream())
-            .map(Piece::file)
-            .collect(Collectors.toSet());
+
     long timeline = recovery().firstChunk();
     delete(
         catalog,
@@ -333,7 +377,7 @@ final class ArchiveKeeper {
             file.kind() == ArchiveFile.Kind.BASE
                 && file.timeline() == timeline
                 && context.isOfThisTerm(file)
-                && !complete.contains(file));
+                && file.id() > lastBaseId);
   }
 
   private void delete(ArchiveCatalog catalog, Predicate<ArchiveFile> unneeded)

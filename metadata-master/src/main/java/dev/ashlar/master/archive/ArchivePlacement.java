@@ -24,6 +24,10 @@ import java.util.stream.Stream;
  */
 final class ArchivePlacement {
   private static final long MIN_AVOID_NS = Duration.ofSeconds(2).toNanos();
+
+  /** Longer than it takes for a silent server to become suspect. */
+  private static final long SILENCE_NS = Duration.ofSeconds(15).toNanos();
+
   private static final long MAX_AVOID_NS = Duration.ofMinutes(5).toNanos();
 
   private final Supplier<Topology> topologies;
@@ -32,6 +36,9 @@ final class ArchivePlacement {
   private final Map<Long, Failure> failures = new HashMap<>();
 
   private record Failure(long atNs, long avoidNs) {}
+
+  /** When a request to each server last timed out. */
+  private final Map<String, Long> timeoutsNs = new HashMap<>();
 
   ArchivePlacement(Supplier<Topology> topologies, ClusterView view, LongSupplier clockNs) {
     this.topologies = topologies;
@@ -53,6 +60,21 @@ final class ArchivePlacement {
     return topologies.get().disks().keySet().stream()
         .filter(disk -> view.disk(disk).health() == Health.SUSPECT)
         .toList();
+  }
+
+  /** The disk may hang, or its whole server may be gone, so its other disks are chosen last. */
+  synchronized void timedOut(long disk) {
+    long now = clockNs.getAsLong();
+    failed(disk);
+    failures.computeIfPresent(
+        disk, (_, last) -> new Failure(now, Math.max(last.avoidNs, SILENCE_NS)));
+    timeoutsNs.values().removeIf(atNs -> now - atNs >= SILENCE_NS);
+    timeoutsNs.put(view.disk(disk).address(), now);
+  }
+
+  private synchronized boolean mayBeSilent(long disk) {
+    Long atNs = timeoutsNs.get(view.disk(disk).address());
+    return atNs != null && clockNs.getAsLong() - atNs < SILENCE_NS;
   }
 
   /** Avoids a disk for a while, and for longer each time that it fails again soon. */
@@ -83,7 +105,8 @@ final class ArchivePlacement {
       Long best =
           Collections.min(
               candidates,
-              Comparator.comparing((Long disk) -> topology.isSsd(disk))
+              Comparator.comparing((Long disk) -> mayBeSilent(disk))
+                  .thenComparing(topology::isSsd)
                   .thenComparingLong(disk -> sharing(chosen, disk, topology::domain))
                   .thenComparingLong(disk -> sharing(chosen, disk, topology::host))
                   .thenComparing(disk -> view.disk(disk).health() == Health.AILING)

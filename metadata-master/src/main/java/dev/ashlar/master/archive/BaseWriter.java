@@ -17,7 +17,7 @@ record BaseWriter(ArchiveContext context, LogArchiver log) {
   /**
    * Each file goes to the disks with the most space, so a base fits into a full cluster's reserve.
    */
-  private static final int FILE_BYTES = 3 << 19;
+  private static final int FILE_BYTES = 7 << 19;
 
   void write() throws AshlarException {
     FileSeries files = new FileSeries(context, log.timeline, log.chain, TIMEOUT);

@@ -9,7 +9,10 @@ import dev.ashlar.protocol.internal.archive.LogBatch;
 import dev.ashlar.protocol.message.RecoveryReply;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +32,7 @@ final class LogArchiver {
 
   private static final long FILE_ENTRIES = 10_000;
   private static final long MAX_ROUTINE_ENTRIES = 2_000;
+  private static final int MAX_SAMPLES = 4_096;
 
   /**
    * A disk spends a hundredth of its time on the log, unless that would exceed the longest pause.
@@ -49,6 +53,9 @@ final class LogArchiver {
   private final FileSeries files;
   private final AtomicLong wantedIndex = new AtomicLong(-1);
   private final AtomicBoolean wantsNewFile = new AtomicBoolean();
+
+  /** When this first saw each of some applied indexes that are not written yet. */
+  private final NavigableMap<Long, Long> appliedNs = new TreeMap<>();
 
   private long scannedIndex;
   private long fileBytes;
@@ -131,6 +138,7 @@ final class LogArchiver {
 
   /** Writes a batch if one is due. Returns the time after which the next call has work, or -1. */
   long step() throws AshlarException {
+    noteProgress();
     scan();
     boolean wanted = wantedIndex.get() > writtenIndex;
     if (broken
@@ -147,12 +155,28 @@ final class LogArchiver {
     }
     long bytes = items.stream().mapToLong(item -> item.payload().length).sum();
     write(items, bytes);
+    scan();
     long now = context.world.nanoTime();
     pauseEndNs =
         bytes >= BATCH_BYTES
             ? now
             : now + Math.clamp(PAUSE_FACTOR * (now - startNs), MIN_PAUSE_NS, MAX_PAUSE_NS);
     return 0;
+  }
+
+  private void noteProgress() {
+    long now = context.world.nanoTime();
+    appliedNs.headMap(safeIndex, true).clear();
+    if (appliedNs.size() < MAX_SAMPLES
+        && (appliedNs.isEmpty() || now - appliedNs.lastEntry().getValue() >= MIN_PAUSE_NS)) {
+      appliedNs.putIfAbsent(raft.appliedIndex(), now);
+    }
+  }
+
+  /** An archive that is writing but cannot keep up is behind too. */
+  private long firstSeenNs(long index) {
+    Map.Entry<Long, Long> sample = appliedNs.ceilingEntry(index);
+    return sample == null ? context.world.nanoTime() : sample.getValue();
   }
 
   /** Passes over routine entries, up to the first other one. */
@@ -172,7 +196,7 @@ final class LogArchiver {
             new Backlog(
                 items.getFirst().index(),
                 ArchivedEntries.decode(items.getFirst()).timeNs() / 1_000_000,
-                context.world.nanoTime());
+                firstSeenNs(items.getFirst().index()));
       }
     }
   }

@@ -31,6 +31,8 @@ import org.slf4j.LoggerFactory;
 final class RestoreTest {
   private static final Logger LOG = LoggerFactory.getLogger(RestoreTest.class);
   private static final long FIRST_DELAY_NS = Duration.ofMinutes(1).toNanos();
+  private static final long SLICE_NS = Duration.ofMillis(200).toNanos();
+  private static final long MAX_REST_NS = Duration.ofSeconds(2).toNanos();
   private static final long MIN_RETRY_NS = Duration.ofMinutes(1).toNanos();
   private static final long MAX_RETRY_NS = Duration.ofDays(1).toNanos();
 
@@ -44,6 +46,7 @@ final class RestoreTest {
   private final ArchiveKeeper keeper;
   private final ScratchStores scratch;
   private long notBeforeNs;
+  private long restedNs;
   private long retryNs = MIN_RETRY_NS;
   private volatile boolean requested;
   private volatile boolean running;
@@ -98,6 +101,7 @@ final class RestoreTest {
       return;
     }
     running = true;
+    restedNs = context.world.nanoTime();
     boolean wasRequested = requested;
     requested = false;
     try {
@@ -106,7 +110,7 @@ final class RestoreTest {
       retryNs = MIN_RETRY_NS;
     } catch (IOException | RuntimeException e) {
       context.requireOpen();
-      if (keeper.isDisturbed()) {
+      if (isDisturbed()) {
         requested |= wasRequested; // that says nothing about the archive
       } else {
         problem = e instanceof AshlarException ? String.valueOf(e.getMessage()) : e.toString();
@@ -135,9 +139,7 @@ final class RestoreTest {
         var _ = reader.read(content.base(), replay);
         requireEqual(restored.store(), index, digest);
       } catch (IOException | RuntimeException e) {
-        if (!keeper.isDisturbed()
-            && !(e instanceof StoreException)
-            && restored.store().full().isEmpty()) {
+        if (!isDisturbed() && !(e instanceof StoreException) && restored.store().full().isEmpty()) {
           keeper.noteDamage();
         }
         throw e;
@@ -184,11 +186,26 @@ final class RestoreTest {
     }
   }
 
-  /** The keeper shares this thread, and its work comes first. */
+  /** The keeper shares this thread, and the Raft log shares the disk of the scratch store. */
+  private boolean isDisturbed() {
+    return keeper.isDisturbed() || context.metadata.replicator().slowDisk() != null;
+  }
+
+  /** Takes half of the time, and gives up for work that comes first. */
   private void proceed() throws AshlarException {
     context.requireOpen();
-    if (keeper.isDisturbed()) {
-      throw new AshlarException(ErrorCode.RETRY, "the disks have changed");
+    if (isDisturbed()) {
+      throw new AshlarException(ErrorCode.RETRY, "the leader has more urgent work");
+    }
+    long workedNs = context.world.nanoTime() - restedNs;
+    if (workedNs >= SLICE_NS) {
+      try {
+        context.world.sleep(Math.min(workedNs, MAX_REST_NS));
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new AshlarException(ErrorCode.RETRY, "this master is stopping", e);
+      }
+      restedNs = context.world.nanoTime();
     }
   }
 

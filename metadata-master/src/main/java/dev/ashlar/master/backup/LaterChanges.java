@@ -114,7 +114,11 @@ public final class LaterChanges {
       Calls.Action<AshlarException> proceed)
       throws AshlarException {
     HistoryTable.Position end =
-        new HistoryTable.Position(base.end().timeline(), reader.lastIndex(base));
+        new HistoryTable.Position(
+            base.end().timeline(),
+            Math.max(
+                base.end().index(),
+                reader.newest(base.end().chain()).map(RecoveryReply.BackupInfo::index).orElse(0L)));
     HistoryTable.Position restored =
         metadata.read(t -> Optional.ofNullable(new HistoryTable(t).restoredFrom())).orElse(null);
     if ((compared != null && !end.isAfter(compared))
@@ -123,7 +127,7 @@ public final class LaterChanges {
     }
     LOG.info("Restoring the archive on the disks, to find the later revocations and locks");
     try (ScratchStores.Scratch later = scratch.open()) {
-      var _ =
+      ArchiveReader.Result read =
           reader.read(base, new Replay(later.store(), later.applier(), Long.MAX_VALUE, proceed));
       try (ReadTxn txn = later.store().read()) {
         Tables tables = new Tables(txn);
@@ -136,8 +140,8 @@ public final class LaterChanges {
           new StateComparison(metadata, tables, restrictions).run(this::add, proceed);
         }
       }
-      compared = end;
-      failure = "";
+      compared = new HistoryTable.Position(end.timeline(), read.end().index());
+      failure = read.hasGap() ? "a part of its log is on no disk that answers" : "";
     } catch (IOException | StoreException e) {
       proceed.run();
       if (e instanceof AshlarException known

@@ -306,6 +306,21 @@ class ArchiveTest {
   }
 
   @Test
+  void recoveryPrefersTheArchiveToABackupThatIsNewerThanItsLastFile() throws IOException {
+    try (AshlarFileSystem fs = start(1, 3)) {
+      var _ = awaitSettled(2);
+      var _ = StoredBackup.take(fs.admin(), 1, Duration.ofHours(1), _ -> {});
+      FixtureFiles.put(fs, "later", FixtureFiles.bytes(1, 1_000), "");
+      awaitArchive(fs);
+    }
+    loseMastersAndRecover(3);
+    cluster.start();
+    try (AshlarFileSystem fs = cluster.connect()) {
+      FixtureFiles.expect(fs, "later", FixtureFiles.bytes(1, 1_000));
+    }
+  }
+
+  @Test
   void storedBackupsAndTheirPinsAreDroppedOnceTheArchiveExists() throws IOException {
     cluster = new InProcessCluster(dir, 1, 3).empty();
     cluster.start();

@@ -145,10 +145,11 @@ final class MasterLossDrill {
       }
     }
     int victim = random.nextInt(slots.size());
-    switch (random.nextInt(5)) {
+    switch (random.nextInt(6)) {
       case 0 -> Objects.requireNonNull(leader).crash(random.nextBoolean(), -1);
       case 1 -> hosts.get(victim).crash(true, 25 * SECOND);
       case 2 -> slots.get(victim).disk().faults().hangs = true;
+      case 4 -> hosts.get(victim).pause(25 * SECOND); // it drops packets
       case 3 -> slots.get(victim).disk().faults().full = true;
       default -> {}
     }

@@ -19,7 +19,9 @@ import java.util.stream.Stream;
 
 /** The folder of the metadata archive in a {@link DiskDirectory}. */
 final class ArchiveDirectory implements ArchiveFolder {
-  /** Keeps a listing within one message. The reference cluster has about 300 files on a disk. */
+  /**
+   * Keeps a listing within one message. The reference cluster has at most 1,000 files on a disk.
+   */
   private static final int MAX_FILES = 10_000;
 
   /** Part of the space that the store leaves free, so that deleting blocks still works. */

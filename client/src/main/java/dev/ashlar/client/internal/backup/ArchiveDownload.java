@@ -7,8 +7,10 @@ import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.archive.ArchiveCatalog;
 import dev.ashlar.protocol.internal.archive.ArchiveCopy;
 import dev.ashlar.protocol.internal.archive.ArchiveDisks;
+import dev.ashlar.protocol.internal.archive.ArchiveFile;
 import dev.ashlar.protocol.internal.archive.ArchiveReader;
 import dev.ashlar.protocol.message.ChunkReply;
+import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.rpc.RpcSender;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -58,9 +60,13 @@ public final class ArchiveDownload {
     reader = new ArchiveReader(archive, catalog);
   }
 
-  /** When the newest file was begun; 0 if there is none. */
-  public long newestFileMs() {
-    return catalog.files().isEmpty() ? 0 : catalog.files().getLast().timeMs();
+  /** The time of the last change that any file has; 0 if there is no file. */
+  public long newestMs() throws AshlarException {
+    if (catalog.files().isEmpty()) {
+      return 0;
+    }
+    ArchiveFile last = catalog.files().getLast();
+    return reader.newest(last.chain()).map(RecoveryReply.BackupInfo::timeMs).orElse(last.timeMs());
   }
 
   /** Writes the newest state that can be restored. Returns false if there is none. */
@@ -69,12 +75,10 @@ public final class ArchiveDownload {
       try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
         ArchiveReader.Result result = ArchiveCopy.write(reader, base, out);
         boolean laterChain = catalog.files().getLast().chain() != base.end().chain();
-        if (result.laterMs() != 0 || laterChain) {
+        if (result.hasGap() || laterChain) {
           warnings.accept(
               "The archive on these disks ends at %s, although it was still written at %s. If there are more disks, start or name their servers too"
-                  .formatted(
-                      seconds(result.end().timeMs()),
-                      seconds(laterChain ? newestFileMs() : result.laterMs())));
+                  .formatted(seconds(result.end().timeMs()), seconds(newestMs())));
         }
         return true;
       } catch (AshlarException e) {

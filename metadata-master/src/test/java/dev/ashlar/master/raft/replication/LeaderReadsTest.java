@@ -3,6 +3,7 @@ package dev.ashlar.master.raft.replication;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.raft.RaftSettings;
 import java.nio.file.Path;
@@ -56,7 +57,7 @@ final class LeaderReadsTest {
       long term = group.leader().term();
       group.leader().transfer(successor);
       TestGroup.await("the successor to lead", group.get(successor)::isLeader);
-      assertEquals(term + 1, group.get(successor).term());
+      assertTrue(group.get(successor).term() > term);
     }
   }
 

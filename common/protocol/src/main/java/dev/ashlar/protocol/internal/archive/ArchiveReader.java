@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 
 /** Reads a base and the log that follows it, each frame from any copy that has it intact. */
@@ -35,9 +36,9 @@ public final class ArchiveReader {
   }
 
   /**
-   * @param laterMs if the log has a gap after {@code end}, the time of its newest file; otherwise 0
+   * @param hasGap whether the log goes on after entries that no disk has
    */
-  public record Result(BackupInfo end, long laterMs) {}
+  public record Result(BackupInfo end, boolean hasGap) {}
 
   public ArchiveReader(ArchiveDisks disks, ArchiveCatalog catalog) {
     this.disks = disks;
@@ -50,7 +51,7 @@ public final class ArchiveReader {
     List<ArchiveFile> logs = catalog.logs(base.end().chain());
     for (ArchiveFile file : logs) {
       if (file.index() > end.index()) {
-        return new Result(end, logs.getLast().timeMs());
+        return new Result(end, true);
       }
       for (ArchiveFrame<LogBatch> batch : frames(file, LogBatch.class)) {
         if (batch.value().end().index() > end.index()) {
@@ -59,7 +60,7 @@ public final class ArchiveReader {
         }
       }
     }
-    return new Result(end, 0);
+    return new Result(end, false);
   }
 
   private BackupInfo readBase(ArchiveCatalog.Base base, Sink sink) throws IOException {
@@ -79,18 +80,21 @@ public final class ArchiveReader {
         ErrorCode.DATA_LOST, "no disk has an intact copy of page " + next + " of its base");
   }
 
-  /** The last index that {@link #read} can reach. This reads only the newest files. */
-  public long lastIndex(ArchiveCatalog.Base base) throws AshlarException {
-    long last = base.end().index();
-    List<ArchiveFile> logs = catalog.logs(base.end().chain());
-    for (ArchiveFile file :
-        logs.stream().filter(each -> each.index() == logs.getLast().index()).toList()) {
-      last = Math.max(last, file.index());
+  /** The last state in the newest files of a chain's log, which {@link #read} may not reach. */
+  public Optional<BackupInfo> newest(long chain) throws AshlarException {
+    BackupInfo newest = null;
+    for (ArchiveFile file : catalog.logs(chain).reversed()) {
       for (ArchiveFrame<LogBatch> batch : frames(file, LogBatch.class)) {
-        last = Math.max(last, batch.value().end().index());
+        newest =
+            newest == null || batch.value().end().index() > newest.index()
+                ? batch.value().end()
+                : newest;
+      }
+      if (newest != null && file.index() < catalog.logs(chain).getLast().index()) {
+        break; // a later leader may have begun the last file again, so all such files were read
       }
     }
-    return last;
+    return Optional.ofNullable(newest);
   }
 
   /** Whether one copy of a piece can be read, and matches its checksums. */
