@@ -21,6 +21,7 @@ import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,7 +29,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -52,7 +52,8 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
     ClusterDirectory directory = new ClusterDirectory(dir);
     try (var _ = directory.lock()) {
       List<Path> masters = masters(dir);
-      if (2 * count(masters, master -> !RestoredDirectory.isEmpty(master)) > masters.size()) {
+      if (2 * masters.stream().filter(master -> !RestoredDirectory.isEmpty(master)).count()
+          > masters.size()) {
         throw new AshlarException(
             ErrorCode.NOT_EMPTY,
             "A majority of the directories in %s is not empty: start the cluster with 'ashlar up'. If they are damaged, run 'ashlar recover --dir %s'"
@@ -109,8 +110,13 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
         .toList();
   }
 
-  private static long count(List<Path> directories, Predicate<Path> condition) {
-    return directories.stream().filter(condition).count();
+  private static boolean hasFiles(Path top) throws IOException {
+    if (Files.notExists(top)) {
+      return false;
+    }
+    try (Stream<Path> tree = Files.walk(top)) {
+      return tree.anyMatch(path -> !Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS));
+    }
   }
 
   private static Map<String, ProcessHandle> runningMasters(
@@ -148,10 +154,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
     } finally {
       LocalFiles.discard(partial);
     }
-    if (count(
-            directories,
-            master -> master.startsWith(directory.masters()) && !RestoredDirectory.isEmpty(master))
-        > 0) {
+    if (hasFiles(directory.masters())) {
       terminal
           .out()
           .println(

@@ -23,6 +23,7 @@ import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
@@ -156,7 +157,7 @@ class DiskRecoveryTest {
       }
       cluster.down();
       LocalCluster.deleteTree(cluster.dir().resolve("masters"));
-      assertTrue(cluster.tryUp(List.of()).err().contains("metadata recover"));
+      assertTrue(cluster.tryUp(List.of()).err().contains("ashlar recover"));
       Shell.ashlar(VolumeRig.LIMIT, "metadata", "recover", "--dir", cluster.dir().toString())
           .mustSucceed();
       cluster.up();
@@ -165,6 +166,35 @@ class DiskRecoveryTest {
         assertEquals(
             List.of("disk"),
             fs.snapshots().schedules().stream().map(TreeReply.Schedule::volume).toList());
+      }
+    }
+  }
+
+  @Test
+  void oneCommandRecoversALocalClusterAlsoAfterAnInterruption() throws IOException {
+    try (LocalCluster cluster = LocalCluster.start(3, 3, "rs-2-1")) {
+      String flag = "--dir=" + cluster.dir();
+      try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+        FixtureFiles.put(fs, "file", FixtureFiles.bytes(1, 200_000), "");
+      }
+      assertTrue(
+          Shell.ashlar(VolumeRig.LIMIT, "recover", flag, "--yes").err().contains("A majority"));
+      cluster.down();
+      Path masters = cluster.dir().resolve("masters");
+      LocalCluster.deleteTree(masters.resolve("master-1"));
+      LocalCluster.deleteTree(masters.resolve("master-2"));
+      assertTrue(Shell.ashlar(VolumeRig.LIMIT, "recover", flag).err().contains("--yes"));
+      assertFalse(Files.exists(masters.resolve("master-1")));
+
+      // As after a kill between the two renames.
+      Shell.ashlar(VolumeRig.LIMIT, "metadata", "recover", flag).mustSucceed();
+      Files.move(masters, cluster.dir().resolve("masters.recovered"));
+      Shell.ashlar(VolumeRig.LIMIT, "recover", flag, "--yes").mustSucceed();
+
+      assertTrue(Files.exists(cluster.dir().resolve("masters.before-recovery/master-3/raft")));
+      cluster.run("metadata", "status").mustSucceed();
+      try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+        FixtureFiles.expect(fs, "file", FixtureFiles.bytes(1, 200_000));
       }
     }
   }

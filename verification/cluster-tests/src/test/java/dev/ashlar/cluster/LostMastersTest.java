@@ -20,7 +20,9 @@ import dev.ashlar.host.admin.RecoverySurvey;
 import dev.ashlar.host.admin.RunningMasters;
 import dev.ashlar.maintenance.ArchiveWaits;
 import dev.ashlar.master.backup.RestoredDirectory;
+import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.MasterServer;
+import dev.ashlar.master.server.Rejoin;
 import dev.ashlar.master.state.HistoryTable;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -53,6 +55,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
@@ -291,6 +294,43 @@ class LostMastersTest {
     cluster.start();
     try (AshlarFileSystem fs = cluster.connect()) {
       FixtureFiles.expect(fs, "file", FixtureFiles.bytes(1, 100_000));
+    }
+  }
+
+  @Test
+  void oldMasterThatRunsThroughARecoveryStopsAndRejoinsUnderANewName() throws Exception {
+    try (AshlarFileSystem fs = start(3, true)) {
+      assertTrue(new ArchiveWaits(fs.admin()).awaitCurrent().isPresent());
+    }
+    cluster.stopMasters();
+    MasterConfig first = cluster.startMaster(1).config();
+    cluster.stopMasters();
+    MasterConfig third = cluster.startMaster(3).config();
+    cluster.stopMasters();
+    LocalCluster.deleteTree(first.dir());
+    var _ = recover(1);
+    CompletableFuture<String> stopped = new CompletableFuture<>();
+
+    try (MasterServer old = MasterServer.start(third, (reason, _) -> stopped.complete(reason));
+        MasterServer _ =
+            MasterServer.start(
+                MasterConfig.of(
+                    "new", first.dir(), first.clientAddress(), first.raftAddress(), List.of()));
+        AshlarFileSystem fs = cluster.connect()) {
+      old.awaitStarted(Duration.ofSeconds(40));
+      new RecoveryCompletion(fs, terminal).run(Confirmation.GIVEN);
+      InProcessCluster.await("the old master to stop", stopped::isDone);
+      assertTrue(stopped.get().contains("recovered without"), stopped.get());
+    }
+
+    try (MasterServer recovered =
+        MasterServer.start(
+            MasterConfig.of(
+                "new", first.dir(), first.clientAddress(), first.raftAddress(), List.of()))) {
+      recovered.awaitStarted(Duration.ofSeconds(40));
+      MasterConfig rejoining = Rejoin.configure(third);
+      assertTrue(rejoining.join() && !rejoining.name().equals(third.name()));
+      assertTrue(Files.exists(Path.of(third.dir() + ".before-recovery").resolve("raft")));
     }
   }
 
