@@ -5,6 +5,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.host.admin.Confirmation;
+import dev.ashlar.host.admin.RecoveryCompletion;
 import dev.ashlar.host.admin.RecoverySources;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;

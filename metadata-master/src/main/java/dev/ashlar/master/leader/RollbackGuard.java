@@ -51,8 +51,6 @@ public final class RollbackGuard {
   private static final long CHECKPOINT_INTERVAL_NS = TimeUnit.SECONDS.toNanos(1);
   private static final byte[] KEEP_STAMP = {};
   private static final int SESSIONS_PER_COMMAND = 256;
-  private static final String REMEDY =
-      "If newer master directories exist, stop the masters and put them back. Otherwise stop them and run 'ashlar recover', which takes the newest state from the disks. To continue from this state, run 'ashlar fsck' to see what changed, then 'ashlar metadata accept'";
 
   /** The point in the history that one disk has seen. */
   private record Evidence(String disk, Stamp stamp, long highestChunk) {}
@@ -203,7 +201,15 @@ public final class RollbackGuard {
   }
 
   private String holdReason() {
-    return held() ? problem() + ". " + REMEDY : "";
+    return held() ? problem() + ". " + remedy() : "";
+  }
+
+  private String remedy() {
+    return "If newer master directories exist, stop the masters and put them back. Otherwise "
+        + (row.restored()
+            ? ""
+            : "stop them and run 'ashlar recover', which takes the newest state from the disks. To continue from this state instead, ")
+        + "run 'ashlar fsck' to see what changed, then 'ashlar metadata accept'";
   }
 
   private String problem() {
@@ -218,7 +224,7 @@ public final class RollbackGuard {
 
   List<Problem> healthReasons() {
     if (held()) {
-      return List.of(Problem.error("METADATA_BEHIND", problem(), REMEDY));
+      return List.of(Problem.error("METADATA_BEHIND", problem(), remedy()));
     }
     return row.retaining()
         ? List.of(
