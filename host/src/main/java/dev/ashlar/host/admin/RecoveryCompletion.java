@@ -40,6 +40,21 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
   }
 
   /**
+   * Whether a recovery has begun, and only {@link #run} is left. Fails for masters that were
+   * started from an old copy, because accepting that would give up the newer state on the disks.
+   */
+  public static boolean isUnderWay(AshlarFileSystem fs) throws AshlarException {
+    RecoveryReply.State state =
+        fs.admin().recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class);
+    if (!state.holdReason().isEmpty() && state.backupTimeMs() == 0) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "The masters run with metadata that is older than the disks. Stop all of them, and run this command again to recover the newer state");
+    }
+    return state.retaining();
+  }
+
+  /**
    * @param beforeAccept runs once the lost changes have been listed
    */
   public void run(Confirmation beforeAccept)

@@ -133,9 +133,7 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
 
   @Override
   public boolean awaitsDecision() throws IOException {
-    return fs.admin()
-        .recovery(new RecoveryRequest.GetState(), RecoveryReply.State.class)
-        .retaining();
+    return RecoveryCompletion.isUnderWay(fs);
   }
 
   @Override

@@ -71,7 +71,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
     LocalCredentials credentials = new LocalCredentials(directory, settings);
     try (var _ = directory.lock()) {
       Confirmation beforeAccept = confirmation;
-      if (!awaitsDecision(directory, settings, terminal)) {
+      if (!awaitsDecision(directory, settings)) {
         replaceMasters(directory, true, terminal, confirmation);
         beforeAccept = Confirmation.GIVEN;
       }
@@ -85,8 +85,8 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
     }
   }
 
-  private static boolean awaitsDecision(
-      ClusterDirectory directory, ClusterSettings settings, Terminal terminal) throws IOException {
+  private static boolean awaitsDecision(ClusterDirectory directory, ClusterSettings settings)
+      throws IOException {
     if (runningMasters(directory, settings).isEmpty()) {
       return false;
     }
@@ -94,7 +94,7 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
         AshlarFileSystem.connect(
             ClientConfig.of(addresses(settings)).withMasterDeadline(LEADER_SEARCH),
             new LocalCredentials(directory, settings).admin())) {
-      return new RecoveryCompletion(fs, terminal).state().retaining();
+      return RecoveryCompletion.isUnderWay(fs);
     } catch (AshlarException e) {
       if (!Retry.isTemporary(e)) {
         throw e;

@@ -216,7 +216,8 @@ public final class RecoveryFence {
   private void examine(List<DiskReport> disks) {
     for (DiskReport disk : disks) {
       MasterRequest.DiskHistory history = disk.history();
-      if (history != null) {
+      // A standby cannot tell the stamp of an earlier recovery from that of a later one.
+      if (history != null && node.metadata().topology().cluster().cluster() != 0) {
         Stamp.parse(history.stamp())
             .ifPresent(stamp -> examine(history.cluster(), stamp.group(), stamp.timeline()));
       }

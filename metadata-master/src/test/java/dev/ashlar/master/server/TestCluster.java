@@ -87,15 +87,10 @@ final class TestCluster implements AutoCloseable {
     Peer me = peer(master);
     List<Peer> all =
         peers.values().stream().filter(p -> p.name().compareTo("m3") <= 0 || p.equals(me)).toList();
-    return tune.apply(
-        with(
-            with(
-                MasterConfig.of(
-                    master, root.resolve(master), me.clientAddress(), me.raftAddress(), all),
-                "raft",
-                SETTINGS),
-            "policy",
-            "mirror-1"));
+    MasterConfig config =
+        MasterConfig.of(master, root.resolve(master), me.clientAddress(), me.raftAddress(), all);
+    config = with(config, "archive", false); // fake servers cannot store one
+    return tune.apply(with(with(config, "raft", SETTINGS), "policy", "mirror-1"));
   }
 
   MasterServer start(String master) throws AshlarException {

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileHandle;
+import dev.ashlar.host.admin.RecoveryCompletion;
 import dev.ashlar.master.backup.RestoredDirectory;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Attr;
@@ -73,6 +74,10 @@ final class MetadataRecoveryTest {
       for (int start = 0; start < 2; start++) {
         cluster.start();
         assertReadOnly(fs);
+        assertThrows(
+            AshlarException.class,
+            () -> RecoveryCompletion.isUnderWay(fs),
+            "recover must not accept it");
         expect(fs, "kept");
         InProcessCluster.await(
             "a current count of fully redundant chunks",
