@@ -83,14 +83,19 @@ final class PublishedView {
 
   /** Fetches the attributes. */
   void refresh() throws AshlarException {
-    refresh(new MasterRequest.GetAttr(inode));
+    var _ = refresh(new MasterRequest.GetAttr(inode));
   }
 
-  void refresh(MasterRequest query) throws AshlarException {
+  /** Returns whether the masters have an older version than the one known before the request. */
+  boolean refresh(MasterRequest query) throws AshlarException {
+    Attr known = attr();
     try {
-      observe(services.masters().attr(query));
+      Attr seen = services.masters().attr(query);
+      observe(seen);
+      return known != null && seen.version() < known.version();
     } catch (AshlarException e) {
       keepIfDeleted(e);
+      return false;
     }
   }
 

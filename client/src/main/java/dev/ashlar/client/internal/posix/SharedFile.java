@@ -246,7 +246,13 @@ public final class SharedFile {
 
   public Attr refresh() throws AshlarException {
     MasterRequest.GetAttr query = new MasterRequest.GetAttr(inode);
-    published.refresh(hasJournal() ? new CommittedRequest.CommittedGetAttr(query) : query);
+    if (published.refresh(hasJournal() ? new CommittedRequest.CommittedGetAttr(query) : query)) {
+      clientLease.detectRecovery();
+      if (published.isForgotten()) {
+        published.refresh();
+      }
+    }
+
     return attr();
   }
 

@@ -90,6 +90,17 @@ public final class ClientLease implements AutoCloseable {
     recoveryListeners.add(listener);
   }
 
+  /** Replaces a lost lease at once, which tells the listeners if a recovery has ended it. */
+  public void detectRecovery() throws AshlarException {
+    if (current() == 0) {
+      Calls.attempt(
+          () -> {
+            var _ = acquire();
+          },
+          ErrorCode.PERMISSION); // a read-only cluster grants no lease
+    }
+  }
+
   /** Returns once this client knows of every loss and revocation that is over a few seconds old. */
   public void confirm() throws AshlarException {
     long lease = current();
