@@ -1,6 +1,7 @@
 package dev.ashlar.master.backup;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -137,6 +138,21 @@ final class ArchiveFormatTest {
       reached.add(restore().applied().index());
     }
     assertTrue(reached.size() > 2 && !reached.contains(LAST_INDEX), reached.toString());
+  }
+
+  @Test
+  void damageToAllCopiesIsReportedButATornEndIsNot() throws IOException {
+    String log = nameOf("log");
+    disks.values().forEach(disk -> disk.get(log)[disk.get(log).length - 1] ^= 1);
+    assertFalse(
+        new ArchiveReader(archive, catalog())
+            .read(catalog().bases().getFirst(), new Replay(new MemoryStore()))
+            .hasGap());
+    disks.values().forEach(disk -> disk.get(log)[1] ^= 1);
+    assertTrue(
+        new ArchiveReader(archive, catalog())
+            .read(catalog().bases().getFirst(), new Replay(new MemoryStore()))
+            .hasGap());
   }
 
   @Test

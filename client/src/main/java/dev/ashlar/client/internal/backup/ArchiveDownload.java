@@ -74,11 +74,10 @@ public final class ArchiveDownload {
     for (ArchiveCatalog.Base base : catalog.bases()) {
       try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
         ArchiveReader.Result result = ArchiveCopy.write(reader, base, out);
-        boolean laterChain = catalog.files().getLast().chain() != base.end().chain();
-        if (result.hasGap() || laterChain) {
+        if (result.hasGap() || catalog.files().getLast().chain() != base.end().chain()) {
           warnings.accept(
-              "The archive on these disks ends at %s, although it was still written at %s. If there are more disks, start or name their servers too"
-                  .formatted(seconds(result.end().timeMs()), seconds(newestMs())));
+              "The archive on these disks goes on after %s, but that part is damaged or incomplete. If there are more disks, start or name their servers too"
+                  .formatted(seconds(result.end().timeMs())));
         }
         return true;
       } catch (AshlarException e) {

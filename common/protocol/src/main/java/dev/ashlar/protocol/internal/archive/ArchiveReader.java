@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /** Reads a base and the log that follows it, each frame from any copy that has it intact. */
 public final class ArchiveReader {
@@ -49,24 +50,28 @@ public final class ArchiveReader {
   public Result read(ArchiveCatalog.Base base, Sink sink) throws IOException {
     BackupInfo end = readBase(base, sink);
     List<ArchiveFile> logs = catalog.logs(base.end().chain());
+    boolean damaged = false;
     for (ArchiveFile file : logs) {
       if (file.index() > end.index()) {
         return new Result(end, true);
       }
-      for (ArchiveFrame<LogBatch> batch : frames(file, LogBatch.class)) {
+      Frames<LogBatch> frames = frames(file, LogBatch.class);
+      for (ArchiveFrame<LogBatch> batch : frames.intact) {
         if (batch.value().end().index() > end.index()) {
           sink.batch(batch);
           end = batch.value().end();
+          damaged = false; // this file has repeated what an earlier one has lost
         }
       }
+      damaged |= frames.endsInDamage;
     }
-    return new Result(end, false);
+    return new Result(end, damaged);
   }
 
   private BackupInfo readBase(ArchiveCatalog.Base base, Sink sink) throws IOException {
     long next = 0;
     for (ArchiveCatalog.Piece piece : base.pieces()) {
-      for (ArchiveFrame<BackupPage> page : frames(piece.file(), BackupPage.class)) {
+      for (ArchiveFrame<BackupPage> page : frames(piece.file(), BackupPage.class).intact) {
         if (page.value().page() == next) {
           sink.page(page);
           next++;
@@ -84,7 +89,7 @@ public final class ArchiveReader {
   public Optional<BackupInfo> newest(long chain) throws AshlarException {
     BackupInfo newest = null;
     for (ArchiveFile file : catalog.logs(chain).reversed()) {
-      for (ArchiveFrame<LogBatch> batch : frames(file, LogBatch.class)) {
+      for (ArchiveFrame<LogBatch> batch : frames(file, LogBatch.class).intact) {
         newest =
             newest == null || batch.value().end().index() > newest.index()
                 ? batch.value().end()
@@ -107,15 +112,26 @@ public final class ArchiveReader {
     return offset >= piece.bytes();
   }
 
-  /** The frames of a file, up to the first that no copy has intact. */
-  private <T extends Record> List<ArchiveFrame<T>> frames(ArchiveFile file, Class<T> type)
+  /**
+   * The frames of a file, up to the first that no copy has intact.
+   *
+   * @param endsInDamage whether further frames follow that one, so that it is not merely torn
+   */
+  private record Frames<T extends Record>(List<ArchiveFrame<T>> intact, boolean endsInDamage) {}
+
+  private static boolean hasFrameAfter(byte[] copy, int offset) {
+    return IntStream.range(offset + 1, copy.length)
+        .anyMatch(at -> ArchiveFrame.lengthAt(copy, at) > 0);
+  }
+
+  private <T extends Record> Frames<T> frames(ArchiveFile file, Class<T> type)
       throws AshlarException {
     Map<Long, Long> lengths = catalog.copies(file);
     List<Long> order =
         lengths.keySet().stream()
             .sorted(
                 Comparator.comparing((Long disk) -> failedDisks.contains(disk))
-                    .thenComparing(disk -> -lengths.getOrDefault(disk, 0L)))
+                    .thenComparingLong(disk -> -lengths.getOrDefault(disk, 0L)))
             .toList();
     Map<Long, byte[]> copies = new HashMap<>();
     List<ArchiveFrame<T>> frames = new ArrayList<>();
@@ -133,7 +149,9 @@ public final class ArchiveReader {
         }
       }
       if (frame == null) {
-        return frames;
+        int end = offset;
+        return new Frames<>(
+            frames, copies.values().stream().anyMatch(copy -> hasFrameAfter(copy, end)));
       }
       try {
         frames.add(ArchiveFrame.decode(type, frame));
