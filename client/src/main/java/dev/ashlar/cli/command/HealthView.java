@@ -52,7 +52,8 @@ record HealthView(
    * @param lastBackup the time of the newest metadata backup on the disks; null if there is none
    * @param pinnedBytes deleted data that is kept for metadata backups
    * @param snapshotBytes data that only directory snapshots have
-   * @param archiveBehindMs the age of the oldest change that the archive lacks; null without one
+   * @param archiveBehindMs the age of the oldest change that the archive lacks; null if there is to
+   *     be none
    * @param lastRestoreTest when the archive was last restored successfully as a test
    */
   record Protection(
@@ -73,7 +74,7 @@ record HealthView(
             all.pinnedBytes(),
             all.snapshots(),
             all.snapshotBytes(),
-            archive.state() == null ? null : archive.behindMs(),
+            archive.enabled() ? archive.behindMs() : null,
             archive.testedMs() == 0
                 ? null
                 : Instant.ofEpochSecond(archive.testedMs() / 1000).toString());
@@ -83,7 +84,9 @@ record HealthView(
     }
 
     void print(PrintStream out) {
-      if (archiveBehindMs != null) {
+      if (archiveBehindMs != null && lastBackup == null) {
+        out.println("backup      the disks have no complete archive yet");
+      } else if (archiveBehindMs != null) {
         out.printf(
             "backup      the archive on the disks is %s; %s%s%n",
             archiveBehindMs < 1_000 ? "current" : archiveBehindMs / 1_000 + " s behind",

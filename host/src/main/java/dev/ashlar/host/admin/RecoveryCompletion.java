@@ -56,13 +56,18 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
 
   /**
    * @param beforeAccept runs once the lost changes have been listed
+   * @return false if nothing was done, because disks that have answered since have a newer state
    */
-  public void run(Confirmation beforeAccept)
+  public boolean run(Confirmation beforeAccept)
       throws UsageException, IOException, InterruptedException {
     if (!state().holdReason().isEmpty()) {
       var _ = Deadline.await(SERVERS_WAIT, () -> absentDisks().isEmpty());
       Retry retry = new Retry(RealWorld.INSTANCE, COMPARISON_WAIT);
       RollbackFindings.Changed changed = retry.call(() -> RollbackFindings.changed(fs));
+      if (fs.admin().archive().ahead()) {
+        print("The disks that answer now have a newer state than the masters.");
+        return false;
+      }
       changed.paths().forEach(path -> print("  loses its later changes: " + path));
       if (changed.incomplete()) {
         print("  and others, which cannot be listed");
@@ -87,6 +92,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
             : "The cluster is writable, but keeps the blocks that its metadata does not know. "
                 + obstacle
                 + ".");
+    return true;
   }
 
   private List<String> absentDisks() throws AshlarException {
@@ -141,7 +147,7 @@ public record RecoveryCompletion(AshlarFileSystem fs, Terminal terminal) {
         terminal
             .err()
             .println(
-                "ashlar metadata: warning: The disks may have no backup of the metadata until 'ashlar metadata backup' succeeds: "
+                "ashlar: warning: The disks may have no backup of the metadata until 'ashlar metadata backup' succeeds: "
                     + Terminal.harmless(String.valueOf(e.getMessage())));
       }
     }

@@ -224,7 +224,12 @@ final class HostRecovery {
 
   private void complete(Cluster cluster, Confirmation confirmation)
       throws UsageException, IOException, InterruptedException {
-    cluster.masters().completeRecovery(in.terminal(), confirmation);
+    if (!cluster.masters().completeRecovery(in.terminal(), confirmation)) {
+      host.run("systemctl", "stop", Host.MASTER_UNIT);
+      host.machine.delete(note);
+      throw new FailedException(
+          "Nothing was given up, and this host's master is stopped. Stop any other master, and run 'ashlar recover' again to take the newer state");
+    }
     List<String> others = new ArrayList<>();
     for (Inventory.Server other : cluster.servers()) {
       if (new Quorum(cluster).memberOn(other.name(), other.address()).isEmpty()) {

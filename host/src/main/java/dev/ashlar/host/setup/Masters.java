@@ -65,7 +65,7 @@ interface Masters extends AutoCloseable {
       throws UsageException, IOException;
 
   /** See {@link RecoveryCompletion}. */
-  void completeRecovery(Terminal terminal, Confirmation beforeAccept)
+  boolean completeRecovery(Terminal terminal, Confirmation beforeAccept)
       throws UsageException, IOException, InterruptedException;
 
   /** Runs a command of the command line, and returns its exit code. */

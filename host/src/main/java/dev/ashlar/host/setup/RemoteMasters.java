@@ -172,9 +172,9 @@ record RemoteMasters(AshlarFileSystem fs, List<String> addresses) implements Mas
   }
 
   @Override
-  public void completeRecovery(Terminal terminal, Confirmation beforeAccept)
+  public boolean completeRecovery(Terminal terminal, Confirmation beforeAccept)
       throws UsageException, IOException, InterruptedException {
-    new RecoveryCompletion(fs, terminal).run(beforeAccept);
+    return new RecoveryCompletion(fs, terminal).run(beforeAccept);
   }
 
   @Override

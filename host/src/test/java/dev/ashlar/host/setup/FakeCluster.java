@@ -271,13 +271,14 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
   }
 
   @Override
-  public void completeRecovery(Terminal terminal, Confirmation beforeAccept)
+  public boolean completeRecovery(Terminal terminal, Confirmation beforeAccept)
       throws UsageException, IOException {
     if (isHeld()) {
       beforeAccept.require("Accept?");
       machine.effect("accept");
       facts().remove("held");
     }
+    return true;
   }
 
   @Override

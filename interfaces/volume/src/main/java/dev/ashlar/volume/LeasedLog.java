@@ -364,7 +364,7 @@ final class LeasedLog implements PipelinedLogFile, BaseSource, AutoCloseable {
           ErrorCode.LEASE_LOST,
           "Volume "
               + name
-              + " was taken over or removed by another process, so this one is fenced; reconnect to attach it again");
+              + " was taken over or removed by another process, or has lost writes in a recovery of the masters, so this process is fenced; reconnect to attach it again");
     }
   }
 

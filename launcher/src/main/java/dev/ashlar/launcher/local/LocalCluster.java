@@ -46,6 +46,9 @@ public final class LocalCluster {
 
   private String defaultPolicy = "";
 
+  /** Whether a start needs only the masters. */
+  private boolean recovering;
+
   public LocalCluster(ClusterDirectory directory, ClusterSettings settings, Terminal terminal) {
     this.directory = directory;
     this.settings = settings;
@@ -60,6 +63,12 @@ public final class LocalCluster {
    */
   public record Started(
       boolean leave, Map<String, Process> processes, @Nullable EmbeddedCluster embedded) {}
+
+  /** Starts the missing servers, but does not depend on a chunk server that is broken or silent. */
+  void startForRecovery() throws IOException, InterruptedException {
+    recovering = true;
+    var _ = start(true);
+  }
 
   /** Starts the missing servers and waits until the cluster is ready. */
   public Started start(boolean detach) throws IOException, InterruptedException {
@@ -110,7 +119,11 @@ public final class LocalCluster {
       printUsage();
       return new Started(true, Map.of(), null);
     }
-    Processes.requireFreePorts(missing.stream().flatMap(m -> m.ports().stream()).toList());
+    Processes.requireFreePorts(
+        missing.stream()
+            .filter(m -> m.master() || !recovering)
+            .flatMap(m -> m.ports().stream())
+            .toList());
     new LocalHttp(settings)
         .requireAvailable(missing.stream().map(LocalServers.Member::name).toList());
     List<Integer> wiped =
@@ -145,7 +158,7 @@ public final class LocalCluster {
             (running.isEmpty()
                     ? ""
                     : "Started " + String.join(", ", started.processes.keySet()) + ". ")
-                + "The cluster is ready: "
+                + (recovering ? "The masters are ready: " : "The cluster is ready: ")
                 + composition()
                 + ", data in "
                 + directory.root()
@@ -265,12 +278,17 @@ public final class LocalCluster {
    * that did start, because their data may be needed.
    */
   private void awaitReady(Map<String, Process> processes) throws IOException, InterruptedException {
+    Map<String, Process> needed = new LinkedHashMap<>(processes);
+    if (recovering) {
+      settings.serverNames().forEach(needed::remove);
+    }
     try {
       defaultPolicy =
           Readiness.await(
               settings,
+              recovering,
               credentials().admin(),
-              () -> describeExited(processes),
+              () -> describeExited(needed),
               new ProgressNotice(terminal));
     } catch (FailedException e) {
       boolean gone =

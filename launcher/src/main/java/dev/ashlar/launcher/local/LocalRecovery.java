@@ -1,5 +1,6 @@
 package dev.ashlar.launcher.local;
 
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.client.AshlarFileSystem;
@@ -36,6 +37,9 @@ import java.util.stream.Stream;
  * masters replace the old ones in one step, which a repeated run finishes.
  */
 public final class LocalRecovery implements MetadataCommand.LocalClusters {
+  /** Each further attempt takes a newer state from disks that had not answered before. */
+  private static final int MAX_ATTEMPTS = 3;
+
   private static final Duration LEADER_SEARCH = Duration.ofSeconds(5);
 
   @Override
@@ -71,17 +75,26 @@ public final class LocalRecovery implements MetadataCommand.LocalClusters {
     LocalCredentials credentials = new LocalCredentials(directory, settings);
     try (var _ = directory.lock()) {
       Confirmation beforeAccept = confirmation;
-      if (!awaitsDecision(directory, settings)) {
-        replaceMasters(directory, true, terminal, confirmation);
-        beforeAccept = Confirmation.GIVEN;
+      for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+        if (attempt > 0 || !awaitsDecision(directory, settings)) {
+          replaceMasters(directory, true, terminal, confirmation);
+          beforeAccept = Confirmation.GIVEN;
+        }
+        directory.create();
+        LocalCluster cluster = new LocalCluster(directory, settings, terminal);
+        cluster.startForRecovery();
+        try (AshlarFileSystem fs = credentials.connect()) {
+          if (new RecoveryCompletion(fs, terminal).run(beforeAccept)) {
+            cluster.startS3(false);
+            return;
+          }
+        }
+        var _ = DownCommand.stop(runningMasters(directory, settings));
       }
-      directory.create();
-      LocalCluster cluster = new LocalCluster(directory, settings, terminal);
-      var _ = cluster.start(true);
-      try (AshlarFileSystem fs = credentials.connect()) {
-        new RecoveryCompletion(fs, terminal).run(beforeAccept);
-      }
-      cluster.startS3(false);
+      throw new FailedException(
+          "The disks with the newest state answer only at times. See the logs in "
+              + directory.root()
+              + ", and run 'ashlar recover' again");
     }
   }
 

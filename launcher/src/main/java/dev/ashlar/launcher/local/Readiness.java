@@ -47,16 +47,18 @@ public final class Readiness {
   public static String await(
       ClusterSettings settings, @Nullable Credentials credentials, Supplier<String> dead)
       throws IOException, InterruptedException {
-    return await(settings, credentials, dead, _ -> {});
+    return await(settings, false, credentials, dead, _ -> {});
   }
 
   /**
+   * @param leaderSuffices whether to wait for nothing but a leader
    * @param dead describes a process that has exited, which ends the wait, or returns ""
    * @param progress receives the progress of masters that verify or restore their stores
    * @return the cluster's default policy
    */
   public static String await(
       ClusterSettings settings,
+      boolean leaderSuffices,
       @Nullable Credentials credentials,
       Supplier<String> dead,
       Consumer<String> progress)
@@ -69,7 +71,7 @@ public final class Readiness {
         RpcClient masters = new RpcClient("readiness", Role.MASTER, credentials)) {
       await(
           RealWorld.INSTANCE,
-          () -> poll(fs, settings, (System.nanoTime() - start) / 1_000_000),
+          () -> poll(fs, settings, leaderSuffices, (System.nanoTime() - start) / 1_000_000),
           dead,
           () -> ProgressMeter.ask(RealWorld.INSTANCE, masters, settings.masterAddresses()),
           progress);
@@ -117,10 +119,14 @@ public final class Readiness {
     }
   }
 
-  private static String poll(AshlarFileSystem fs, ClusterSettings settings, long elapsedMs)
+  private static String poll(
+      AshlarFileSystem fs, ClusterSettings settings, boolean leaderSuffices, long elapsedMs)
       throws FailedException {
     try {
-      return missing(fs.admin().status(), settings, elapsedMs);
+      ClusterStatus status = fs.admin().status();
+      return leaderSuffices && status.answeredBy().equals(status.leader())
+          ? ""
+          : missing(status, settings, elapsedMs);
     } catch (AshlarException e) {
       if (e.code() == ErrorCode.PERMISSION) {
         throw new FailedException(e.getMessage(), e);

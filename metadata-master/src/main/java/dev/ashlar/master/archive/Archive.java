@@ -252,7 +252,8 @@ public final class Archive implements AutoCloseable {
         behindNs() >= WARN_NS ? cause() : "",
         test.succeededMs(),
         test.isPending(),
-        test.problem());
+        test.problem(),
+        held.getAsBoolean() && laterChanges.hasFoundLaterState());
   }
 
   /** Empty if no write has failed, as during the first base of a large cluster. */

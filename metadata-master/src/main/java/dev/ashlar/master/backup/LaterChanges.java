@@ -46,6 +46,7 @@ public final class LaterChanges {
 
   private volatile Set<Long> examinedDisks = Set.of();
   private volatile boolean comparing;
+  private volatile boolean foundLaterState;
   private volatile String failure = "";
 
   /** Whether no complete archive was found, although disks that have not answered may have one. */
@@ -137,6 +138,7 @@ public final class LaterChanges {
                 : metadata.read(
                     t -> new HistoryTable(tables).hasCheckpointAfter(new HistoryTable(t)));
         if (isLater) {
+          foundLaterState = true;
           new StateComparison(metadata, tables, restrictions).run(this::add, proceed);
         }
       }
@@ -159,6 +161,10 @@ public final class LaterChanges {
     } else {
       incomplete |= !inodes.contains(inode);
     }
+  }
+
+  public boolean hasFoundLaterState() {
+    return foundLaterState;
   }
 
   /** Whether credentials that were revoked later may still be valid. */

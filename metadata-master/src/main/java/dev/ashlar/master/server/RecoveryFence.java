@@ -102,7 +102,7 @@ public final class RecoveryFence {
   }
 
   private static String message(Path dir) {
-    return "The cluster was recovered without the master in %s, which must never run again. To rejoin, run 'ashlar invite NAME | ssh NAME ashlar join -' on the recovered host, where NAME is this host. A master that was set up by hand needs a new name, an empty directory and --join"
+    return "The cluster was recovered without the master in %s, which must never run again. To rejoin, run 'ashlar invite NAME | ssh NAME ashlar join -' on the recovered host, where NAME is this host. A master that was set up by hand needs a new name, an empty directory and --join. In a cluster of 'ashlar up', delete that directory and run 'ashlar up --processes'"
         .formatted(dir);
   }
 

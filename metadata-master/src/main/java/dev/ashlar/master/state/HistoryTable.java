@@ -167,7 +167,7 @@ public record HistoryTable(Tables tables) {
    * Prepares the rows of a backup for new masters: read-only, and without the old roster and pins.
    */
   public static void markRestored(WriteTxn txn, long backupTimeMs, long index) {
-    Changes c = new MetadataState().begin(txn, 0);
+    Changes c = new MetadataState().begin(txn, new Tables(txn).cluster().timeNs());
     c.keys(Table.MASTERS.key(), Integer.MAX_VALUE).forEach(c::delete);
     new BackupCommands(c).dropAll();
     c.put(

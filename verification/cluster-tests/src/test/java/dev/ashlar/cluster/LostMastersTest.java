@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -135,7 +136,7 @@ class LostMastersTest {
   private void complete() throws Exception {
     cluster.start();
     try (AshlarFileSystem fs = cluster.connect()) {
-      new RecoveryCompletion(fs, terminal).run(Confirmation.GIVEN);
+      assertTrue(new RecoveryCompletion(fs, terminal).run(Confirmation.GIVEN), printed());
     }
     assertTrue(printed().contains("all its files are complete"), printed());
   }
@@ -318,7 +319,7 @@ class LostMastersTest {
                     "new", first.dir(), first.clientAddress(), first.raftAddress(), List.of()));
         AshlarFileSystem fs = cluster.connect()) {
       old.awaitStarted(Duration.ofSeconds(40));
-      new RecoveryCompletion(fs, terminal).run(Confirmation.GIVEN);
+      assertTrue(new RecoveryCompletion(fs, terminal).run(Confirmation.GIVEN), printed());
       InProcessCluster.await("the old master to stop", stopped::isDone);
       assertTrue(stopped.get().contains("recovered without"), stopped.get());
     }
@@ -360,7 +361,27 @@ class LostMastersTest {
   private void goBackTo(Path backup) throws Exception {
     loseMasters();
     RestoredDirectory.create(backup, cluster.masterDir(1));
-    complete();
+    cluster.start();
+    cluster.run("metadata", "accept", "--yes").mustSucceed();
+  }
+
+  @Test
+  void recoveryGivesNothingUpWhileTheDisksHaveANewerState() throws Exception {
+    try (AshlarFileSystem fs = start(1, true)) {
+      Path backup = dir.resolve("backup");
+      cluster.run("metadata", "backup", backup.toString()).mustSucceed();
+      long later = fs.mkdirs("/later", 0755).inode();
+      assertTrue(new ArchiveWaits(fs.admin()).awaitCurrent().isPresent());
+      loseMasters();
+      RestoredDirectory.create(backup, cluster.masterDir(1));
+      cluster.start();
+      assertFalse(new RecoveryCompletion(fs, terminal).run(Confirmation.GIVEN), printed());
+
+      loseMasters();
+      var _ = recover(1);
+      complete();
+      assertEquals(later, fs.lookup(Attr.ROOT, "later").inode());
+    }
   }
 
   @Test
@@ -393,8 +414,10 @@ class LostMastersTest {
             log.append(ByteBuffer.wrap(new byte[] {5}));
             log.sync();
           });
+      // The client learns of the recovery when it next renews its lease.
+      InProcessCluster.await("the recovered size", () -> posix.getattr(inode).size() == 1);
       try (OpenFile again = posix.open(inode, OpenMode.WRITE)) {
-        assertEquals(1, posix.getattr(inode).size());
+
         again.append(ByteBuffer.wrap(new byte[] {6}));
       }
       assertTrue(fs.mkdirs("/new", 0755).inode() > lost + 65_536, "no inode number is reused");

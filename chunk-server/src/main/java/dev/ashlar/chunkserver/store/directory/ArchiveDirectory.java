@@ -73,7 +73,7 @@ final class ArchiveDirectory implements ArchiveFolder {
     }
     File space = folder.toFile();
     if (space.getUsableSpace() - bytes.remaining()
-        < Math.min(MAX_KEPT_FREE_BYTES, space.getTotalSpace() / 100)) {
+        < Math.min(MAX_KEPT_FREE_BYTES, space.getTotalSpace() / 1_000)) {
       throw new AshlarException(ErrorCode.NO_SPACE, "its file system is full");
     }
     Path path = folder.resolve(name);

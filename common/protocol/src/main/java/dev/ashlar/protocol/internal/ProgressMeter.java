@@ -100,9 +100,15 @@ public final class ProgressMeter {
         describedMiB = done >> 20;
         long total = Math.max(done, totalBytes);
         description =
-            server + " is " + activity + ": " + describedMiB + " of " + (total >> 20) + " MiB";
+            server
+                + " is "
+                + activity
+                + ": "
+                + describedMiB
+                + (totalBytes == 0 ? "" : " of " + (total >> 20))
+                + " MiB";
         double seconds = (clockNs.getAsLong() - startNs) / 1e9;
-        if (describedMiB > 0 && seconds > 0) {
+        if (describedMiB > 0 && seconds > 0 && totalBytes > 0) {
           long leftSeconds = (long) Math.ceil(seconds * (total - done) / done);
           description +=
               String.format(

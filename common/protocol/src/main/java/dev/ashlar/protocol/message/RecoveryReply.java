@@ -69,6 +69,7 @@ public sealed interface RecoveryReply extends MasterReply.Recovery {
    * @param testedMs the time of the last successful restore test, or 0
    * @param testing whether a test runs or has been requested
    * @param testProblem why the last test failed; empty unless it did
+   * @param ahead whether read-only masters have found that it has a later state than theirs
    */
   @Tag(6608)
   record Archive(
@@ -80,9 +81,10 @@ public sealed interface RecoveryReply extends MasterReply.Recovery {
       String problem,
       long testedMs,
       boolean testing,
-      String testProblem)
+      String testProblem,
+      boolean ahead)
       implements RecoveryReply {
-    public static final Archive NONE = new Archive(false, null, 0, 0, 0, "", 0, false, "");
+    public static final Archive NONE = new Archive(false, null, 0, 0, 0, "", 0, false, "", false);
   }
 
   /**
