@@ -115,11 +115,9 @@ public final class ChunkSurvey {
       this.index = index;
       length = BlockLayout.blockLength(policy, place.storedLength(), index);
       states = new SliceState[BlockLayout.slices(length)];
-      Arrays.fill(
-          states,
-          place().reachable()
-              ? SliceState.INTACT
-              : place().exists() ? SliceState.AWAY : SliceState.LOST);
+      SliceState silent = place().exists() ? SliceState.AWAY : SliceState.LOST;
+      SliceState assumed = place().reachable() ? SliceState.INTACT : silent;
+      Arrays.fill(states, assumed);
     }
 
     public BlockKey key() {
