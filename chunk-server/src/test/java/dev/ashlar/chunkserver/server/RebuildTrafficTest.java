@@ -15,6 +15,7 @@ import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.rpc.RpcSender;
+import io.netty.buffer.ByteBuf;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
@@ -23,16 +24,19 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Counts the bytes that a rebuild receives from other hosts. */
 @Tag("extended")
@@ -45,6 +49,9 @@ class RebuildTrafficTest {
   private final List<Message> sent = new CopyOnWriteArrayList<>();
 
   private UnaryOperator<BlockStore> ownStore = store -> store;
+  private UnaryOperator<BlockStore> otherStores = store -> store;
+  private int disksPerHost = 1;
+  private Consumer<ByteBuf> sumDamage = _ -> {};
 
   /** The error with which the network answers a request, if any. */
   private volatile Function<Message, ErrorCode> fault = _ -> null;
@@ -80,6 +87,55 @@ class RebuildTrafficTest {
         }
       }
       assertTrue(fallbacks > 0);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aSumThatIsDamagedOnItsWayBlamesNoDisk(boolean truncated) throws Exception {
+    sumDamage =
+        truncated
+            ? sum -> sum.writerIndex(sum.writerIndex() - 1)
+            : sum -> sum.setByte(sum.readerIndex(), ~sum.getByte(sum.readerIndex()));
+    try (ServerFixture f = new ServerFixture(dir)) {
+      var _ = rebuild(f, start(f), 1, Policy.parse("rs-4-2"), _ -> {});
+      assertTrue(sent.stream().anyMatch(ChunkRequest.StatBlock.class::isInstance));
+      assertEquals(List.of(), f.master.allBad());
+    }
+  }
+
+  /** The host adds up the blocks of two disks, one of which never answers. */
+  @Test
+  void aFrozenSourceOfASumIsLeftOut() throws Exception {
+    CountDownLatch ended = new CountDownLatch(1);
+    AtomicInteger frozen = new AtomicInteger(-1);
+    disksPerHost = 2;
+    otherStores =
+        store ->
+            freezing(
+                store,
+                block -> {
+                  sent.stream()
+                      .filter(ChunkRequest.SumBlocks.class::isInstance)
+                      .findFirst()
+                      .ifPresent(sum -> frozen.set(((ChunkRequest.SumBlocks) sum).summed()[0]));
+                  return block.index() == frozen.get();
+                },
+                ended);
+    try (ServerFixture f = new ServerFixture(dir);
+        AutoCloseable _ = ended::countDown) {
+      var _ = rebuild(f, start(f), 1, Policy.parse("rs-4-2"), _ -> {});
+      assertTrue(sent.stream().anyMatch(ChunkRequest.StatBlock.class::isInstance));
+      assertEquals(List.of(), f.master.allBad());
+    }
+  }
+
+  @Test
+  void aHostThatNeverSendsItsSumIsReadInstead() throws Exception {
+    fault = message -> message instanceof ChunkRequest.SumBlocks ? ErrorCode.TIMEOUT : null;
+    try (ServerFixture f = new ServerFixture(dir)) {
+      var _ = rebuild(f, start(f), 1, Policy.parse("rs-4-2"), _ -> {});
+      assertEquals(List.of(), f.master.allBad());
     }
   }
 
@@ -119,22 +175,7 @@ class RebuildTrafficTest {
   @Test
   void aReadOfTheServersOwnDiskTimesOutToo() throws Exception {
     CountDownLatch ended = new CountDownLatch(1);
-    ownStore =
-        store ->
-            (BlockStore)
-                Proxy.newProxyInstance(
-                    BlockStore.class.getClassLoader(),
-                    new Class<?>[] {BlockStore.class},
-                    (_, method, arguments) -> {
-                      if (List.of("locate", "readUncached").contains(method.getName())) {
-                        ended.await();
-                      }
-                      try {
-                        return method.invoke(store, arguments);
-                      } catch (InvocationTargetException e) {
-                        throw e.getCause();
-                      }
-                    });
+    ownStore = store -> freezing(store, _ -> true, ended);
     try (ServerFixture f = new ServerFixture(dir);
         AutoCloseable _ = ended::countDown) {
       List<ChunkServer> hosts = start(f);
@@ -144,6 +185,26 @@ class RebuildTrafficTest {
           sent.stream()
               .noneMatch(m -> m instanceof ChunkRequest.StatBlock stat && stat.disk() == own));
     }
+  }
+
+  /** A store whose reads of some blocks hang until the end of the test. */
+  private static BlockStore freezing(
+      BlockStore store, Predicate<BlockKey> frozen, CountDownLatch ended) {
+    return (BlockStore)
+        Proxy.newProxyInstance(
+            BlockStore.class.getClassLoader(),
+            new Class<?>[] {BlockStore.class},
+            (_, method, arguments) -> {
+              if (List.of("locate", "readUncached").contains(method.getName())
+                  && frozen.test((BlockKey) arguments[0])) {
+                ended.await();
+              }
+              try {
+                return method.invoke(store, arguments);
+              } catch (InvocationTargetException e) {
+                throw e.getCause();
+              }
+            });
   }
 
   private List<ChunkServer> start(ServerFixture f) throws Exception {
@@ -156,13 +217,18 @@ class RebuildTrafficTest {
                   ? CompletableFuture.failedFuture(new AshlarException(error, "planted"))
                   : network
                       .send(to, message, payload, timeout)
-                      .whenComplete((reply, _) ->
-                          receivedBytes.addAndGet(
-                              reply == null ? 0 : reply.payload().readableBytes()));
+                      .thenApply(reply -> {
+                        receivedBytes.addAndGet(reply.payload().readableBytes());
+                        if (message instanceof ChunkRequest.SumBlocks) {
+                          sumDamage.accept(reply.payload());
+                        }
+                        return reply;
+                      });
             };
     List<ChunkServer> hosts = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
-      hosts.add(f.start(f.config("host-" + i, 1), i == 0 ? ownStore : store -> store, counting));
+      hosts.add(
+          f.start(f.config("host-" + i, disksPerHost), i == 0 ? ownStore : otherStores, counting));
     }
     return hosts;
   }
@@ -177,7 +243,8 @@ class RebuildTrafficTest {
     List<BlockPlace> places = new ArrayList<>();
     for (int i = 0; i < policy.width(); i++) {
       ChunkServer at = hosts.get(Math.floorMod(i - lost, 3));
-      long disk = ServerFixture.disk(at);
+      long disk =
+          at.disks().get(Math.floorMod(i - lost, policy.width()) / 3 % at.disks().size()).disk();
       places.add(i == lost ? BlockPlace.NOWHERE : new BlockPlace(at.advertised(), disk, false));
       if (i != lost) {
         BlockToken token = f.master.token(id, 1, 1, 1);
