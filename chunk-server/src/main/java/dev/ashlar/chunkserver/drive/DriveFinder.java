@@ -6,6 +6,8 @@ import dev.ashlar.protocol.internal.Drive;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -22,10 +24,14 @@ public record DriveFinder(Path root) {
   private static final int SECTORS_PER_MIB = 2048;
   private static final int MAX_TEXT_LENGTH = 64;
 
-  /** In the vendor or model of a virtual or remote disk, or of a RAID controller's volume. */
+  /** In the vendor or model of a virtual or remote disk. */
   private static final Pattern VIRTUAL =
-      Pattern.compile(
-          "(?i)virtual|qemu|vbox|persistentdisk|block ?(store|volume)|lio-org|logical|perc|raid");
+      Pattern.compile("(?i)virtual|qemu|vbox|persistentdisk|block ?(store|volume)|lio-org");
+
+  private static final Pattern RAID_VOLUME = Pattern.compile("(?i)logical|perc|raid");
+
+  /** ashlar-smart touches the file of each drive every ten minutes. */
+  private static final Duration STALE_AFTER = Duration.ofHours(1);
 
   /**
    * Returns the drives, or none for a file system that names no block device, such as ZFS or NFS.
@@ -33,8 +39,11 @@ public record DriveFinder(Path root) {
    *
    * @param directory a real path
    */
-  public List<Drive> find(Path directory) throws IOException {
-    return drivesBelow(directory).stream().limit(Drive.MAX_PER_DISK).map(this::describe).toList();
+  public List<Drive> find(Path directory, long nowMs) throws IOException {
+    return drivesBelow(directory).stream()
+        .limit(Drive.MAX_PER_DISK)
+        .map(device -> describe(device, nowMs))
+        .toList();
   }
 
   /** The kind of the drives below a directory or a block device. It asks no drive. */
@@ -58,15 +67,21 @@ public record DriveFinder(Path root) {
     if (ProcFs.read(drive.resolve("queue/zoned")).startsWith("host-managed")) {
       return Medium.ZONED;
     }
-    // Loop devices, and those of virtio and Xen, have no model.
-    String model = ProcFs.read(drive.resolve("device/model"));
-    if (model.isBlank()
-        || VIRTUAL.matcher(ProcFs.read(drive.resolve("device/vendor")) + model).find()) {
+    String product = product(drive);
+    if (product.isEmpty()
+        || VIRTUAL.matcher(product).find()
+        || RAID_VOLUME.matcher(product).find()) {
       return Medium.UNKNOWN;
     }
     return ProcFs.read(drive.resolve("queue/rotational")).startsWith("1")
         ? Medium.ROTATING
         : Medium.SOLID_STATE;
+  }
+
+  /** The vendor and model. Empty for loop devices, and for those of virtio and Xen. */
+  private static String product(Path drive) {
+    String model = ProcFs.read(drive.resolve("device/model"));
+    return model.isBlank() ? "" : ProcFs.read(drive.resolve("device/vendor")) + model;
   }
 
   private Set<Path> drivesBelow(Path directory) throws IOException {
@@ -131,7 +146,7 @@ public record DriveFinder(Path root) {
     }
   }
 
-  private Drive describe(Path device) {
+  private Drive describe(Path device, long nowMs) {
     String udev = ProcFs.read(root.resolve("run/udev/data/b" + ProcFs.read(device.resolve("dev"))));
     String model =
         firstOf(
@@ -144,14 +159,33 @@ public record DriveFinder(Path root) {
             () -> ProcFs.read(device.resolve("device/serial")), // NVMe
             () -> ProcFs.read(device.resolve("device/vpd_pg80")).replaceFirst("(?s)^.{4}", ""),
             () -> ProcFs.read(device.resolve("serial"))); // virtio
-    // The kernel never reuses a sequence number, so a new drive does not get its predecessor's
-    // file.
-    String file = device.getFileName() + "-" + ProcFs.read(device.resolve("diskseq")) + ".json";
+    SmartReport report = smart(device, nowMs);
+    boolean virtual = VIRTUAL.matcher(product(device)).find();
     return new Drive(
         "/dev/" + device.getFileName(),
         model,
         serial,
-        SmartReport.parse(ProcFs.read(root.resolve("run/ashlar-smart").resolve(file))));
+        report.smart(),
+        virtual ? "" : report.problem());
+  }
+
+  private SmartReport smart(Path device, long nowMs) {
+    // The kernel never reuses a sequence number, so a new drive does not get its predecessor's
+    // file.
+    String name = device.getFileName() + "-" + ProcFs.read(device.resolve("diskseq")) + ".json";
+    Path file = root.resolve("run/ashlar-smart").resolve(name);
+    long savedMs;
+    try {
+      savedMs = Files.getLastModifiedTime(file).toMillis();
+    } catch (IOException e) {
+      return new SmartReport(null, product(device).isEmpty() ? "" : Drive.NOT_COLLECTED);
+    }
+    SmartReport report = SmartReport.parse(ProcFs.read(file), nowMs);
+    return nowMs - savedMs < STALE_AFTER.toMillis()
+        ? report
+        : new SmartReport(
+            report.smart(),
+            "ashlar-smart has not run since " + Instant.ofEpochSecond(savedMs / 1000));
   }
 
   private static String property(String udev, String key) {

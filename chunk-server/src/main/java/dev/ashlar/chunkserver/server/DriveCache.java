@@ -22,6 +22,9 @@ final class DriveCache {
   private static final Logger LOG = LoggerFactory.getLogger(DriveCache.class);
   static final long REFRESH_NS = Duration.ofMinutes(1).toNanos();
 
+  /** The timer of ashlar-smart finds a new drive within this time. */
+  static final long FIRST_SMART_NS = Duration.ofMinutes(15).toNanos();
+
   /** See {@link ChunkServerEnvironment#drives}. */
   interface Lookup {
     List<Drive> drives(Path directory) throws IOException;
@@ -29,9 +32,11 @@ final class DriveCache {
 
   private static final class Entry {
     volatile List<Drive> drives = List.of();
+    final long firstNs;
     long dueNs;
 
     Entry(long dueNs) {
+      firstNs = dueNs;
       this.dueNs = dueNs;
     }
   }
@@ -67,7 +72,13 @@ final class DriveCache {
       entry.dueNs = now + REFRESH_NS;
       executor.accept(report.disk(), () -> refresh(entry, Path.of(report.path())));
     }
-    return entry.drives;
+    boolean early = now - entry.firstNs < FIRST_SMART_NS;
+    return entry.drives.stream()
+        .map(drive ->
+            early && drive.smartProblem().equals(Drive.NOT_COLLECTED)
+                ? drive.withSmart(null, "")
+                : drive)
+        .toList();
   }
 
   private void refresh(Entry entry, Path directory) {

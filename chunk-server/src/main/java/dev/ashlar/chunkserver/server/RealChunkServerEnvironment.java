@@ -84,7 +84,8 @@ record RealChunkServerEnvironment(@Nullable Credentials credentials, boolean req
 
   @Override
   public List<Drive> drives(Path directory) throws IOException {
-    List<Drive> found = new DriveFinder(Path.of("/")).find(directory.toRealPath());
+    List<Drive> found =
+        new DriveFinder(Path.of("/")).find(directory.toRealPath(), System.currentTimeMillis());
     return DiskHome.exists(directory) ? found : List.of(); // it may have been unmounted
   }
 

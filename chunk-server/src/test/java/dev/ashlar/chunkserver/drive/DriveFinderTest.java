@@ -2,7 +2,6 @@ package dev.ashlar.chunkserver.drive;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
 
 import dev.ashlar.linux.ProcFs;
 import dev.ashlar.linux.Programs;
@@ -11,6 +10,7 @@ import dev.ashlar.testing.SourceTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
@@ -23,6 +23,8 @@ import org.junit.jupiter.api.io.TempDir;
 final class DriveFinderTest {
   private static final Drive SATA = new Drive("/dev/sda", "ACME HD_4000 NAS", "A-17", null);
   private static final Drive NVME = new Drive("/dev/nvme0n1", "Fast 2TB", "N42", null);
+
+  private static final Drive.Smart GOOD = new Drive.Smart(false, 0, 0, 0);
 
   @TempDir Path root;
   private String mounts = "";
@@ -72,7 +74,11 @@ final class DriveFinderTest {
   }
 
   private List<Drive> find(String directory) throws IOException {
-    return new DriveFinder(root).find(Path.of(directory));
+    return withSmart(directory).stream().map(drive -> drive.withSmart(null, "")).toList();
+  }
+
+  private List<Drive> withSmart(String directory) throws IOException {
+    return new DriveFinder(root).find(Path.of(directory), System.currentTimeMillis());
   }
 
   @Test
@@ -135,38 +141,111 @@ final class DriveFinderTest {
     assertEquals(List.of(), find("/pulled"));
   }
 
-  @Test
-  void readsTheScriptsFileUntilTheDriveIsSwapped() throws Exception {
-    write("sys/block/sda/diskseq", "9\n");
-    device("nvme0c0n1", "0:0");
+  /**
+   * Runs ashlar-smart with a smartctl that answers for sda as these cases of its arguments say.
+   *
+   * @return the device type of each call for sda
+   */
+  private List<String> collect(String cases) throws Exception {
     mount("/d", "8:1", "ext4", "/dev/sda1");
+    write("calls", "");
     write(
         "bin/smartctl",
         """
         #!/bin/sh
-        case "$*" in
-        *--json*--nocheck=standby*/dev/sda) echo '{"smart_status": {"passed": false}}'; exit 8 ;;
-        *) echo '{"smart_status": {"passed": true}}' ;;
-        esac
-        """);
+        good() { echo '{"smart_status": {"passed": true}}'; }
+        say() { echo "{\\"smartctl\\": {\\"messages\\": [{\\"string\\": \\"$1\\", \\"severity\\": \\"error\\"}]}}"; exit 2; }
+        case "$*" in *--json*--nocheck=standby*) ;; *) exit 1 ;; esac
+        case "$*" in */dev/sda) echo "$*" | sed 's/.*--device=//; s/ .*//' >>"${0%/*}/../calls" ;; *) good; exit ;; esac
+        case "$*" in CASES ;; esac
+        """
+            .replace("CASES", cases));
     Files.setPosixFilePermissions(
         root.resolve("bin/smartctl"), PosixFilePermissions.fromString("rwx------"));
-    Path output = root.resolve("run/ashlar-smart");
     Programs.run(
             List.of(
                 "env",
                 "PATH=" + root.resolve("bin") + ":" + System.getenv("PATH"),
                 SourceTree.ROOT.resolve("bin/ashlar-smart").toString(),
-                output.toString(),
+                root.resolve("run/ashlar-smart").toString(),
                 root.resolve("sys/block").toString()),
             Duration.ofMinutes(1))
         .checked("ashlar-smart");
+    return Files.readAllLines(root.resolve("calls"));
+  }
 
-    assertEquals(Set.of("sda-9.json", "nvme0n1-.json"), Set.copyOf(ProcFs.entries(output)));
-    assertEquals(new Drive.Smart(true, 0, 0, 0), find("/d").getFirst().smart());
-    assertEquals(new Drive.Smart(false, 0, 0, 0), find("/").getFirst().smart());
+  private void expectSmart(Drive.Smart smart, String problem) throws IOException {
+    assertEquals(List.of(SATA.withSmart(smart, problem)), withSmart("/d"));
+  }
+
+  @Test
+  void readsTheScriptsFileUntilTheDriveIsSwapped() throws Exception {
+    write("sys/block/sda/diskseq", "9\n");
+    write("sys/block/sda/device/vendor", "ATA     \n");
+    device("nvme0c0n1", "0:0");
+    assertEquals(
+        List.of("sat"), collect("*) echo '{\"smart_status\": {\"passed\": false}}'; exit 8"));
+
+    assertEquals(
+        Set.of("sda-9.json", "sda-9.json.asked", "nvme0n1-.json", "nvme0n1-.json.asked"),
+        Set.copyOf(ProcFs.entries(root.resolve("run/ashlar-smart"))));
+    expectSmart(new Drive.Smart(true, 0, 0, 0), "");
+    assertEquals(GOOD, withSmart("/").getFirst().smart());
     write("sys/block/sda/diskseq", "10\n");
-    assertNull(find("/d").getFirst().smart());
+    expectSmart(null, Drive.NOT_COLLECTED);
+  }
+
+  @Test
+  void unknownBridgeIsAskedAgainAsSata() throws Exception {
+    String unknown = "*=auto*) say 'Unknown USB bridge' ;; *) ";
+    assertEquals(
+        List.of("auto", "sat"), collect(unknown + "say 'Device is in SLEEP mode, exit(2)'"));
+    expectSmart(null, "Unknown USB bridge");
+    var _ = collect(unknown + "say 'Device is in STANDBY mode, exit(2)'");
+    expectSmart(null, "");
+    var _ = collect(unknown + "good");
+    expectSmart(GOOD, "");
+  }
+
+  @Test
+  void sleepingDriveKeepsItsDataAndIsNotUnreadable() throws Exception {
+    String asleep = "*) say 'Device is in STANDBY BY TIMER mode, exit(2)'";
+    assertEquals(List.of("auto"), collect(asleep));
+    expectSmart(null, "");
+    var _ = collect("*) good");
+    var _ = collect(asleep);
+    expectSmart(GOOD, "");
+    write("sys/block/sda/device/power/runtime_status", "suspended\n");
+    assertEquals(List.of(), collect("*) good"), "opening the device would wake it");
+    expectSmart(GOOD, "");
+  }
+
+  @Test
+  void unusedHardDiskIsAskedOnceADay() throws Exception {
+    write("sys/block/sda/queue/rotational", "1\n");
+    write("sys/block/sda/stat", "7 0 56 1 3 0 24 1 0 2 2\n");
+    assertEquals(1, collect("*) good").size());
+    assertEquals(0, collect("*) good").size());
+    write("sys/block/sda/stat", "7 0 56 1 4 0 32 1 0 2 2\n");
+    assertEquals(1, collect("*) good").size());
+    Files.setLastModifiedTime(
+        root.resolve("run/ashlar-smart/sda-.json.asked"), FileTime.fromMillis(0));
+    assertEquals(1, collect("*) good").size());
+  }
+
+  @Test
+  void saysWhySmartCannotBeRead() throws Exception {
+    var _ = collect("*) exit 127");
+    expectSmart(null, "smartctl is not installed");
+    var _ = collect("*) exit 124");
+    expectSmart(null, "smartctl got no answer from the drive within 45 s");
+    var _ = collect("*) echo '=======> UNRECOGNIZED OPTION: json'; exit 1");
+    expectSmart(null, "smartctl printed no JSON, which needs smartmontools 7 or later");
+    var _ = collect("*) good");
+    Files.setLastModifiedTime(root.resolve("run/ashlar-smart/sda-.json"), FileTime.fromMillis(0));
+    expectSmart(GOOD, "ashlar-smart has not run since 1970-01-01T00:00:00Z");
+    write("sys/block/sda/device/model", "QEMU HARDDISK");
+    expectSmart(GOOD, "");
   }
 
   @Test

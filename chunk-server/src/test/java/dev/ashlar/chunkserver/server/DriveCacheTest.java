@@ -39,6 +39,16 @@ final class DriveCacheTest {
   }
 
   @Test
+  void newDriveHasTimeForItsFirstSmartData() {
+    present = List.of(OLD.getFirst().withSmart(null, Drive.NOT_COLLECTED));
+    assertEquals(List.of(), beat(DiskState.UP));
+    jobs.remove().run();
+    assertEquals(OLD, beat(DiskState.UP));
+    nowNs += DriveCache.FIRST_SMART_NS;
+    assertEquals(present, beat(DiskState.UP));
+  }
+
+  @Test
   void failedDiskIsNotBlamedOnTheDriveThatTookItsPlace() {
     assertEquals(List.of(), beat(DiskState.UP));
     present = NEW;

@@ -11,8 +11,10 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Drive;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.stream.Stream;
@@ -32,6 +34,9 @@ public final class DiskLedger {
   /** The rows that were written last come last, so that every row gets its turn. */
   private final SequencedMap<Long, DiskLedgerRow> rows = new LinkedHashMap<>();
 
+  /** The drives with all that this leader has heard of them. */
+  private final Map<Long, List<Drive>> heard = new HashMap<>();
+
   private long dueNs;
 
   public DiskLedger(Tables tables, long nowNs) {
@@ -45,6 +50,12 @@ public final class DiskLedger {
     return rows.getOrDefault(disk, DiskLedgerRow.empty(disk));
   }
 
+  /** The drives as they were last seen, each with its last SMART data. */
+  public synchronized List<Drive> drives(long disk) {
+    List<Drive> drives = heard.get(disk);
+    return drives != null ? drives : row(disk).drives().stream().map(KnownDrive::drive).toList();
+  }
+
   /**
    * Records the report of a disk's owner.
    *
@@ -52,6 +63,15 @@ public final class DiskLedger {
    */
   public synchronized void record(long process, DiskReport report, long nowMs) {
     DiskLedgerRow old = row(report.disk());
+    if (!report.drives().isEmpty()) {
+      List<Drive> before = drives(report.disk());
+      heard.put(
+          report.disk(),
+          report.drives().stream()
+              .limit(Drive.MAX_PER_DISK)
+              .map(drive -> withLastData(before, drive))
+              .toList());
+    }
     long counted = old.process() == process ? old.processErrors() : 0;
     long added = Math.max(0, report.measured().errors() - counted);
     List<KnownDrive> drives =
@@ -70,13 +90,21 @@ public final class DiskLedger {
                 old.disk(), drives, old.errors() + added, process, counted + added));
   }
 
-  /** The first SMART data of a drive is its baseline. A sleeping drive keeps its last data. */
+  private static Drive withLastData(List<Drive> known, Drive drive) {
+    return known.stream()
+        .filter(old -> drive.smart() == null && old.isSameAs(drive))
+        .findFirst()
+        .map(old -> drive.withSmart(old.smart(), drive.smartProblem()))
+        .orElse(drive);
+  }
+
+  /** A sleeping drive keeps its last data. */
   private static KnownDrive update(List<KnownDrive> known, Drive drive, long nowMs) {
     KnownDrive old =
         known.stream()
             .filter(each -> each.drive().isSameAs(drive))
             .findFirst()
-            .orElse(new KnownDrive(drive, 0));
+            .orElse(KnownDrive.of(drive, 0));
     Drive.Smart before = old.drive().smart();
     Drive.Smart now = drive.smart() == null ? before : drive.smart();
     boolean grew =
@@ -84,9 +112,7 @@ public final class DiskLedger {
             && now != null
             && (now.pendingSectors() > before.pendingSectors()
                 || now.reallocatedSectors() > before.reallocatedSectors());
-    return new KnownDrive(
-        new Drive(drive.device(), drive.model(), drive.serial(), now),
-        grew ? nowMs : old.sectorsGrewMs());
+    return KnownDrive.of(drive.withSmart(now, ""), grew ? nowMs : old.sectorsGrewMs());
   }
 
   /** Returns the command that brings the stored rows up to date, if one is needed and due. */
@@ -96,6 +122,7 @@ public final class DiskLedger {
     }
     dueNs = nowNs + WRITE_INTERVAL.toNanos();
     rows.keySet().retainAll(topology.disks().keySet());
+    heard.keySet().retainAll(topology.disks().keySet());
     List<DiskLedgerRow> changed =
         rows.values().stream()
             .filter(row -> !row.equals(DiskLedgerRow.of(tables, row.disk())))
@@ -103,10 +130,9 @@ public final class DiskLedger {
             .toList();
     changed.forEach(row -> rows.putLast(row.disk(), row));
     long[] removed =
-        Stream.concat(
-                tables.all(DiskLedgerRow.class, Table.DISK_LEDGER.key()).stream(),
-                tables.all(DiskLedgerRow.Repairs.class, Table.DISK_REPAIRS.key()).stream())
-            .mapToLong(found -> Keys.number(found.key(), 0))
+        Stream.of(Table.DISK_LEDGER, Table.DISK_REPAIRS)
+            .flatMap(table -> tables.keys(table.key(), Integer.MAX_VALUE).stream())
+            .mapToLong(key -> Keys.number(key, 0))
             .filter(disk -> !topology.disks().containsKey(disk))
             .distinct()
             .limit(MAX_BATCH)

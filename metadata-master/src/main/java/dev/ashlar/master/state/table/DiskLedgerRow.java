@@ -2,6 +2,7 @@ package dev.ashlar.master.state.table;
 
 import dev.ashlar.protocol.internal.Drive;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The masters' record of a disk's drives and I/O errors, which outlives the drives.
@@ -14,9 +15,38 @@ import java.util.List;
 public record DiskLedgerRow(
     long disk, List<KnownDrive> drives, long errors, long process, long processErrors) {
   /**
-   * @param sectorsGrewMs when its pending or reallocated sectors last grew; 0 if they never did
+   * @param sectorsGrewMs when its pending or reallocated sectors last grew; 0 if they never did.
+   *     Only masters of 0.6.0 use it
    */
-  public record KnownDrive(Drive drive, long sectorsGrewMs) {}
+  public record KnownDrive(StoredDrive stored, long sectorsGrewMs) {
+    public Drive drive() {
+      StoredSmart s = stored.smart;
+      return new Drive(
+          stored.device,
+          stored.model,
+          stored.serial,
+          s == null ? null : new Drive.Smart(s.failing, s.pending, s.reallocated, s.wornPercent));
+    }
+
+    public static KnownDrive of(Drive drive, long sectorsGrewMs) {
+      Drive.Smart s = drive.smart();
+      StoredSmart smart =
+          s == null
+              ? null
+              : new StoredSmart(
+                  s.failing(), s.pendingSectors(), s.reallocatedSectors(), s.wornPercent());
+      return new KnownDrive(
+          new StoredDrive(drive.device(), drive.model(), drive.serial(), smart), sectorsGrewMs);
+    }
+  }
+
+  /**
+   * The part of a {@link Drive} that is stored. The rest, such as the temperature, changes often.
+   */
+  public record StoredDrive(
+      String device, String model, String serial, @Nullable StoredSmart smart) {}
+
+  public record StoredSmart(boolean failing, long pending, long reallocated, long wornPercent) {}
 
   /** The number of blocks that were found damaged or missing on a disk, and had to be rebuilt. */
   public record Repairs(long blocks) {}

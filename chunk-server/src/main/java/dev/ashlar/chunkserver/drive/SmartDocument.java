@@ -1,0 +1,57 @@
+package dev.ashlar.chunkserver.drive;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+
+/**
+ * A part of smartctl's JSON.
+ *
+ * @param values the scalars of the whole document, by JSON pointer
+ * @param base the pointer of this part
+ */
+record SmartDocument(Map<String, String> values, String base) {
+  private static final Pattern LEADING_NUMBER = Pattern.compile("\\d{1,18}");
+
+  static SmartDocument parse(String json) throws IOException {
+    Map<String, String> values = new HashMap<>();
+    try (JsonParser in = new JsonFactory().createParser(json)) {
+      for (JsonToken token = in.nextToken(); token != null; token = in.nextToken()) {
+        if (token.isScalarValue()) {
+          values.put(in.getParsingContext().pathAsPointer().toString(), in.getText());
+        }
+      }
+    }
+    return new SmartDocument(values, "");
+  }
+
+  SmartDocument at(String path) {
+    return new SmartDocument(values, base + "/" + path);
+  }
+
+  /** Empty if it is absent. */
+  String text(String path) {
+    return values.getOrDefault(base + "/" + path, "");
+  }
+
+  /** The number with which a value begins, or 0. */
+  long number(String path) {
+    Matcher digits = LEADING_NUMBER.matcher(text(path));
+    return digits.lookingAt() ? Long.parseLong(digits.group()) : 0;
+  }
+
+  /** The parts at {@code prefix} followed by 0, 1 and so on, as long as they have that field. */
+  List<SmartDocument> series(String prefix, String field) {
+    return IntStream.iterate(0, i -> i + 1)
+        .mapToObj(i -> at(prefix + i))
+        .takeWhile(part -> !part.text(field).isEmpty())
+        .toList();
+  }
+}
