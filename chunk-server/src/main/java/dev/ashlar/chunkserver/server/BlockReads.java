@@ -2,10 +2,12 @@ package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.FileExtent;
+import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.JournalFormat;
@@ -21,8 +23,10 @@ import io.netty.buffer.PooledByteBufAllocator;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Serves reads of blocks. Small ones are copied, on the event loop if they are cached. Large ones
@@ -129,16 +133,34 @@ final class BlockReads {
         return false;
       }
       recordLoad(r);
-      request.reply(data, copy.writerIndex(into.position() - start).retain());
+      request.reply(data, checked(r, data, copy.writerIndex(into.position() - start)).retain());
       return true;
     } finally {
       copy.release();
     }
   }
 
+  private static boolean isJournalRecord(ChunkRequest.ReadBlock r) {
+    return r.token().epoch() == JournalFormat.FENCE_EPOCH;
+  }
+
+  /**
+   * Counts a damaged journal record against its disk. Its reader just takes another replica, and
+   * the journal is deleted before a report could be verified.
+   */
+  private ByteBuf checked(ChunkRequest.ReadBlock r, ChunkReply.BlockData header, ByteBuf bytes) {
+    if (isJournalRecord(r) && !Arrays.equals(header.crcs(), Checksums.slices(bytes.nioBuffer()))) {
+      meters(r.disk()).forEach(meter -> meter.journalDamaged(r.block()));
+    }
+    return bytes;
+  }
+
+  private Stream<DiskMeter> meters(long disk) {
+    return disks.all().stream().filter(d -> d.id() == disk).map(d -> d.store().meter());
+  }
+
   private void admitRead(ChunkRequest.ReadBlock r) throws AshlarException {
-    boolean journalRecord = r.token().epoch() == JournalFormat.FENCE_EPOCH;
-    if (!journalRecord) {
+    if (!isJournalRecord(r)) {
       BlockWrites.checkKey(r.block());
     }
     gate.checkRead(r.token(), r.block());
@@ -177,7 +199,8 @@ final class BlockReads {
   private void read(RpcRequest request, ChunkRequest.ReadBlock r) throws AshlarException {
     admitRead(r);
     recordLoad(r);
-    if ((isBackground(r) || directReads.isFirstLargeRead(r))
+    if (!isJournalRecord(r)
+        && (isBackground(r) || directReads.isFirstLargeRead(r))
         && DirectReads.reply(request, r, disks.serving(r.disk()))) {
       return;
     }
@@ -186,8 +209,8 @@ final class BlockReads {
     try {
       DiskBlock block = new DiskBlock(r.disk(), r.block());
       ChunkReply.BlockData header = bytes.header();
-      if (bytes.length() <= MAX_COPIED_BYTES) {
-        request.reply(header, copy(block, bytes));
+      if (bytes.length() <= MAX_COPIED_BYTES || isJournalRecord(r)) {
+        request.reply(header, checked(r, header, copy(block, bytes)));
         return;
       }
       load(block, bytes);
@@ -246,9 +269,7 @@ final class BlockReads {
           ErrorCode.RETRY, "The read of " + block.block() + " was interrupted: try again", e);
     }
     suspects.accept(block);
-    disks.all().stream()
-        .filter(disk -> disk.id() == block.disk())
-        .forEach(disk -> disk.store().meter().failed(block.block()));
+    meters(block.disk()).forEach(meter -> meter.failed(block.block()));
     return new AshlarException(
         ErrorCode.CORRUPT,
         "Disk "

@@ -441,7 +441,7 @@ public final class ChunkServer implements AutoCloseable {
         boot,
         reported,
         batch.results(),
-        batch.bad(),
+        batch.bad().stream().map(this::withCause).toList(),
         tasks.freeSlots(),
         ++heartbeatCount,
         tasks.openTasks(),
@@ -492,6 +492,13 @@ public final class ChunkServer implements AutoCloseable {
     if (disks.cluster() != before || formatted) {
       requestHeartbeat(); // the leader must learn at once which disks are usable
     }
+  }
+
+  private BadBlock withCause(BadBlock bad) {
+    boolean unreadable =
+        disks.all().stream()
+            .anyMatch(d -> d.id() == bad.disk() && d.store().meter().couldNotRead(bad.block()));
+    return new BadBlock(bad.block(), bad.disk(), bad.reason(), unreadable);
   }
 
   /**

@@ -15,18 +15,20 @@ import java.util.List;
 import java.util.Locale;
 import org.apache.commons.cli.Options;
 
-/** {@code ashlar acknowledge}: accepts a deliberate lack of redundancy. */
+/** {@code ashlar acknowledge}: accepts a deliberate lack of redundancy, or a SMART warning. */
 final class AcknowledgeCommand extends DescribedCommand {
   AcknowledgeCommand() {
     super(
-        "acknowledge CODE [PATH] [--undo]",
-        "accept a deliberate lack of redundancy, so that health does not warn about it",
+        "acknowledge CODE [PATH|DISK] [--undo]",
+        "accept a deliberate lack of redundancy or a SMART warning, so that health is silent",
         """
         NO_REDUNDANCY takes the path of the data that may have one copy. "may fail" then describes the other data.
         HOST_LOSS_NOT_SURVIVED, DOMAIN_LOSS_NOT_SURVIVED, MASTERS_NOT_REDUNDANT and DISK_LOSS_NOT_ABSORBED take no path,
         and change no figure. They end a minute after their warning has gone. 'health' lists what was acknowledged.
+        A SMART warning takes a disk; without one, all disks that have it now are meant. It returns when it gets worse.
         """,
-        "ashlar acknowledge NO_REDUNDANCY /scratch");
+        "ashlar acknowledge NO_REDUNDANCY /scratch",
+        "ashlar acknowledge SMART_BAD_SECTORS 7c6a8272");
   }
 
   @Override
@@ -36,16 +38,19 @@ final class AcknowledgeCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    List<String> operands = in.operands(1, 2, "CODE [PATH]");
-    String path =
-        operands.size() == 1 ? "" : Paths.normalize(CommandOptions.remote(operands.getLast()));
-    Acknowledgement known = new Acknowledgement(operands.getFirst().toUpperCase(Locale.ROOT), path);
+    List<String> operands = in.operands(1, 2, "CODE [PATH|DISK]");
+    String code = operands.getFirst().toUpperCase(Locale.ROOT);
+    String subject = operands.size() == 1 ? "" : operands.getLast();
+    boolean isPath = operands.size() == 2 && !Acknowledgement.SMART_CODES.contains(code);
+    Acknowledgement known =
+        new Acknowledgement(
+            code, isPath ? Paths.normalize(CommandOptions.remote(subject)) : subject);
     if (!known.fault().isEmpty()) {
       throw new UsageException(known.fault());
     }
     try (Connection connection = Connection.open(in)) {
-      if (!path.isEmpty() && !in.has("undo")) {
-        var _ = connection.fs().resolve(path); // a typing error would silence nothing
+      if (isPath && !in.has("undo")) {
+        var _ = connection.fs().resolve(known.path()); // a typing error would silence nothing
       }
       var _ =
           connection
@@ -58,7 +63,7 @@ final class AcknowledgeCommand extends DescribedCommand {
               "Health "
                   + (in.has("undo") ? "warns again about " : "no longer warns about ")
                   + in.terminal().printable(known.describe())
-                  + ".");
+                  + (known.isAboutDrives() && !in.has("undo") ? ", until it gets worse." : "."));
       return ExitCode.GOOD;
     }
   }

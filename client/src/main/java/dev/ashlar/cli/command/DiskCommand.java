@@ -38,6 +38,7 @@ public final class DiskCommand extends LifecycleCommand {
         "ashlar disk drain 7c6a8272 --wait",
         "ashlar disk accept server-3:/data/2",
         "ashlar disk fail 7c6a8272",
+        "ashlar disk clear 7c6a8272",
         "ashlar disk resume 7c6a8272",
         "ashlar disk remove server-3:/data/2");
     this.hostActions = hostActions;
@@ -55,6 +56,9 @@ public final class DiskCommand extends LifecycleCommand {
                     "accept DISK",
                     "use a blank path that was held back as a new, empty disk",
                     FORCE),
+                change(
+                    "clear DISK|SERVER",
+                    "reset the counts of errors and repairs, and so end their warning"),
                 change("resume DISK", "undo drain, fail or remove"),
                 change("remove DISK", "forget a drained or failed disk", FORCE)),
             hostActions.stream())
@@ -91,6 +95,15 @@ public final class DiskCommand extends LifecycleCommand {
           inventory.disks().stream()
               .flatMap(disk -> Stream.ofNullable(details.get(disk.id())))
               .flatMap(disk -> DriveTable.rows(disk).stream()));
+    }
+    List<List<String>> errors =
+        inventory.disks().stream()
+            .flatMap(disk -> Stream.ofNullable(details.get(disk.id())))
+            .flatMap(disk -> DriveTable.errorRow(disk).stream())
+            .toList();
+    if (!errors.isEmpty()) {
+      in.terminal().out().println();
+      printTable(in, DriveTable.ERROR_COLUMNS, errors.stream());
     }
   }
 

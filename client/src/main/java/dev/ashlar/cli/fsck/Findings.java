@@ -1,9 +1,10 @@
 package dev.ashlar.cli.fsck;
 
-import java.util.Collections;
+import java.util.AbstractList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 
 /**
@@ -16,13 +17,14 @@ final class Findings {
 
   private final Map<Problem.Kind, Long> counts = new EnumMap<>(Problem.Kind.class);
   private final ScratchSpace scratch;
-  private final List<Problem> kept;
+  private final SparseArray addresses;
   private final Consumer<Problem> listener;
+  private int kept;
   private int others;
 
   Findings(ScratchSpace scratch, Consumer<Problem> listener) {
     this.scratch = scratch;
-    kept = new ScratchList<>(scratch, Problem.class);
+    addresses = new SparseArray(scratch);
     this.listener = listener;
   }
 
@@ -30,7 +32,8 @@ final class Findings {
     counts.merge(p.kind(), 1L, Long::sum);
     if (p.kind().isLoss() || others < KEPT) {
       others += p.kind().isLoss() ? 0 : 1;
-      kept.add(p);
+      addresses.set(kept, scratch.write(p));
+      kept++;
       listener.accept(p);
     }
   }
@@ -47,7 +50,22 @@ final class Findings {
   }
 
   /** A view that reads from the scratch space. */
-  List<Problem> kept() {
-    return Collections.unmodifiableList(kept);
+  synchronized List<Problem> kept() {
+    int size = kept;
+    return new AbstractList<>() {
+      @Override
+      public Problem get(int index) {
+        return problem(Objects.checkIndex(index, size));
+      }
+
+      @Override
+      public int size() {
+        return size;
+      }
+    };
+  }
+
+  private synchronized Problem problem(int index) {
+    return scratch.read(Problem.class, addresses.get(index));
   }
 }

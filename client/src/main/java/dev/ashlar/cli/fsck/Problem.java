@@ -3,8 +3,7 @@ package dev.ashlar.cli.fsck;
 /**
  * One inconsistency that fsck found.
  *
- * @param path the file's path; empty for an unreferenced block, and for a chunk that is damaged
- *     beyond its policy, because some of its files may be readable
+ * @param path the file's path, empty for an unreferenced block
  * @param index the chunk's index in the file, or -1
  * @param chunk the chunk id in hexadecimal, empty if the problem concerns the whole file
  * @param block the index in the placement group, -1 if the problem concerns the whole chunk
@@ -21,20 +20,9 @@ public record Problem(
     String server,
     String disk,
     String detail) {
-  /** A problem of a chunk that concerns no particular file. */
-  static Problem ofChunk(Kind kind, long chunk, String detail) {
-    return new Problem(kind, "", -1, Long.toHexString(chunk), -1, "", "", detail).withoutFile();
-  }
-
-  /** The same problem, with a detail that names the chunk in place of a file. */
-  Problem withoutFile() {
-    String subject = "chunk " + chunk + (block < 0 ? "" : ", block " + block);
-    return new Problem(kind, "", -1, chunk, block, server, disk, subject + ": " + detail);
-  }
-
   /** The kinds of problem. */
   public enum Kind {
-    /** The file needs bytes of the chunk that can be neither read nor decoded. */
+    /** More blocks of the chunk are known to be gone than its policy tolerates. */
     LOST,
     /**
      * The chunk cannot be decoded now, but enough of its blocks are on unreachable servers that no
@@ -52,9 +40,7 @@ public record Problem(
     /** No file references this block, and its deletion is not pending. */
     UNEXPECTED,
     /** The block could not be read, or parity does not match the data. */
-    UNVERIFIED,
-    /** The chunk has lost bytes, but none that a checked file needs. */
-    UNNEEDED;
+    UNVERIFIED;
 
     /** Whether file data is unreadable, temporarily or permanently. */
     boolean isLoss() {

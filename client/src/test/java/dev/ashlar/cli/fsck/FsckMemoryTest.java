@@ -12,8 +12,6 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
-import dev.ashlar.protocol.message.ExtentReply;
-import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
@@ -140,11 +138,6 @@ final class FsckMemoryTest {
     @Override
     public List<BlockFate> fates(long disk, List<BlockEntry> blocks) {
       throw new UnsupportedOperationException();
-    }
-
-    @Override
-    public ExtentReply.Extents extents(ExtentRequest.GetExtents request) {
-      return FakeFsckCluster.extentsOf(file(request.inode()));
     }
 
     @Override

@@ -177,6 +177,9 @@ public final class FeatureLevel {
   /** The backups on the disks are dropped once the archive of the metadata has replaced them. */
   public static final int ARCHIVE_ONLY = 7;
 
+  /** The masters count each disk's errors by kind, and keep acknowledged SMART warnings. */
+  public static final int DISK_RECORDS = 7;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 7;
 

@@ -9,7 +9,6 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
-import dev.ashlar.protocol.internal.LostPiece;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -20,7 +19,6 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
-import dev.ashlar.volume.internal.files.LostExtents;
 import dev.ashlar.volume.internal.files.VolumeDirectory;
 import java.io.IOException;
 import java.time.Duration;
@@ -119,18 +117,7 @@ public final class Volumes {
    */
   public Salvage.Report locateLoss(VolumeName name, LongPredicate lostChunks)
       throws AshlarException {
-    return locateLoss(name, LostExtents.Finder.ofWholeChunks(catalog.fs, lostChunks), _ -> {});
-  }
-
-  /**
-   * The same for lost parts of chunks. For Ashlar's own use.
-   *
-   * @param pieces receives the lost bytes that the volume shows, with their offsets in it
-   */
-  public Salvage.Report locateLoss(
-      VolumeName name, LostExtents.Finder losses, Consumer<LostPiece> pieces)
-      throws AshlarException {
-    return new Inspector(catalog).loss(name, losses, pieces);
+    return new Inspector(catalog).loss(name, lostChunks);
   }
 
   /**

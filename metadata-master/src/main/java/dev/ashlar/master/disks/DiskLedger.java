@@ -130,7 +130,7 @@ public final class DiskLedger {
             .toList();
     changed.forEach(row -> rows.putLast(row.disk(), row));
     long[] removed =
-        Stream.of(Table.DISK_LEDGER, Table.DISK_REPAIRS)
+        Stream.of(Table.DISK_LEDGER, Table.DISK_REPAIRS, Table.DISK_ERRORS, Table.SMART_ACCEPTANCES)
             .flatMap(table -> tables.keys(table.key(), Integer.MAX_VALUE).stream())
             .mapToLong(key -> Keys.number(key, 0))
             .filter(disk -> !topology.disks().containsKey(disk))

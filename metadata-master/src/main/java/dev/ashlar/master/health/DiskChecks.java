@@ -65,8 +65,9 @@ public record DiskChecks(
               check
                   + "It is used again once its file system is writable, which may need fsck and a reboot. Otherwise "
                   + orReplace);
-      case NONE ->
-          view.disk(disk).health().readable()
+      // ErrorChecks names a damaging disk.
+      case NONE, DAMAGING ->
+          isEvacuated(disk) && view.disk(disk).health().readable()
               ? warn(
                   "DISK_EVACUATED",
                   disk,
@@ -94,6 +95,10 @@ public record DiskChecks(
   }
 
   private String treatment(long disk) {
+    return treatment(topology, view, disk);
+  }
+
+  static String treatment(Topology topology, ClusterView view, long disk) {
     if (topology.lifecycle().draining(disk)) {
       return topology.blocksByDisk().getOrDefault(disk, 0L) == 0
           ? "It is drained"

@@ -24,6 +24,10 @@ public final class SecurityChecks {
 
   private SecurityChecks() {}
 
+  public static boolean isLoopback(String address) {
+    return LOOPBACK.matcher(address).matches();
+  }
+
   /** Covers the leader's certificate and those of the servers and clients connected to it. */
   public static List<Problem> reasons(
       @Nullable Credentials credentials, Supplier<ClusterStatus> cluster, Instant now) {
@@ -44,7 +48,7 @@ public final class SecurityChecks {
   /** Does not resolve host names, because a health check must not wait. */
   static List<Problem> exposed(List<String> addresses) {
     return addresses.stream()
-        .filter(address -> !address.isEmpty() && !LOOPBACK.matcher(address).matches())
+        .filter(address -> !address.isEmpty() && !isLoopback(address))
         .limit(1)
         .map(address ->
             Problem.warn(

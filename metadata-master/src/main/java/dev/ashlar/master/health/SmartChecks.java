@@ -1,53 +1,132 @@
 package dev.ashlar.master.health;
 
-import dev.ashlar.master.state.table.DiskLedgerRow.KnownDrive;
+import dev.ashlar.master.state.table.SmartAcceptanceRow.Accepted;
+import dev.ashlar.protocol.DiskName;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.internal.Drive;
-import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
-/** Derives health reasons from the SMART data of a drive. */
+/** Derives warnings from the SMART data of a drive. */
 public final class SmartChecks {
-  /** Sector counts that have been constant for this long are no longer a warning. */
-  public static final Duration GROWTH_WARNING = Duration.ofDays(7);
-
+  private static final String HOT = "SMART_HOT";
+  private static final String UNREADABLE = "SMART_UNREADABLE";
   private static final int WORN_OUT_PERCENT = 90;
+
+  /** Wear and temperature creep, so only this many percent or degrees more count as worse. */
+  private static final int STEP = 5;
 
   private SmartChecks() {}
 
   /**
-   * @param disk the name of the disk on this drive
+   * @param finding completes a sentence about the drive
+   * @param figures measure how bad it is
    */
-  public static List<Problem> reasons(
-      String disk, KnownDrive known, Supplier<String> remedy, long nowMs) {
-    Drive.Smart smart = known.drive().smart();
+  public record Warning(Drive drive, String code, String finding, long... figures) {
+    /** Covers this warning until it gets worse. */
+    public Accepted acceptance() {
+      long margin = code.equals(HOT) || code.equals("SMART_WORN_OUT") ? STEP - 1 : 0;
+      return Accepted.of(drive, code, Arrays.stream(figures).map(n -> n + margin).toArray());
+    }
+
+    public boolean isCoveredBy(Accepted accepted) {
+      return accepted.isAbout(drive, code)
+          && accepted.figures().length == figures.length
+          && IntStream.range(0, figures.length).allMatch(i -> figures[i] <= accepted.figures()[i]);
+    }
+
+    /**
+     * @param replacement gives the {@link DriveRemedy}
+     */
+    public Problem problem(String diskName, long disk, Supplier<String> replacement) {
+      String remedy =
+          switch (code) {
+            case HOT -> "Check the fans and the airflow of its host";
+            case UNREADABLE ->
+                "Install smartmontools 7 or later on its host, and see 'systemctl status ashlar-smart.timer' and 'smartctl --all %s' there"
+                    .formatted(drive.device());
+            default -> replacement.get();
+          };
+      return Problem.warn(
+              code,
+              "The drive %s of disk %s %s".formatted(drive.describe(), diskName, finding),
+              "%s. To accept this until it gets worse, run 'ashlar acknowledge %s %s'"
+                  .formatted(remedy, code, DiskName.id(disk)))
+          .about(DiskName.id(disk));
+    }
+  }
+
+  public static List<Warning> warnings(Drive drive) {
+    List<Warning> all = new ArrayList<>();
+    if (!drive.smartProblem().isEmpty()) {
+      all.add(
+          new Warning(
+              drive,
+              UNREADABLE,
+              "is not monitored, because its SMART data cannot be read: " + drive.smartProblem()));
+    }
+    Drive.Smart smart = drive.smart();
     if (smart == null) {
-      return List.of();
+      return all;
     }
-    String drive = "The drive " + known.drive().describe() + " of disk " + disk;
-    List<Problem> reasons = new ArrayList<>();
     if (smart.failing()) {
-      reasons.add(
-          Problem.warn("SMART_FAILING", drive + " reports that it is failing", remedy.get()));
+      all.add(new Warning(drive, "SMART_FAILING", "reports that it is failing"));
     }
-    if (known.sectorsGrewMs() != 0
-        && Math.abs(nowMs - known.sectorsGrewMs()) < GROWTH_WARNING.toMillis()
-        && smart.pendingSectors() + smart.reallocatedSectors() > 0) {
-      String message =
-          "%s has %s pending and %s reallocated sectors, which last grew at %s"
-              .formatted(
-                  drive,
-                  smart.pendingSectors(),
-                  smart.reallocatedSectors(),
-                  Instant.ofEpochSecond(known.sectorsGrewMs() / 1000));
-      reasons.add(Problem.warn("SMART_BAD_SECTORS", message, remedy.get()));
+    long[] sectors = {
+      smart.pendingSectors(), smart.uncorrectableSectors(), smart.reallocatedSectors()
+    };
+    if (Arrays.stream(sectors).anyMatch(count -> count > 0)) {
+      String finding =
+          "has %d pending, %d uncorrectable and %d reallocated sectors"
+              .formatted(sectors[0], sectors[1], sectors[2]);
+      all.add(new Warning(drive, "SMART_BAD_SECTORS", finding, sectors));
+    }
+    if (smart.mediaErrors() > 0) {
+      String finding =
+          "has had " + Plural.of(smart.mediaErrors(), "error") + " that it could not correct";
+      all.add(new Warning(drive, "SMART_MEDIA_ERRORS", finding, smart.mediaErrors()));
+    }
+    if (smart.failedSelfTests() > 0) {
+      String finding = "has failed " + Plural.of(smart.failedSelfTests(), "self-test");
+      all.add(new Warning(drive, "SMART_SELF_TEST_FAILED", finding, smart.failedSelfTests()));
     }
     if (smart.wornPercent() >= WORN_OUT_PERCENT) {
-      String message = drive + " has used " + smart.wornPercent() + "% of its rated endurance";
-      reasons.add(Problem.warn("SMART_WORN_OUT", message, remedy.get()));
+      String finding = "has used " + smart.wornPercent() + "% of its rated endurance";
+      all.add(new Warning(drive, "SMART_WORN_OUT", finding, smart.wornPercent()));
     }
-    return reasons;
+    if (smart.tooHot()) {
+      String finding =
+          "is outside its temperature range, at " + smart.celsius() + " degrees Celsius";
+      all.add(new Warning(drive, HOT, finding, smart.celsius()));
+    }
+    return all;
+  }
+
+  /**
+   * Lowers an acknowledgement to figures that have improved, so that it hides no new fault.
+   *
+   * @param drive as its server has just reported it
+   * @return empty if its warning has gone
+   */
+  public static Optional<Accepted> tighten(Accepted accepted, Drive drive) {
+    // The temperature rises and falls every day.
+    if (accepted.code().equals(HOT) || drive.smart() == null) {
+      return Optional.of(accepted);
+    }
+    return warnings(drive).stream()
+        .filter(warning -> warning.code.equals(accepted.code()))
+        .findAny()
+        .map(warning -> {
+          long[] now = warning.acceptance().figures();
+          long[] lowest = accepted.figures().clone();
+          for (int i = 0; i < Math.min(now.length, lowest.length); i++) {
+            lowest[i] = Math.min(lowest[i], now[i]);
+          }
+          return Accepted.of(drive, accepted.code(), lowest);
+        });
   }
 }

@@ -173,7 +173,7 @@ public final class StatusChecks {
 
   private void checkAttachedDisk(Disk disk) {
     if (disk.error().startsWith(DiskHold.PREFIX)
-        || view.disk(disk.id()).ailment() != Ailment.NONE) {
+        || !Set.of(Ailment.NONE, Ailment.DAMAGING).contains(view.disk(disk.id()).ailment())) {
       return; // reported as DISK_HELD_BACK, or by DiskChecks
     }
     if (!view.disk(disk.id()).health().readable()) {

@@ -33,8 +33,10 @@ public final class AlertService {
 
   private final Metadata metadata;
   private final DeliveryBoard board;
+  private final DiskLedgerService disks;
 
-  AlertService(Metadata metadata) {
+  AlertService(Metadata metadata, DiskLedgerService disks) {
+    this.disks = disks;
     this.metadata = metadata;
     board = new DeliveryBoard(metadata.world()::nanoTime);
   }
@@ -61,10 +63,18 @@ public final class AlertService {
       }
       case AlertRequest.Acknowledge m -> {
         requireValid(m.acknowledgement().fault());
+        if (m.acknowledgement().isAboutDrives()) {
+          disks.acknowledge(m.acknowledgement(), m.undo());
+          yield new MasterReply.Done();
+        }
         yield metadata.proposeAndWait(new AlertCommand.Acknowledge(m.acknowledgement(), m.undo()));
       }
       case AlertRequest.ListAcknowledgements _ ->
-          new AlertReply.Acknowledgements(read(AlertTables::acknowledgements));
+          new AlertReply.Acknowledgements(
+              Stream.concat(
+                      read(AlertTables::acknowledgements).stream(),
+                      disks.acknowledgements().stream())
+                  .toList());
       case PollDeliveries m -> poll(m);
       case AlertRequest.GetMasterTold _ ->
           throw new IllegalArgumentException("Every master answers this itself");

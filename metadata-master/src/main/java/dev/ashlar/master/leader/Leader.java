@@ -124,7 +124,6 @@ public final class Leader {
             clock, wallMs, metadata.applied().map(AppliedChanges::gapNs).orElse(0L) / 1_000_000);
     events = new EventService(metadata);
     events.note("Master " + config.name() + " became the leader");
-    alerts = new AlertService(metadata);
     processes = new ProcessBoard(clock);
     processes.recordServer(true, config.name(), Release.VERSION);
     storage = new StorageChecks(config.name());
@@ -172,7 +171,6 @@ public final class Leader {
             () -> new ClusterStatusBuilder(config, metadata).of(this));
     jobs = new JobBoard(config.name(), world);
     health.register(_ -> jobs.reasons());
-    health.register(_ -> alerts.healthReasons());
     storage.recordMaster(config.name(), config.requireEncryption(), false, null, "");
     health.register(topology -> {
       storage.recordMaster(
@@ -221,7 +219,9 @@ public final class Leader {
     heartbeats = new HeartbeatHandler(this, metadata, dispatcher, stopped, tokenIssuer);
     admission = new DiskAdmission(new ReplicatedSites(metadata, heartbeats::proposeOnce), liveness);
     health.register(admission::healthReasons);
-    ledger = new DiskLedgerService(metadata, liveness);
+    ledger = new DiskLedgerService(metadata, liveness, events::note);
+    alerts = new AlertService(metadata, ledger);
+    health.register(_ -> alerts.healthReasons());
     health.register(ledger::healthReasons);
     health.register(_ ->
         SecurityChecks.reasons(

@@ -55,7 +55,12 @@ record LeaderDuties(
             () -> askClocks.accept(masters),
             () ->
                 List.of(new JobStatus.Count("clocks_known", leader.clock().offsets().getCount()))));
-    jobs.runDuty("event-log", () -> leader.health().run(topology));
+    jobs.runDuty(
+        "event-log",
+        () -> {
+          leader.ledger().review(topology);
+          leader.health().run(topology);
+        });
     jobs.runDuty("traffic", leader.history()::run);
     jobs.runDuty("task-expiry", dispatcher::expire);
     jobs.runDuty(

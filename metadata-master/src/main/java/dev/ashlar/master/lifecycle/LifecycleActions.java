@@ -239,7 +239,7 @@ public final class LifecycleActions {
   }
 
   /** Finds a disk by its id, a unique prefix of it, or SERVER:PATH. */
-  private DiskRow disk(String text) throws AshlarException {
+  public DiskRow disk(String text) throws AshlarException {
     if (!text.contains(":")) {
       long id = DiskName.resolve(text, allDisks.stream().map(DiskRow::id).toList());
       return allDisks.stream().filter(d -> d.id() == id).findFirst().orElseThrow();

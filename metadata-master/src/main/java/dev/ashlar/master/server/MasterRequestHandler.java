@@ -204,6 +204,8 @@ final class MasterRequestHandler implements RpcHandler {
                   new SecurityService(node.metadata(), leader, config.credentials())
                       .answer(s, r.identity()));
       case PosixRequest poll -> longPoll(r, poll, node);
+      case MasterRequest.Administer a when a.action().equals("disk-clear") ->
+          onAdminThread(r, () -> new MasterReply.Text(leader.ledger().clear(a.arguments())));
       case MasterRequest.Administer a when LifecycleService.handles(a) ->
           onAdminThread(r, () -> new MasterReply.Text(leader.lifecycle().administer(a)));
       case MasterRequest.Administer a -> administer(r, a, node);

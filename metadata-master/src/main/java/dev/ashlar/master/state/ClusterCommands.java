@@ -92,6 +92,10 @@ record ClusterCommands(Changes c) {
     for (long disk : m.removed()) {
       c.delete(Table.DISK_LEDGER.key(disk));
       c.delete(Table.DISK_REPAIRS.key(disk));
+      if (c.has(FeatureLevel.DISK_RECORDS)) {
+        c.delete(Table.DISK_ERRORS.key(disk));
+        c.delete(Table.SMART_ACCEPTANCES.key(disk));
+      }
     }
   }
 

@@ -92,7 +92,7 @@ public sealed interface LogCommand {
   @Tag(1300)
   record SetDiskSite(DiskSite site) implements LogCommand {}
 
-  /** Replaces rows of the disk ledger, and deletes the rows and repair counts of removed disks. */
+  /** Replaces rows of the disk ledger, and deletes all records of removed disks. */
   @Tag(5100)
   record UpdateLedger(List<DiskLedgerRow> rows, long[] removed) implements LogCommand {}
 
@@ -178,6 +178,9 @@ public sealed interface LogCommand {
 
   /** Commands on the history of the metadata. */
   sealed interface History extends LogCommand permits HistoryCommand {}
+
+  /** Commands on the errors and the SMART warnings of disks. */
+  sealed interface DiskRecords extends LogCommand permits DiskRecordCommand {}
 
   /** Commands on events and notifications. */
   sealed interface Alert extends LogCommand permits AlertCommand {}

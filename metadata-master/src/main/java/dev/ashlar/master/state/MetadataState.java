@@ -255,6 +255,7 @@ public final class MetadataState {
         c.put(m.site().key(), m.site());
       }
       case LogCommand.UpdateLedger m -> cluster.updateLedger(m);
+      case DiskRecordCommand m -> new DiskRecordCommands(c).apply(m);
       case LogCommand.AddTokenKey m -> cluster.addTokenKey(m);
       case AccessCommand.Revoke m -> {
         return RevocationTable.revoke(c, m.name(), m.issuedUntilMs());

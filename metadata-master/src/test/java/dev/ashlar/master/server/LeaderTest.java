@@ -3,6 +3,7 @@ package dev.ashlar.master.server;
 import static dev.ashlar.testing.Records.with;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,8 +12,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.DiskDetails;
 import dev.ashlar.protocol.internal.Drive;
+import dev.ashlar.protocol.message.AlertReply;
+import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.Command;
@@ -152,6 +156,33 @@ final class LeaderTest {
     DiskDetails disk =
         ((MonitorReply.Disks) c.call(new MonitorRequest.GetDiskDetails())).disks().getFirst();
     assertEquals(List.of("failed", drives), List.of(disk.condition(), disk.drives()));
+  }
+
+  @Test
+  void smartWarningIsAcknowledgedUntilItGetsWorse() throws Exception {
+    FakeServer server = servers.getFirst();
+    Drive drive = new Drive("/dev/sdb", "M", "A-17", new Drive.Smart(false, 8, 0, 0));
+    var known = new Acknowledgement("SMART_BAD_SECTORS", DiskName.id(server.disk));
+    var request = new AlertRequest.Acknowledge(known, false);
+    assertEquals(
+        ErrorCode.NOT_FOUND, assertThrows(AshlarException.class, () -> c.call(request)).code());
+    server.drives = List.of(drive);
+    await(
+        "the warning",
+        () -> remedy(known.code()).contains("acknowledge " + known.code() + " " + known.path()));
+    c.call(request);
+    assertEquals("", remedy(known.code()));
+    assertEquals(
+        new AlertReply.Acknowledgements(List.of(known)),
+        c.call(new AlertRequest.ListAcknowledgements()));
+    c.call(new AlertRequest.Acknowledge(known, true));
+    assertNotEquals("", remedy(known.code()));
+    c.call(new AlertRequest.Acknowledge(new Acknowledgement(known.code(), ""), false));
+    assertEquals("", remedy(known.code()));
+    server.drives = List.of(drive.withSmart(new Drive.Smart(false, 9, 0, 0), ""));
+    await("the warning again", () -> !remedy(known.code()).isEmpty());
+    server.drives = List.of(drive.withSmart(null, "smartctl is not installed"));
+    await("the unread data", () -> remedy("SMART_UNREADABLE").contains("smartmontools"));
   }
 
   /** No other disk can take their place in the groups, so the removed ones stay listed. */

@@ -7,8 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.disks.DiskLedger;
 import dev.ashlar.master.health.DriveRemedy;
-import dev.ashlar.master.health.Problem;
-import dev.ashlar.master.health.SmartChecks;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.Keys.Table;
@@ -34,7 +32,7 @@ final class DiskLedgerTest {
 
   private StateFixture w;
   private DiskLedger ledger;
-  private long nowMs = 1_700_000_000_000L;
+  private final long nowMs = 1_700_000_000_000L;
 
   private void start(int level) {
     w = new StateFixture(new MemoryStore(), "rs-2-1", level).withGroup();
@@ -88,13 +86,6 @@ final class DiskLedgerTest {
   private long repairs(long disk) {
     Long repairs = w.tables(t -> DiskLedgerRow.repairs(t, disk));
     return repairs;
-  }
-
-  private List<String> smart(String serial, Smart smart) {
-    report(1, 100, 0, new Drive("/dev/sdb", "", serial, smart));
-    return SmartChecks.reasons("64", ledger.row(100).drives().getFirst(), () -> "", nowMs).stream()
-        .map(Problem::code)
-        .toList();
   }
 
   @Test
@@ -179,29 +170,26 @@ final class DiskLedgerTest {
   }
 
   @Test
-  void onlyGrowingSectorCountsWarn() {
+  void sleepingDriveKeepsItsLastData() {
     start(FeatureLevel.LATEST);
-    assertEquals(List.of(), smart("a", null));
-    assertEquals(List.of(), smart("a", new Smart(false, 1, 40, 0)));
-    assertEquals(List.of(), smart("a", null));
+    Drive awake = DRIVE.withSmart(new Smart(false, 1, 40, 0, 2, 3, 4, 35, false), "");
+    report(1, 100, 0, awake);
+    report(1, 100, 0, DRIVE);
+    assertEquals(List.of(awake), ledger.drives(100));
     flush();
     failOver();
-    List<String> growing = List.of("SMART_BAD_SECTORS");
-    assertEquals(growing, smart("a", new Smart(false, 0, 41, 0)));
-    flush();
-    failOver();
-    assertEquals(growing, smart("a", null));
-    nowMs += SmartChecks.GROWTH_WARNING.toMillis();
-    assertEquals(List.of(), smart("a", new Smart(false, 0, 41, 0)));
-    assertEquals(growing, smart("a", new Smart(false, 1, 41, 0)));
-    assertEquals(List.of(), smart("b", new Smart(false, 9, 99, 0)), "another drive");
+    report(1, 100, 0, DRIVE);
+    assertEquals(new Smart(false, 1, 40, 0), ledger.drives(100).getFirst().smart());
+    assertFalse(flush());
   }
 
   @Test
-  void verdictAndWearWarnAtOnce() {
+  void temperatureIsNotLogged() {
     start(FeatureLevel.LATEST);
-    assertEquals(List.of(), smart("a", new Smart(false, 0, 0, 89)));
-    assertEquals(List.of("SMART_FAILING", "SMART_WORN_OUT"), smart("b", new Smart(true, 0, 0, 90)));
+    for (int celsius = 30; celsius < 33; celsius++) {
+      report(1, 100, 0, DRIVE.withSmart(new Smart(false, 0, 0, 0, 0, 0, 0, celsius, false), ""));
+      assertEquals(celsius == 30, flush());
+    }
   }
 
   /** With -Dashlar.record=FILE, this also records the log for {@link #recordedLogReplays}. */

@@ -154,6 +154,7 @@ final class DiskDrill {
   private void awaitReturn(List<String> ids) {
     long startNs = scheduler.nowNs();
     while (health().reasons().stream()
+        .filter(r -> !r.code().equals("DISK_ERRORS_RECUR")) // stays until it is cleared
         .anyMatch(
             r -> r.code().startsWith("DISK_") && ids.stream().anyMatch(r.message()::contains))) {
       pass(2 * SECOND);

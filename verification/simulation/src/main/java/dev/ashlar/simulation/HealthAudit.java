@@ -54,6 +54,7 @@ final class HealthAudit {
           "SSD_UNRESPONSIVE",
           "DISK_SLOW",
           "DISK_ERRORS",
+          "DISK_ERRORS_RECUR",
           "DISK_READ_ONLY",
           "DISK_EVACUATED",
           "DATA_DEGRADED",

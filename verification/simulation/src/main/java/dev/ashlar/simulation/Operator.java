@@ -104,7 +104,7 @@ final class Operator {
     return "resuming " + planned.kind() + " " + planned.arguments().getFirst();
   }
 
-  /** Resumes the disks that the leader has drained, and restarts servers that report errors. */
+  /** Resumes drained disks, clears their records, and restarts servers that report errors. */
   void tendDisks() {
     HealthReport report = auditor.runJob((fs, _) -> fs.admin().health(), S);
     for (HealthReason reason : report == null ? List.<HealthReason>of() : report.reasons()) {
@@ -115,6 +115,8 @@ final class Operator {
             .forEach(disk -> {
               if (reason.code().equals("DISK_EVACUATED")) {
                 var _ = send("disk-resume", List.of(disk), S);
+              } else if (reason.code().equals("DISK_ERRORS_RECUR")) {
+                var _ = send("disk-clear", List.of(disk), S);
               } else if (reason.code().equals("DISK_ERRORS")) {
                 server.crash(false, S); // quicker than waiting until the errors are old
               }

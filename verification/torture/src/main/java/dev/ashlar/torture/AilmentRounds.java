@@ -170,10 +170,12 @@ final class AilmentRounds {
     Await.until(
         "health no longer names " + names,
         RECOVERY,
-        () ->
-            server.master // its warning stays for the operator to see
-                || admin.health().reasons().stream()
-                    .noneMatch(reason -> names.stream().anyMatch(reason.message()::contains)));
+        () -> {
+          health.clearRecurringErrors();
+          return server.master // its warning stays for the operator to see
+              || admin.health().reasons().stream()
+                  .noneMatch(reason -> names.stream().anyMatch(reason.message()::contains));
+        });
     for (Inventory.Disk disk : admin.inventory().disks()) {
       if (disk.drain() != null) {
         var _ = admin.administer("disk-resume", List.of(disk.id()));

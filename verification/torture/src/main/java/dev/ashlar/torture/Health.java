@@ -8,9 +8,11 @@ import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.cli.fsck.Problem;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.DiskHold;
+import dev.ashlar.protocol.message.HealthReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -136,10 +138,24 @@ final class Health {
         LIMIT,
         () -> {
           check.run();
+          clearRecurringErrors();
           ClusterStatus status = status();
           return !status.leader().isEmpty()
               && status.groups().stream().noneMatch(g -> g.chunks() > 0 && g.crowded() > 0);
         });
+  }
+
+  /** Resets the records of the disks that health names for past faults, as an operator would. */
+  void clearRecurringErrors() throws Exception {
+    for (HealthReason reason : files.admin().health().reasons()) {
+      if (reason.code().equals("DISK_ERRORS_RECUR")) {
+        for (ClusterStatus.Disk disk : status().disks()) {
+          if (reason.message().contains(DiskName.id(disk.id()))) {
+            var _ = files.admin().administer("disk-clear", List.of(DiskName.id(disk.id())));
+          }
+        }
+      }
+    }
   }
 
   /** Waits until the masters report at least {@code count} disks as not up. */

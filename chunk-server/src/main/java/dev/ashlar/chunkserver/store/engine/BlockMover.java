@@ -130,6 +130,7 @@ final class BlockMover {
     } catch (AshlarException e) {
       throw e; // out of descriptors: not a sign of damage
     } catch (IOException e) {
+      state.log.meter().failed(key);
       state.bad(key, "its bytes cannot be read: " + e.getMessage());
       throw new UnreadableException(
           "Bytes of "

@@ -558,7 +558,11 @@ public final class DiskStore implements BlockStore {
             cause);
     LOG.error("{}", reason.getMessage(), cause);
     failure = reason;
-    meter().failed(null);
+    if (cause instanceof IndexException) {
+      meter().failed(null);
+    } else if (cause instanceof IOException) {
+      meter().writeFailed();
+    }
     queue.close(reason);
     if (closed.get() || state.log.isReadOnly()) {
       return reason;

@@ -17,6 +17,7 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.JournalFormat;
 import dev.ashlar.protocol.message.ChunkReply.BlockData;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.ChunkReply.Blocks;
@@ -305,8 +306,11 @@ final class StoreReader {
       try (var _ = state.epochs.pinForScrub()) {
         BlockRow row = row(key);
         String fault = row == null ? null : verifier.fault(row);
-        if (fault != null) {
+        if (row != null && fault != null) {
           bad.add(new BadBlock(key, state.log.disk(), fault));
+          if (row.group() == JournalFormat.GROUP) {
+            state.log.meter().journalDamaged(key);
+          }
         }
       }
     }

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.internal.DiskCondition;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.SequencedSet;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +28,7 @@ public final class DiskMeter {
 
   private static final long RECENT_ERROR_NS = 300_000_000_000L;
   private static final int MAX_RECENT_ERRORS = 1_000;
+  private static final int MAX_UNREADABLE = 10_000;
 
   private final LongSupplier clockNs;
   private final SequencedSet<Request> running = new LinkedHashSet<>();
@@ -46,7 +48,12 @@ public final class DiskMeter {
   private long driveWork = -1;
   private long driveWorkNs;
   private long foreignLoad;
-  private @Nullable BlockKey lastUnreadable;
+  private long readErrors;
+  private long writeErrors;
+  private long journalErrors;
+
+  /** The last blocks and journal records that could not be read, oldest first. */
+  private final SequencedSet<BlockKey> unreadable = new LinkedHashSet<>();
 
   /** A thread's work that may wait for the disk. */
   public final class Request implements AutoCloseable {
@@ -151,31 +158,68 @@ public final class DiskMeter {
   }
 
   /**
-   * Counts an I/O error.
+   * Counts a failed read.
    *
    * @param block the block that could not be read, if any
    */
   public synchronized void failed(@Nullable BlockKey block) {
     errors++;
-    if (block == null || !block.equals(lastUnreadable)) {
-      recentErrorsNs.add(clockNs.getAsLong());
-      if (recentErrorsNs.size() > MAX_RECENT_ERRORS) {
-        recentErrorsNs.remove();
-      }
+    if (block == null || isNewFault(block)) {
+      readErrors++;
+      noteRecentError();
     }
-    lastUnreadable = block;
+  }
+
+  /** Counts a journal record that fails its checksums. */
+  public synchronized void journalDamaged(BlockKey record) {
+    if (isNewFault(record)) {
+      journalErrors++;
+    }
+  }
+
+  private boolean isNewFault(BlockKey block) {
+    boolean added = unreadable.add(block);
+    while (unreadable.size() > MAX_UNREADABLE) {
+      unreadable.removeFirst();
+    }
+    return added;
+  }
+
+  /** Counts a failed write or sync. */
+  public synchronized void writeFailed() {
+    errors++;
+    writeErrors++;
+    noteRecentError();
+  }
+
+  private void noteRecentError() {
+    recentErrorsNs.add(clockNs.getAsLong());
+    if (recentErrorsNs.size() > MAX_RECENT_ERRORS) {
+      recentErrorsNs.remove();
+    }
+  }
+
+  /** Whether a read of this block has failed. */
+  public synchronized boolean couldNotRead(BlockKey block) {
+    return unreadable.contains(block);
   }
 
   /** Takes over the errors from the time before the disk was opened again. */
   public void continueFrom(DiskMeter earlier) {
-    long count;
+    DiskCondition counts;
+    List<BlockKey> blocks;
     Deque<Long> recent;
     synchronized (earlier) {
-      count = earlier.errors;
+      counts = earlier.condition(false, null);
+      blocks = List.copyOf(earlier.unreadable);
       recent = new ArrayDeque<>(earlier.recentErrorsNs);
     }
     synchronized (this) {
-      errors += count;
+      errors += counts.errors();
+      readErrors += counts.readErrors();
+      writeErrors += counts.writeErrors();
+      journalErrors += counts.journalErrors();
+      blocks.reversed().forEach(unreadable::addFirst);
       recent.reversed().forEach(recentErrorsNs::addFirst);
     }
   }
@@ -211,6 +255,9 @@ public final class DiskMeter {
         hardDisk == null
             ? DiskCondition.Medium.UNKNOWN
             : hardDisk ? DiskCondition.Medium.HARD_DISK : DiskCondition.Medium.FAST,
-        foreignLoad);
+        foreignLoad,
+        readErrors,
+        writeErrors,
+        journalErrors);
   }
 }

@@ -73,6 +73,24 @@ class DiskMeterTest {
   }
 
   @Test
+  void eachUnreadableBlockIsOneReadError() {
+    for (int i = 0; i < 50; i++) {
+      meter.failed(new BlockKey(i % 2, 1, 0));
+    }
+    meter.writeFailed();
+    meter.journalDamaged(new BlockKey(7, 1, 1));
+    DiskMeter reopened = new DiskMeter(() -> nowNs);
+    reopened.continueFrom(meter);
+    reopened.failed(new BlockKey(0, 1, 0));
+    reopened.journalDamaged(new BlockKey(7, 1, 1));
+    assertEquals(1, reopened.condition(false, null).journalErrors());
+    assertEquals(2, reopened.condition(false, null).readErrors());
+    assertEquals(1, reopened.condition(false, null).writeErrors());
+    assertTrue(reopened.couldNotRead(new BlockKey(1, 1, 0)));
+    assertFalse(reopened.couldNotRead(new BlockKey(2, 1, 0)));
+  }
+
+  @Test
   void oneBadBlockIsOneRecentErrorAndCountsOutlastAReopening() {
     for (int i = 0; i < 50; i++) {
       meter.failed(new BlockKey(1, 1, 0));

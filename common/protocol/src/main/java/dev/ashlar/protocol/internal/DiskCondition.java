@@ -13,6 +13,9 @@ package dev.ashlar.protocol.internal;
  * @param errors the I/O errors since the server started
  * @param recentErrors those of the last minutes; repeated reads of one block count once
  * @param foreignLoad the small requests and MiB per second that its drives serve for others
+ * @param readErrors the failed reads among the errors; repeated reads of one block count once
+ * @param writeErrors the failed writes and syncs among them
+ * @param journalErrors the journal records that failed their checksums; the masters count blocks
  */
 public record DiskCondition(
     long stalledMs,
@@ -23,7 +26,10 @@ public record DiskCondition(
     long errors,
     int recentErrors,
     Medium medium,
-    long foreignLoad) {
+    long foreignLoad,
+    long readErrors,
+    long writeErrors,
+    long journalErrors) {
   /** For a disk that is not open, or whose server is older than 0.6.0. */
   public static final DiskCondition UNKNOWN =
       new DiskCondition(0, false, false, 0, 0, 0, 0, Medium.UNKNOWN, 0);
@@ -36,6 +42,32 @@ public record DiskCondition(
     FAST
   }
 
+  /** Without the kinds of errors, as from a server of 0.6.0. */
+  public DiskCondition(
+      long stalledMs,
+      boolean overdue,
+      boolean readOnly,
+      long readMicros,
+      long writeMicros,
+      long errors,
+      int recentErrors,
+      Medium medium,
+      long foreignLoad) {
+    this(
+        stalledMs,
+        overdue,
+        readOnly,
+        readMicros,
+        writeMicros,
+        errors,
+        recentErrors,
+        medium,
+        foreignLoad,
+        0,
+        0,
+        0);
+  }
+
   public DiskCondition withStall(long ms, boolean isOverdue) {
     return new DiskCondition(
         ms,
@@ -46,6 +78,9 @@ public record DiskCondition(
         errors,
         recentErrors,
         medium,
-        foreignLoad);
+        foreignLoad,
+        readErrors,
+        writeErrors,
+        journalErrors);
   }
 }

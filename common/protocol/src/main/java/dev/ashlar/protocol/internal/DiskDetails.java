@@ -12,6 +12,8 @@ import java.util.List;
  * @param repairs all blocks that were found damaged or missing on it, and had to be rebuilt
  * @param medium hdd, fast or unknown: what its server has taken it for
  * @param drives as they were last seen; empty if unknown
+ * @param readErrors like the other counts, since it was added or cleared
+ * @param lastReadErrorMs like the other times, 0 if there was none
  */
 public record DiskDetails(
     String id,
@@ -21,4 +23,12 @@ public record DiskDetails(
     long errors,
     long repairs,
     String medium,
-    List<Drive> drives) {}
+    List<Drive> drives,
+    long readErrors,
+    long lastReadErrorMs,
+    long writeErrors,
+    long lastWriteErrorMs,
+    long checksumErrors,
+    long lastChecksumErrorMs,
+    long lastRepairMs,
+    long clearedMs) {}

@@ -602,7 +602,14 @@ public sealed interface MasterRequest extends Message {
    */
   record DiskHistory(long cluster, long highestChunk, byte[] stamp) {}
 
-  record BadBlock(BlockKey block, long disk, String reason) {}
+  /**
+   * @param unreadable whether the disk returned an error for it, and not wrong data or none
+   */
+  record BadBlock(BlockKey block, long disk, String reason, boolean unreadable) {
+    public BadBlock(BlockKey block, long disk, String reason) {
+      this(block, disk, reason, false);
+    }
+  }
 
   /**
    * All sealed blocks of a group on a disk.

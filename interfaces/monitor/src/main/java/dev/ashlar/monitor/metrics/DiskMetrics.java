@@ -17,6 +17,13 @@ final class DiskMetrics {
     latency(out.with("operation", "write"), disk.writeMicros());
     out.counter("disk_errors", "I/O errors of the disk.", disk.errors());
     out.counter("disk_repairs", "Damaged or missing blocks found on the disk.", disk.repairs());
+    errors(out.with("kind", "read"), disk.readErrors(), disk.lastReadErrorMs());
+    errors(out.with("kind", "write"), disk.writeErrors(), disk.lastWriteErrorMs());
+    errors(out.with("kind", "checksum"), disk.checksumErrors(), disk.lastChecksumErrorMs());
+    out.gauge(
+        "disk_last_repair_timestamp_seconds",
+        "When a damaged or missing block was last found.",
+        seconds(disk.lastRepairMs()));
     out.gauge(
         "disk_hard_disk",
         "1 if the server has taken the disk for a hard disk.",
@@ -25,6 +32,16 @@ final class DiskMetrics {
       drive(out, new Drive("", "", "", null));
     }
     disk.drives().forEach(drive -> drive(out, drive));
+  }
+
+  private static void errors(Samples out, long count, long lastMs) {
+    out.counter("disk_faults", "Read, write and checksum errors of the disk.", count);
+    out.gauge(
+        "disk_last_fault_timestamp_seconds", "When the last such error occurred.", seconds(lastMs));
+  }
+
+  private static double seconds(long timeMs) {
+    return timeMs == 0 ? Double.NaN : timeMs / 1e3;
   }
 
   private static void latency(Samples out, long micros) {
@@ -57,5 +74,21 @@ final class DiskMetrics {
         "drive_wear_ratio",
         "Used part of an SSD's rated endurance.",
         smart == null ? Double.NaN : smart.wornPercent() / 100.0);
+    out.gauge(
+        "drive_uncorrectable_sectors",
+        "Sectors that the drive's own scan could not read.",
+        smart == null ? Double.NaN : smart.uncorrectableSectors());
+    out.gauge(
+        "drive_media_errors",
+        "Errors that the drive could not correct.",
+        smart == null ? Double.NaN : smart.mediaErrors());
+    out.gauge(
+        "drive_failed_self_tests",
+        "Failed self-tests since the last extended one that passed.",
+        smart == null ? Double.NaN : smart.failedSelfTests());
+    out.gauge(
+        "drive_temperature_celsius",
+        "The drive's temperature.",
+        smart == null || smart.celsius() == 0 ? Double.NaN : smart.celsius());
   }
 }

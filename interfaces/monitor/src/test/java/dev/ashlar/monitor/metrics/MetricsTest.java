@@ -98,12 +98,22 @@ class MetricsTest {
             new Drive("/dev/sdb", "A\"4", "1", new Drive.Smart(true, 2, 3, 50)),
             new Drive("/dev/sdc", "", "2", null));
     metrics.add(out ->
-        DiskMetrics.collect(out, new DiskDetails("7", "slow", 250_000, 0, 5, 4, "hdd", drives)));
+        DiskMetrics.collect(
+            out,
+            new DiskDetails(
+                "7", "slow", 250_000, 0, 5, 4, "hdd", drives, 2, 7_000, 0, 0, 3, 9_000, 9_000, 0)));
     assertEquals(
         List.of(
             "ashlar_disk_condition{condition=\"slow\"} 1.0",
             "ashlar_disk_errors_total 5.0",
+            "ashlar_disk_faults_total{kind=\"checksum\"} 3.0",
+            "ashlar_disk_faults_total{kind=\"read\"} 2.0",
+            "ashlar_disk_faults_total{kind=\"write\"} 0.0",
             "ashlar_disk_hard_disk 1.0",
+            "ashlar_disk_last_fault_timestamp_seconds{kind=\"checksum\"} 9.0",
+            "ashlar_disk_last_fault_timestamp_seconds{kind=\"read\"} 7.0",
+            "ashlar_disk_last_fault_timestamp_seconds{kind=\"write\"} NaN",
+            "ashlar_disk_last_repair_timestamp_seconds 9.0",
             "ashlar_disk_latency_seconds{operation=\"read\"} 0.25",
             "ashlar_disk_latency_seconds{operation=\"write\"} NaN",
             "ashlar_disk_repairs_total 4.0"),

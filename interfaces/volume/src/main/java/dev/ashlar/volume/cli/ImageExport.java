@@ -39,9 +39,10 @@ record ImageExport(Volumes volumes, Terminal terminal) {
 
   /** Returns the exit code. */
   int exportImage(VolumeName name, String file, boolean skipErrors) throws IOException {
-    try (AttachedVolume volume = attach(name, skipErrors)) {
+    try (AttachedVolume volume =
+        volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES, skipErrors)) {
       LenientReader lenient = new LenientReader(volume);
-      int exit = write(skipErrors ? lenient : volume, file, skipErrors);
+      int exit = write(skipErrors ? lenient : volume, file);
       LostRanges.print(lenient.lost(), terminal.err());
       Damage damage = volume.damage().orElse(null);
       if (damage != null) {
@@ -55,15 +56,8 @@ record ImageExport(Volumes volumes, Terminal terminal) {
     }
   }
 
-  private AttachedVolume attach(VolumeName name, boolean skipErrors) throws IOException {
-    try (Progress progress = Progress.start("export", terminal, skipErrors)) {
-      progress.stage("searching for the newest readable state");
-      return volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES, skipErrors);
-    }
-  }
-
-  private int write(BlockDevice volume, String file, boolean skipErrors) throws IOException {
-    try (Progress progress = Progress.start("export", terminal, skipErrors)) {
+  private int write(BlockDevice volume, String file) throws IOException {
+    try (Progress progress = Progress.start("export", terminal)) {
       progress.expect(1, volume.size());
       if (file.equals(VolumeCall.STANDARD_STREAM)) {
         return exportToStandardOutput(volume, progress);

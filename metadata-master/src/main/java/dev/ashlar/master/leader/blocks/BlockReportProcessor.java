@@ -1,5 +1,6 @@
 package dev.ashlar.master.leader.blocks;
 
+import dev.ashlar.master.disks.DamageReports;
 import dev.ashlar.master.leader.liveness.LivenessTracker;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.Topology;
@@ -9,6 +10,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest;
@@ -27,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Gatherers;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,6 +56,7 @@ public final class BlockReportProcessor {
   private final Supplier<CompletableFuture<Boolean>> archived;
   private final FoundBlockVerifier foundBlocks;
   private final DigestComparison comparison = new DigestComparison();
+  private final DamageReports reported = new DamageReports();
   private final Set<Verifying> verifying = new HashSet<>();
 
   /** By disk, the latest request for a block report. */
@@ -172,7 +176,7 @@ public final class BlockReportProcessor {
           "Disk {} has {} blocks with wrong checksums; rebuilding them",
           metadata.topology().diskName(r.disk()),
           j.wrong().size());
-      var _ = metadata.propose(new LogCommand.BlocksMissing(diskBlocks(r, j.wrong())));
+      markDamaged(diskBlocks(r, j.wrong()), List.of());
     }
     if (!j.delete().isEmpty()) {
       LOG.info(
@@ -249,22 +253,35 @@ public final class BlockReportProcessor {
     if (blocks.isEmpty()) {
       return;
     }
-    Topology topology = metadata.topology();
-    List<DiskBlock> missing =
-        metadata.read(t ->
-            blocks.stream()
-                .filter(b -> liveness.owns(server, b.disk()))
-                .flatMap(b -> committed(t, topology, b).stream())
-                .toList());
-    if (!missing.isEmpty()) {
+    List<DiskBlock> wrong = committed(server, blocks, false);
+    List<DiskBlock> unreadable = committed(server, blocks, true);
+    if (!wrong.isEmpty() || !unreadable.isEmpty()) {
       LOG.warn(
           "{} reports {} bad blocks, the first {}: {}",
           server,
           blocks.size(),
           blocks.getFirst().block(),
           blocks.getFirst().reason());
-      var _ = metadata.propose(new LogCommand.BlocksMissing(missing));
+      markDamaged(wrong, unreadable);
     }
+  }
+
+  private void markDamaged(List<DiskBlock> wrong, List<DiskBlock> unreadable) {
+    var _ =
+        metadata.propose(
+            metadata.level() >= FeatureLevel.DISK_RECORDS
+                ? reported.command(wrong, unreadable, metadata.world().nanoTime())
+                : new LogCommand.BlocksMissing(
+                    Stream.concat(wrong.stream(), unreadable.stream()).toList()));
+  }
+
+  private List<DiskBlock> committed(String server, List<BadBlock> blocks, boolean unreadable) {
+    Topology topology = metadata.topology();
+    return metadata.read(t ->
+        blocks.stream()
+            .filter(b -> b.unreadable() == unreadable && liveness.owns(server, b.disk()))
+            .flatMap(b -> committed(t, topology, b).stream())
+            .toList());
   }
 
   private static List<DiskBlock> committed(Tables t, Topology topology, BadBlock b) {

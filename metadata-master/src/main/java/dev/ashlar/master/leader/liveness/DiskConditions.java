@@ -5,12 +5,14 @@ import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Slowness;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.placement.Topology;
+import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import java.util.function.ToLongFunction;
@@ -43,6 +45,7 @@ final class DiskConditions {
   private static final long MAX_HANG_MS = 30_000;
 
   private static final int MANY_ERRORS = 10;
+  private static final int MIN_COPIES = 2;
 
   /** A disk that hangs this often, with shorter pauses than these, is slow. */
   private static final int MANY_HANGS = 3;
@@ -104,6 +107,7 @@ final class DiskConditions {
   }
 
   private final Map<Long, History> histories = new HashMap<>();
+  private Set<Long> damaging = Set.of();
   private long[] readLast = {};
   private long hangMs = MIN_HANG_MS;
   private long assessedNs;
@@ -135,16 +139,16 @@ final class DiskConditions {
       List<DiskReport> peers = reports.stream().filter(report -> report.ssd() == ssd).toList();
       compare(peers, stepNs);
       countHangs(peers, stepNs, returned);
-      boolean dispensable = othersSuffice(peers, topology);
+      int healthy = healthyDisks(peers, topology);
       for (DiskReport report : peers) {
         History history = history(report.disk());
         Ailment ailment = lastingAilment(report);
         boolean wasAvoided = history.avoided;
-        history.avoided = ailment != Ailment.NONE && dispensable;
+        history.avoided = ailment != Ailment.NONE && healthy >= disksNeeded(ailment, ssd, topology);
         if (wasAvoided && !history.avoided) {
           returned.accept(report.disk());
         }
-        history.countAilment(ailment != Ailment.NONE, stepNs);
+        history.countAilment(ailment != Ailment.NONE && ailment != Ailment.DAMAGING, stepNs);
         if (topology.lifecycle().draining(report.disk())) {
           history.ailingNs = 0;
         }
@@ -152,6 +156,10 @@ final class DiskConditions {
     }
     readLast =
         reports.stream().filter(r -> ailment(r).isReadLast()).mapToLong(DiskReport::disk).toArray();
+  }
+
+  void damaging(Set<Long> disks) {
+    damaging = disks;
   }
 
   long[] readLast() {
@@ -216,8 +224,24 @@ final class DiskConditions {
     return sorted.length == 0 ? 0 : sorted[(sorted.length - 1) / 2];
   }
 
-  /** Whether the healthy disks can take two copies, on two hosts if all disks can. */
-  private boolean othersSuffice(List<DiskReport> peers, Topology topology) {
+  /**
+   * How many healthy disks make an ailing one dispensable. A damaging disk delays nobody, and a
+   * block on it is better than none, so new data must keep its parity.
+   */
+  private static int disksNeeded(Ailment ailment, boolean ssd, Topology topology) {
+    if (ailment != Ailment.DAMAGING) {
+      return MIN_COPIES;
+    }
+    return topology.groups().values().stream()
+        .filter(topology::inUse)
+        .map(group -> Policies.of(group.policy()))
+        .filter(policy -> policy.ssd() == ssd)
+        .mapToInt(policy -> policy.m() + 1)
+        .reduce(MIN_COPIES, Math::max);
+  }
+
+  /** The healthy disks with space; 0 if they are on one host, and all disks are on several. */
+  private int healthyDisks(List<DiskReport> peers, Topology topology) {
     List<DiskReport> writable =
         peers.stream()
             .filter(r -> r.state() == DiskState.UP && ailment(r) != Ailment.HUNG)
@@ -226,7 +250,7 @@ final class DiskConditions {
                 r.freeBytes() - SpaceReserve.bytes(r.capacityBytes()) >= Placement.MIN_FREE_BYTES)
             .toList();
     List<DiskReport> healthy = writable.stream().filter(r -> ailment(r) == Ailment.NONE).toList();
-    return healthy.size() >= 2 && hosts(healthy, topology) == hosts(writable, topology);
+    return hosts(healthy, topology) == hosts(writable, topology) ? healthy.size() : 0;
   }
 
   private static long hosts(List<DiskReport> disks, Topology topology) {
@@ -254,7 +278,10 @@ final class DiskConditions {
       return Ailment.ERRORS;
     }
     History history = history(report.disk());
-    return history.slow || history.hangsOften ? Ailment.SLOW : Ailment.NONE;
+    if (history.slow || history.hangsOften) {
+      return Ailment.SLOW;
+    }
+    return damaging.contains(report.disk()) ? Ailment.DAMAGING : Ailment.NONE;
   }
 
   /** Whether the disk gets no new data. An ailing one still does if nothing else will do. */

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -155,6 +156,11 @@ public final class LivenessTracker implements ClusterView {
     // A disk that is being opened again still reports what was measured before.
     boolean opening = report != null && report.state() == DiskState.OPENING;
     return opening && ailment != Ailment.HUNG ? Ailment.NONE : ailment;
+  }
+
+  /** Sets the disks whose record shows that they keep damaging data. */
+  public synchronized void damaging(Set<Long> damagingDisks) {
+    conditions.damaging(damagingDisks);
   }
 
   /** The disks in a heartbeat that hang. */

@@ -18,6 +18,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.ScrubRequest;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -31,18 +33,30 @@ public record BlockCommands(Changes c) {
     m.blocks().forEach(b -> change(b, true));
   }
 
-  /** Also counts a repair for each block that was believed to be intact. */
   public void missing(LogCommand.BlocksMissing m) {
+    var _ = markMissing(m.blocks());
+  }
+
+  /** Returns the blocks that were believed to be intact, and counts a repair for each. */
+  public List<DiskBlock> markMissing(List<DiskBlock> blocks) {
+    List<DiskBlock> news = new ArrayList<>();
     Map<Long, Long> repairs = new TreeMap<>();
-    for (DiskBlock block : m.blocks()) {
+    for (DiskBlock block : blocks) {
       if (change(block, false) && c.has(FeatureLevel.DISK_LEDGER)) {
         repairs.merge(block.disk(), 1L, Long::sum);
+        news.add(block);
       }
     }
     repairs.forEach((disk, added) ->
         c.put(
             Table.DISK_REPAIRS.key(disk),
             new DiskLedgerRow.Repairs(DiskLedgerRow.repairs(c, disk) + added)));
+    return news;
+  }
+
+  /** Counts no repairs. */
+  public void markMissingAgain(List<DiskBlock> blocks) {
+    blocks.forEach(b -> change(b, false));
   }
 
   /** Records the correct parity roots. Healing then rebuilds the wrong blocks to match them. */

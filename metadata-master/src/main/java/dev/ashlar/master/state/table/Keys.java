@@ -38,6 +38,10 @@ public final class Keys {
     DISK_LEDGER(76),
     /** (disk), to its {@link DiskLedgerRow.Repairs}. */
     DISK_REPAIRS(77),
+    /** (disk), to its {@link DiskErrorRow}. */
+    DISK_ERRORS(78),
+    /** (disk), to its {@link SmartAcceptanceRow}. */
+    SMART_ACCEPTANCES(79),
     SERVERS(13),
     /** (kind, id, hash of the actor, hash of the message) of the events of the history. */
     EVENTS(170),

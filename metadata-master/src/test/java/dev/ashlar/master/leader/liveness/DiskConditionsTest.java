@@ -11,6 +11,7 @@ import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.server.FakeServer;
+import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.MemoryStore;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.message.MasterRequest.DiskState;
 import dev.ashlar.testing.Records;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** The leader's verdicts on disks, from heartbeats on a fake clock. */
@@ -63,14 +65,18 @@ final class DiskConditionsTest {
       for (FakeServer server : servers) {
         var commands = liveness.recordHeartbeat(server.heartbeat()).commands();
         if (!commands.isEmpty()) {
-          try (WriteTxn txn = store.write()) {
-            commands.forEach(command -> state.apply(txn, command, 1));
-            txn.commit();
-          }
-          liveness.topology(topology());
+          apply(commands);
         }
       }
     }
+  }
+
+  private void apply(List<LogCommand> commands) {
+    try (WriteTxn txn = store.write()) {
+      commands.forEach(command -> state.apply(txn, command, 1));
+      txn.commit();
+    }
+    liveness.topology(topology());
   }
 
   private void expect(FakeServer server, Ailment ailment, Health health, String... codes) {
@@ -99,6 +105,41 @@ final class DiskConditionsTest {
     first.condition = WELL;
     seconds(41);
     expect(first, Ailment.NONE, Health.UP);
+  }
+
+  @Test
+  void damagingDiskIsAvoidedButNeitherReadLastNorDrained() throws Exception {
+    FakeServer first = start(6, WELL);
+    liveness.damaging(Set.of(first.disk));
+    seconds((int) Timing.DEFAULT.downAfter().toSeconds() + 10);
+    expect(first, Ailment.DAMAGING, Health.AILING);
+    assertArrayEquals(new long[0], liveness.disksToReadLast());
+    assertFalse(liveness.staysAiling(first.disk));
+    liveness.damaging(Set.of());
+    seconds(1);
+    expect(first, Ailment.NONE, Health.UP);
+  }
+
+  @Test
+  void damagingDiskGetsDataIfTheOthersHaveNoRoom() throws Exception {
+    FakeServer first = start(2, WELL);
+    liveness.damaging(Set.of(first.disk));
+    seconds(1);
+    expect(first, Ailment.DAMAGING, Health.UP);
+  }
+
+  @Test
+  void damagingDiskGetsDataThatWouldOtherwiseHaveFewerCopies() throws Exception {
+    apply(List.of(new LogCommand.InitCluster(1, "mirror-3", 1, new byte[32])));
+    FakeServer first = start(3, WELL);
+    apply(List.of(new LogCommand.CreateGroup("mirror-3", new long[] {101, 102, 103})));
+    liveness.damaging(Set.of(first.disk));
+    seconds(1);
+    expect(first, Ailment.DAMAGING, Health.UP);
+    servers.add(new FakeServer("s4", 104));
+    servers.getLast().condition = WELL;
+    seconds(3);
+    expect(first, Ailment.DAMAGING, Health.AILING);
   }
 
   @Test

@@ -24,7 +24,7 @@ export function render({ status, parameters }) {
       servers.length > 0 ? serverTable(servers, status.cluster) : empty('No chunk servers'),
       pager('servers', parameters, 'start', end < all.length ? end : null)),
     servers.length > 0 && card('Disks', '', diskTable(disks)),
-    known.length > 0 && card('Drives', 'Errors and repairs count since the disk was added', driveTable(known)),
+    known.length > 0 && card('Drives', 'Errors and repairs count since the disk was added or cleared', driveTable(known)),
     !only && clientsCard(status.cluster.processes.clients),
   ];
 }
@@ -89,18 +89,23 @@ function diskTable(disks) {
 function driveTable(disks) {
   const latency = micros => micros > 0 ? `${number(Number((micros / 1000).toPrecision(3)))} ms` : '–';
   const perDrive = text => ({ details }) => details.drives.map(drive => html('div', name(text(drive) || '–')));
-  const smart = ({ smart }) => smart ? (smart.failing ? 'failing' : 'passed') : 'not read';
+  const verdict = smart => `${smart.failing ? 'failing' : 'passed'}${smart.celsius ? `, ${smart.celsius} °C` : ''}`;
+  const smart = ({ smart, smartProblem }) => smartProblem ? `not read: ${smartProblem}` : smart ? verdict(smart) : 'not read';
+  const count = (total, last) => ({ details }) =>
+    [number(details[total]), details[last] > 0 && html('p.muted', date(details[last]))];
   return table('Drives', disks, [
     ['Disk', disk => name(`${disk.server} ${disk.path}`), 'wrap'],
     ['Condition', ({ details }) => badge(details.condition === 'ok' ? 'OK' : details.condition)],
     ['Medium', ({ details }) => ({ hdd: 'Hard disk', fast: 'Fast' })[details.medium] ?? '–'],
     ['Read', ({ details }) => latency(details.readMicros), 'number'],
     ['Write', ({ details }) => latency(details.writeMicros), 'number'],
-    ['Errors', ({ details }) => number(details.errors), 'number'],
-    ['Repairs', ({ details }) => number(details.repairs), 'number'],
+    ['Read errors', count('readErrors', 'lastReadErrorMs'), 'number'],
+    ['Write errors', count('writeErrors', 'lastWriteErrorMs'), 'number'],
+    ['Checksum errors', count('checksumErrors', 'lastChecksumErrorMs'), 'number'],
+    ['Repairs', count('repairs', 'lastRepairMs'), 'number'],
     ['Device', perDrive(drive => drive.device)],
     ['Model', perDrive(drive => drive.model)],
     ['Serial number', perDrive(drive => drive.serial)],
-    ['SMART', perDrive(smart)],
+    ['SMART', perDrive(smart), 'wrap'],
   ]);
 }

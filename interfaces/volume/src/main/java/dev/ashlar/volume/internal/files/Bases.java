@@ -37,9 +37,10 @@ public final class Bases implements BaseSource {
   public BaseImage open(LogBase base, Resources resources) throws AshlarException {
     VolumeDirectory found = directory.run();
     memoryBytes = resources.memoryBytes();
+    FailedChunks failed = new FailedChunks();
     StoredBase opened =
         new StoredBase(
-            () -> PinnedStore.open(found, volume, base.store()),
+            () -> PinnedStore.open(found, volume, base.store(), failed),
             base,
             cacheOf(base.store()),
             resources,
