@@ -13,6 +13,7 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 public final class Progress implements AutoCloseable {
   private static final Duration REPAINT = Duration.ofMillis(200);
+  private static final Duration LOG_INTERVAL = Duration.ofSeconds(5);
   private static final long FIRST_PAINT_NS = 500_000_000;
   private static final long MAX_BURST_NS = 100_000_000;
   private static final int BAR = 24;
@@ -30,13 +31,16 @@ public final class Progress implements AutoCloseable {
   private final AtomicLong transferredBytes = new AtomicLong();
   private final AtomicLong paidUntilNs = new AtomicLong();
   private volatile long maxRate;
+  private volatile String stage = "";
   private int width;
 
-  private Progress(String verb, Terminal terminal) {
+  private Progress(String verb, Terminal terminal, boolean logged) {
     this.verb = verb;
     this.terminal = terminal;
     if (terminal.errIsTerminal()) {
       painter.every(REPAINT, this::paintIfDue);
+    } else if (logged) {
+      painter.every(LOG_INTERVAL, this::log);
     }
   }
 
@@ -44,7 +48,19 @@ public final class Progress implements AutoCloseable {
    * @param verb names the operation, such as "put" or "verify"
    */
   public static Progress start(String verb, Terminal terminal) {
-    return new Progress(verb, terminal);
+    return start(verb, terminal, false);
+  }
+
+  /**
+   * @param logged whether to print the progress every few seconds if there is no terminal
+   */
+  public static Progress start(String verb, Terminal terminal, boolean logged) {
+    return new Progress(verb, terminal, logged);
+  }
+
+  /** Shows a step that moves no bytes, in place of the figures. An empty text ends it. */
+  public void stage(String text) {
+    stage = text;
   }
 
   /** Adds to the expected totals. */
@@ -114,17 +130,32 @@ public final class Progress implements AutoCloseable {
     }
   }
 
+  private synchronized void log() {
+    if (!painter.isStopped() && System.nanoTime() - startNs >= FIRST_PAINT_NS) {
+      terminal.err().println(text(Integer.MAX_VALUE));
+    }
+  }
+
+  private String text(int maxWidth) {
+    long elapsedNs = System.nanoTime() - startNs;
+    String step = stage;
+    if (step.isEmpty()) {
+      return line(
+          verb,
+          doneFiles.get(),
+          totalFiles.get(),
+          doneBytes.get(),
+          totalBytes.get(),
+          elapsedNs,
+          maxWidth);
+    }
+    String text = verb + ": " + step + ", " + Durations.human(Duration.ofNanos(elapsedNs));
+    return text.substring(0, Math.min(text.length(), maxWidth));
+  }
+
   private void paint() {
     int maxWidth = maxWidth();
-    String text =
-        line(
-            verb,
-            doneFiles.get(),
-            totalFiles.get(),
-            doneBytes.get(),
-            totalBytes.get(),
-            System.nanoTime() - startNs,
-            maxWidth);
+    String text = text(maxWidth);
     int blank = Math.max(0, Math.min(width, maxWidth) - text.length());
     terminal.err().print("\r" + text + " ".repeat(blank));
     terminal.err().flush();
@@ -185,6 +216,11 @@ public final class Progress implements AutoCloseable {
 
   @Override
   public synchronized void close() {
+    stop();
+  }
+
+  /** Removes the progress line for good. */
+  public synchronized void stop() {
     painter.stop();
     erase();
     terminal.err().flush();

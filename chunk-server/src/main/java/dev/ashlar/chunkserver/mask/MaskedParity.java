@@ -19,8 +19,10 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -38,7 +40,13 @@ public record MaskedParity(
 
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  /** Appends the slices between two offsets to {@code target}. Blocks. */
+  private static final Set<ErrorCode> GONE =
+      Set.of(ErrorCode.VERSION_GONE, ErrorCode.NOT_FOUND, ErrorCode.DISK_FAILED, ErrorCode.CORRUPT);
+
+  /**
+   * Appends the slices between two offsets to {@code target}. Blocks. Fails with DATA_LOST if too
+   * many blocks are damaged in that range or gone.
+   */
   public void compute(int block, long from, long to, ByteBuf target) throws AshlarException {
     int k = code.dataShards();
     for (long at = from; at < to; at += WINDOW_BYTES) {
@@ -80,9 +88,21 @@ public record MaskedParity(
       var _ =
           read(block, from, length)
               .whenComplete((bytes, failure) ->
-                  sources.add(block, failure == null ? bytes : Optional.empty()));
+                  sources.add(
+                      block,
+                      failure == null ? bytes : Optional.empty(),
+                      mayReturn(block, failure)));
     }
     return new BoundedWait(world).await(sources.enough);
+  }
+
+  /** Whether a block that gave no bytes may be intact. */
+  private boolean mayReturn(int block, @Nullable Throwable failure) {
+    if (failure == null) {
+      return chunk.place(block).exists() && !chunk.place(block).reachable();
+    }
+    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    return !(cause instanceof AshlarException e && GONE.contains(e.code()));
   }
 
   private static final class Sources {
@@ -90,22 +110,24 @@ public record MaskedParity(
     private final Map<Integer, byte[]> found = new TreeMap<>();
     private final ErasureCode code;
     private int failed;
+    private boolean anyAway;
 
     Sources(ErasureCode code) {
       this.code = code;
     }
 
-    synchronized void add(int block, Optional<byte[]> bytes) {
+    synchronized void add(int block, Optional<byte[]> bytes, boolean mayReturn) {
       if (enough.isDone()) {
         return;
       }
       bytes.ifPresentOrElse(verified -> found.put(block, verified), () -> failed++);
+      anyAway |= bytes.isEmpty() && mayReturn;
       if (found.size() == code.dataShards()) {
         enough.complete(found);
       } else if (failed > code.parityShards()) {
         enough.completeExceptionally(
             new AshlarException(
-                ErrorCode.DATA_AWAY,
+                anyAway ? ErrorCode.DATA_AWAY : ErrorCode.DATA_LOST,
                 "too few other blocks are readable to decode the permitted bytes"));
       }
     }

@@ -86,7 +86,7 @@ class MaskedParityTest {
         new MaskedParity(
             chunk, CODE, TOKEN, servers(stored, List.of(0, 1, 2), -1), RealWorld.INSTANCE);
     assertEquals(
-        ErrorCode.DATA_AWAY,
+        ErrorCode.DATA_LOST,
         assertThrows(
                 AshlarException.class,
                 () -> parity.compute(6, 0, POLICY.cellBytes(), Unpooled.buffer()))

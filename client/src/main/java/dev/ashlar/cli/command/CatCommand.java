@@ -8,6 +8,7 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.transfer.Get;
+import dev.ashlar.cli.transfer.SalvagingCopy;
 import dev.ashlar.cli.transfer.StandardOutput;
 import dev.ashlar.cli.transfer.Tasks;
 import java.io.IOException;
@@ -30,17 +31,18 @@ public final class CatCommand extends FileCommand {
   public int run(Invocation in) throws UsageException, IOException {
     List<String> sources =
         CommandOptions.remotes(in.operands(1, Integer.MAX_VALUE, "at least one REMOTE"));
-    return print(in, sources, "cat");
+    return print(in, sources, "cat", false);
   }
 
-  static int print(Invocation in, List<String> sources, String command)
+  static int print(Invocation in, List<String> sources, String command, boolean skipErrors)
       throws UsageException, IOException {
     Terminal terminal = in.terminal().outIsTerminal() ? in.terminal().unwatched() : in.terminal();
     StandardOutput out = new StandardOutput(terminal);
     try (Connection connection = Connection.open(in);
-        Progress progress = Progress.start(command, terminal)) {
+        Progress progress = Progress.start(command, terminal, skipErrors)) {
+      SalvagingCopy salvaging = skipErrors ? new SalvagingCopy(progress) : null;
       Tasks tasks = new Tasks(1, sentence -> reportError(out, progress, command, sentence));
-      try (Get get = new Get(connection.files(), tasks, progress)) {
+      try (Get get = new Get(connection.files(), tasks, progress, salvaging)) {
         for (String source : sources) {
           if (out.isOpen() && !tasks.stopped()) {
             tasks.guard(source, () -> get.stream(source, out));
@@ -50,7 +52,8 @@ public final class CatCommand extends FileCommand {
       if (out.readerGone()) {
         return ExitCode.READER_GONE;
       }
-      return tasks.failures() == 0 ? ExitCode.GOOD : ExitCode.FAILED;
+      boolean lost = salvaging != null && salvaging.summarize();
+      return tasks.failures() == 0 && !lost ? ExitCode.GOOD : ExitCode.FAILED;
     }
   }
 

@@ -8,6 +8,7 @@ import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.fsck.ClusterFsck;
+import dev.ashlar.cli.fsck.DamagedFile;
 import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.cli.fsck.FsckReport;
 import dev.ashlar.cli.fsck.Problem;
@@ -36,8 +37,6 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar fsck}: runs {@link Fsck} and prints its report. */
 public final class FsckCommand extends DescribedCommand {
-  private static final int PRINTED_RANGES = 20;
-
   private final VolumeLoss.@Nullable Locator volumes;
 
   public FsckCommand() {
@@ -50,6 +49,7 @@ public final class FsckCommand extends DescribedCommand {
         "compare metadata with the blocks on all disks; changes nothing",
         """
         Reports blocks that are missing, corrupt or unreferenced, chunks without full redundancy, and files that lost data. With REMOTE, checks only that path.
+        For lost data, it lists the byte ranges of each file, S3 version and volume, and the snapshots that share them.
         --verify reads every byte, checks it against the writer's checksums and compares parity with data.
         Exit code 0 only if nothing is wrong. Blocks of writes and deletions under way are counted, but are not errors.
         A large cluster needs a temporary file in $TMPDIR (default /var/tmp) of about 50 bytes per block.
@@ -80,15 +80,26 @@ public final class FsckCommand extends DescribedCommand {
               Paths.normalize(path),
               operands.isEmpty() ? null : inodesBelow(fsck, connection.files(), path),
               in.has("verify"));
-      if (volumes != null) {
-        report = report.withVolumes(VolumeLoss.find(connection.fs(), report.problems(), volumes));
-      }
+      progress.stage("finding the volumes with lost data");
+      Iterable<VolumeLoss> losses =
+          volumes == null
+              ? List.of()
+              : VolumeLoss.find(connection.fs(), report.damaged(), fsck::lostRanges, volumes);
+      progress.stop(); // the lists are printed while they are made
       if (in.has("json")) {
         Map<String, @Nullable Object> fields = new LinkedHashMap<>(Json.fields(report));
+        Iterable<Object> damaged =
+            () -> report.damaged().stream().<Object>map(DamagedFile::json).iterator();
+        fields.put("damaged", damaged);
+        fields.put("volumes", losses);
         fields.put("changedSinceBackup", RollbackFindings.changed(connection.fs()));
         Json.printPretty(fields, terminal.out());
       } else {
-        report.volumes().forEach(loss -> print(loss, terminal.out()));
+        LossPrinter printer = new LossPrinter(terminal.out());
+        for (DamagedFile file : report.damaged()) {
+          printer.print(file, each -> volumes == null || !VolumeLoss.describes(each));
+        }
+        losses.forEach(printer::print);
         print(report, terminal.out());
         RollbackFindings.print(connection.fs(), report, terminal.out());
       }
@@ -97,7 +108,7 @@ public final class FsckCommand extends DescribedCommand {
   }
 
   private static void printProblem(Invocation in, Progress progress, Problem p) {
-    if (in.has("json")) {
+    if (in.has("json") || p.kind() == Problem.Kind.LOST) { // losses are listed with their ranges
       return;
     }
     StringBuilder line = new StringBuilder(p.kind().name().toLowerCase(Locale.ROOT)).append(": ");
@@ -115,20 +126,6 @@ public final class FsckCommand extends DescribedCommand {
           .append(')');
     }
     progress.say(Terminal.harmless(line.toString()));
-  }
-
-  private static void print(VolumeLoss loss, PrintStream out) {
-    String subject = "volume " + Terminal.harmless(loss.name()) + ": ";
-    loss.lost().stream()
-        .limit(PRINTED_RANGES)
-        .map(range -> "volume bytes " + range.offset() + " to " + (range.offset() + range.length()))
-        .forEach(range -> out.println(subject + range + " are lost"));
-    if (loss.lost().size() > PRINTED_RANGES) {
-      out.println(subject + (loss.lost().size() - PRINTED_RANGES) + " more ranges; see --json");
-    }
-    if (!loss.detail().isEmpty()) {
-      out.println(subject + Terminal.harmless(loss.detail()));
-    }
   }
 
   static void print(FsckReport r, PrintStream out) {

@@ -8,6 +8,7 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.transfer.Get;
 import dev.ashlar.cli.transfer.LocalDestination;
+import dev.ashlar.cli.transfer.SalvagingCopy;
 import dev.ashlar.cli.transfer.Tasks;
 import java.io.IOException;
 import java.util.List;
@@ -17,13 +18,14 @@ import org.apache.commons.cli.Options;
 public final class GetCommand extends FileCommand {
   public GetCommand() {
     super(
-        "get [-r] REMOTE... LOCAL",
+        "get [-r] [--skip-errors] REMOTE... LOCAL",
         "copy files out of the cluster",
         """
         LOCAL is an existing directory, the name of the copy, or '-' for standard output.
         All data is verified against its checksums. A file gets its final name only after it has been
         completely written and synced. Holes in sparse files are preserved. An interrupted get of a large file is
         resumed. A file that is replaced keeps its owner, mode and ACL.
+        --skip-errors saves damaged files too: lost bytes become zeros, and their ranges are listed. It does not resume.
         -r preserves symbolic links, modification times, and the modes of new files.
         Local paths, including the 49-byte temporary name of a file being written, are limited to 4095 bytes.
         """,
@@ -36,6 +38,10 @@ public final class GetCommand extends FileCommand {
   public Options options() {
     return Connection.options()
         .addOption("r", "recursive", false, "copy directories recursively")
+        .addOption(
+            CommandOptions.flag(
+                "skip-errors",
+                "write everything readable, with zeros for lost bytes; exits 1 if any is lost"))
         .addOption(
             CommandOptions.value(
                 "parallel",
@@ -58,12 +64,14 @@ public final class GetCommand extends FileCommand {
     LocalDestination to = LocalDestination.of(local);
     CommandOptions.requireDirectory(sources, local, to.directory());
     try (Connection connection = Connection.open(in);
-        Progress progress = Progress.start("get", in.terminal())) {
+        Progress progress = Progress.start("get", in.terminal(), in.has("skip-errors"))) {
+      SalvagingCopy salvaging = in.has("skip-errors") ? new SalvagingCopy(progress) : null;
       Tasks tasks = new Tasks(parallel, sentence -> progress.say("ashlar get: " + sentence));
-      try (Get get = new Get(connection.files(), tasks, progress)) {
+      try (Get get = new Get(connection.files(), tasks, progress, salvaging)) {
         get.copy(sources, to, in.has("r"));
       }
-      return tasks.failures() == 0 ? ExitCode.GOOD : ExitCode.FAILED;
+      boolean lost = salvaging != null && salvaging.summarize();
+      return tasks.failures() == 0 && !lost ? ExitCode.GOOD : ExitCode.FAILED;
     }
   }
 
@@ -73,6 +81,6 @@ public final class GetCommand extends FileCommand {
       throw new UsageException(
           "Only one file can be written to '-' (standard output); use cat for several");
     }
-    return CatCommand.print(in, sources, "get");
+    return CatCommand.print(in, sources, "get", in.has("skip-errors"));
   }
 }

@@ -3,6 +3,7 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
+import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.Action;
@@ -62,9 +63,12 @@ final class JournalsCommand extends CompoundCommand {
     String path = CommandOptions.remote(in.operands().getFirst());
     try (Connection connection = Connection.open(in)) {
       AshlarFileSystem fs = connection.fs();
-      in.terminal()
-          .out()
-          .println(Terminal.harmless(fs.admin().salvageJournal(fs.resolve(path).attr().inode())));
+      String outcome;
+      try (Progress progress = Progress.start("salvage", in.terminal(), true)) {
+        progress.stage("reading the replicas of the journal");
+        outcome = fs.admin().salvageJournal(fs.resolve(path).attr().inode());
+      }
+      in.terminal().out().println(Terminal.harmless(outcome));
     }
   }
 

@@ -1,28 +1,37 @@
 package dev.ashlar.cli.fsck;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.internal.damage.ChunkSurvey;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
+import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.rpc.Role;
 import dev.ashlar.protocol.rpc.RpcClient;
 import dev.ashlar.protocol.rpc.RpcReply;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,10 +45,18 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   private final AshlarFileSystem fs;
   private final RpcClient servers;
   private final StripeVerifier verifier = new StripeVerifier(this::read);
+  private final ObjectNames objects;
+
+  /**
+   * The servers that a survey could not reach. Waiting for them with each chunk would take days.
+   */
+  private final Set<String> silent = ConcurrentHashMap.newKeySet();
+
   private @Nullable BlockToken token;
 
   public ClusterFsck(AshlarFileSystem fs) {
     this.fs = fs;
+    objects = new ObjectNames(fs);
     servers = new RpcClient("fsck", Role.CHUNK_SERVER, fs.credentials());
   }
 
@@ -59,16 +76,65 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   }
 
   /** Prefers the token for all chunks, whose reads bypass the page cache and yield to clients. */
+  private BlockToken tokenFor(BlockToken ofChunk) throws AshlarException {
+    BlockToken all = token();
+    return all.rights() == BlockToken.READ ? all : ofChunk;
+  }
+
   private RpcReply read(ChunkPlace chunk, int index, long offset, int length)
       throws AshlarException {
-    BlockToken all = token();
     BlockPlace place = chunk.blocks().get(index);
     BlockKey key = new BlockKey(chunk.chunk(), chunk.version(), index);
-    BlockToken token = all.rights() == BlockToken.READ ? all : chunk.token();
     return servers.call(
         place.server(),
-        new ChunkRequest.ReadBlock(key, place.disk(), token, offset, length),
+        new ChunkRequest.ReadBlock(key, place.disk(), tokenFor(chunk.token()), offset, length),
         TIMEOUT);
+  }
+
+  @Override
+  public ChunkSurvey survey(Policy policy, ChunkPlace chunk, long suspects) throws AshlarException {
+    return ChunkSurvey.read(this::callForSurvey, policy, chunk, suspects);
+  }
+
+  private RpcReply callForSurvey(String server, ChunkRequest request) throws AshlarException {
+    if (silent.contains(server)) {
+      throw new AshlarException(ErrorCode.UNAVAILABLE, server + " does not answer");
+    }
+    ChunkRequest sent =
+        request instanceof ChunkRequest.ReadBlock r
+            ? new ChunkRequest.ReadBlock(
+                r.block(), r.disk(), tokenFor(r.token()), r.offset(), r.length())
+            : request;
+    try {
+      return servers.call(server, sent, TIMEOUT);
+    } catch (AshlarException e) {
+      // A read may time out at a bad sector, while its server works.
+      if (e.code() == ErrorCode.UNAVAILABLE
+          || (e.code() == ErrorCode.TIMEOUT && request instanceof ChunkRequest.StatBlock)) {
+        silent.add(server);
+      }
+      throw e;
+    }
+  }
+
+  @Override
+  public ExtentReply.Extents extents(ExtentRequest.GetExtents request) throws AshlarException {
+    return fs.extents(request);
+  }
+
+  @Override
+  public List<TreeReply.Snapshot> snapshots() throws AshlarException {
+    return fs.featureLevel() < FeatureLevel.SNAPSHOTS ? List.of() : fs.snapshots().list(0);
+  }
+
+  @Override
+  public Map<Long, TreeReply.Located> locate(long directory, long[] inodes) throws AshlarException {
+    return fs.snapshots().locate(directory, inodes);
+  }
+
+  @Override
+  public DamagedFile.@Nullable S3Version objectAt(String path) throws AshlarException {
+    return objects.of(path);
   }
 
   private <T> T query(String server, ChunkRequest request, Class<T> type) throws AshlarException {

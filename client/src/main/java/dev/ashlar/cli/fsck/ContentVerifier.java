@@ -21,11 +21,15 @@ final class ContentVerifier {
   private final FsckCluster cluster;
   private final Progress progress;
   private final Findings findings;
+  private final DamagedChunks damaged;
   private final Tasks tasks;
   private final AtomicLong chunks = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
+  private volatile boolean foundDamage;
 
-  ContentVerifier(FsckCluster cluster, Progress progress, Findings findings) {
+  ContentVerifier(
+      FsckCluster cluster, Progress progress, Findings findings, DamagedChunks damaged) {
+    this.damaged = damaged;
     this.cluster = cluster;
     this.progress = progress;
     this.findings = findings;
@@ -48,6 +52,11 @@ final class ContentVerifier {
     tasks.join();
   }
 
+  /** Whether it has found a chunk that may have lost bytes. */
+  boolean foundDamage() {
+    return foundDamage;
+  }
+
   long chunks() {
     return chunks.get();
   }
@@ -66,6 +75,7 @@ final class ContentVerifier {
       } catch (AshlarException e) {
         boolean gone = e.code() == ErrorCode.VERSION_GONE || e.code() == ErrorCode.NOT_FOUND;
         if (!gone || attempt == ChunkChecker.MAX_ATTEMPTS) {
+          suspect(chunk, ""); // its other blocks were not read
           recordResult(use, chunk, List.of(Program.explain(e)));
           return;
         }
@@ -74,8 +84,22 @@ final class ContentVerifier {
     }
   }
 
+  private void suspect(ChunkPlace chunk, String cause) {
+    damaged.suspect(chunk.chunk(), -1, cause);
+    foundDamage = true;
+  }
+
   private void recordResult(ChunkUse use, ChunkPlace chunk, List<String> errors) {
-    errors.forEach(error -> findings.add(use.problem(Problem.Kind.UNVERIFIED, chunk, error)));
+    long unread =
+        use.storedBlocks(chunk).stream().filter(i -> !chunk.blocks().get(i).reachable()).count();
+    boolean beyondPolicy = !errors.isEmpty() && errors.size() + unread > use.policy().m();
+    if (beyondPolicy) {
+      suspect(chunk, "more blocks are damaged than " + use.policy() + " tolerates");
+    }
+    for (String error : errors) {
+      Problem problem = use.problem(Problem.Kind.UNVERIFIED, chunk, error);
+      findings.add(beyondPolicy ? problem.withoutFile() : problem);
+    }
     long length = 0;
     for (int i = 0; i < use.policy().width(); i++) {
       length += BlockLayout.blockLength(use.policy(), chunk.storedLength(), i);

@@ -4,6 +4,7 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
@@ -101,6 +102,15 @@ final class DiskListings {
     }
     blocks.markReferenced(at);
     return blocks.entry(at);
+  }
+
+  /** The place of a block on any disk that has listed it. Several threads may call this at once. */
+  synchronized BlockPlace find(BlockKey block) {
+    return listed.entrySet().stream()
+        .filter(disk -> disk.getValue().find(block) >= 0)
+        .map(disk -> new BlockPlace(address(server(disk.getKey())), disk.getKey(), false))
+        .findFirst()
+        .orElse(BlockPlace.NOWHERE);
   }
 
   /** Returns the name of a disk's server, or an empty string for an unknown disk. */

@@ -1,10 +1,9 @@
 package dev.ashlar.cli.fsck;
 
-import java.util.AbstractList;
+import java.util.Collections;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Consumer;
 
 /**
@@ -17,14 +16,13 @@ final class Findings {
 
   private final Map<Problem.Kind, Long> counts = new EnumMap<>(Problem.Kind.class);
   private final ScratchSpace scratch;
-  private final SparseArray addresses;
+  private final List<Problem> kept;
   private final Consumer<Problem> listener;
-  private int kept;
   private int others;
 
   Findings(ScratchSpace scratch, Consumer<Problem> listener) {
     this.scratch = scratch;
-    addresses = new SparseArray(scratch);
+    kept = new ScratchList<>(scratch, Problem.class);
     this.listener = listener;
   }
 
@@ -32,8 +30,7 @@ final class Findings {
     counts.merge(p.kind(), 1L, Long::sum);
     if (p.kind().isLoss() || others < KEPT) {
       others += p.kind().isLoss() ? 0 : 1;
-      addresses.set(kept, scratch.write(p));
-      kept++;
+      kept.add(p);
       listener.accept(p);
     }
   }
@@ -50,22 +47,7 @@ final class Findings {
   }
 
   /** A view that reads from the scratch space. */
-  synchronized List<Problem> kept() {
-    int size = kept;
-    return new AbstractList<>() {
-      @Override
-      public Problem get(int index) {
-        return problem(Objects.checkIndex(index, size));
-      }
-
-      @Override
-      public int size() {
-        return size;
-      }
-    };
-  }
-
-  private synchronized Problem problem(int index) {
-    return scratch.read(Problem.class, addresses.get(index));
+  List<Problem> kept() {
+    return Collections.unmodifiableList(kept);
   }
 }

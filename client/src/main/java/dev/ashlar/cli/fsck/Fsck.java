@@ -1,9 +1,11 @@
 package dev.ashlar.cli.fsck;
 
 import dev.ashlar.cli.Progress;
+import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Chunk;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentReply.FileContent;
@@ -11,6 +13,7 @@ import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.JournalReply;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -24,12 +27,14 @@ import org.jspecify.annotations.Nullable;
  *   <li>{@link DiskListings} lists all blocks on all disks.
  *   <li>This class walks all files. {@link ChunkChecker} looks for the blocks of each chunk, and
  *       {@link ContentVerifier} reads them if requested.
+ *   <li>{@link DamagedFiles} finds the files and snapshots that need the bytes that {@link
+ *       DamagedChunks} have lost.
  *   <li>{@link UnreferencedBlocks} asks the leader about the blocks that no file references.
  * </ol>
  *
  * <p>The cluster stays in use, so a suspected problem is rechecked before it is reported. All state
- * that grows with the data is kept in {@link ScratchSpace}, including the problems of the report:
- * read them before closing this object. Not thread-safe.
+ * that grows with the data is kept in {@link ScratchSpace}, including the lists of the report: read
+ * them before closing this object. Not thread-safe.
  */
 public final class Fsck implements AutoCloseable {
   private static final int PAGE = 1_000;
@@ -47,6 +52,8 @@ public final class Fsck implements AutoCloseable {
   private final IdSet checked;
 
   private final UnreadableChunks unreadable;
+  private final DamagedChunks damagedChunks;
+  private final DamagedFiles damagedFiles;
   private long files;
   private long chunks;
   private long bytes;
@@ -68,6 +75,8 @@ public final class Fsck implements AutoCloseable {
     unreadable = new UnreadableChunks(scratch);
     listings = new DiskListings(cluster, scratch, findings);
     checker = new ChunkChecker(cluster, listings);
+    damagedChunks = new DamagedChunks(cluster, listings, scratch);
+    damagedFiles = new DamagedFiles(cluster, damagedChunks, scratch, findings);
     unreferenced = new UnreferencedBlocks(cluster, listings, findings);
   }
 
@@ -96,19 +105,17 @@ public final class Fsck implements AutoCloseable {
   public FsckReport run(String path, @Nullable LongPredicate selected, boolean verify)
       throws IOException {
     listings.load();
-    ContentVerifier verifier = new ContentVerifier(cluster, progress, findings);
-    for (ScanContent request = ScanContent.all(PAGE); request != null; ) {
-      ContentPage page = cluster.scanContent(request);
-      for (FileContent file : page.files()) {
-        if (selected == null
-            || selected.test(file.attr().inode())
-            || isInSnapshotBelow(path, file)) {
-          checkFile(file, verify ? verifier : null);
-        }
-      }
-      request = page.next();
-    }
+    ContentVerifier verifier = new ContentVerifier(cluster, progress, findings, damagedChunks);
+    scan(path, selected, file -> checkFile(file, verify ? verifier : null));
     verifier.join();
+    progress.stage("finding the files with lost data");
+    if (verifier.foundDamage()) { // the first scan may have passed the files of these chunks
+      scan(path, selected, damagedFiles::consider);
+    }
+    if (damagedFiles.examine(unreadable)) {
+      damagedChunks.reportHarmless(findings, selected == null ? "no file" : "no checked file");
+    }
+    progress.stage("");
     checkJournals(selected);
     scratch.requireIntact();
     if (selected == null) {
@@ -128,7 +135,33 @@ public final class Fsck implements AutoCloseable {
         verifier.chunks(),
         verifier.bytes(),
         counts,
-        findings.kept());
+        findings.kept(),
+        List.of(),
+        damagedFiles.list());
+  }
+
+  /**
+   * The lost ranges of a chunk, as offsets in it; none if {@link #run} has found it readable.
+   * Thread-safe.
+   */
+  public List<ExtentReply.Range> lostRanges(long chunk) {
+    return damagedChunks.lost(chunk);
+  }
+
+  private void scan(
+      String path, @Nullable LongPredicate selected, Snapshots.Visitor<FileContent> visitor)
+      throws IOException {
+    for (ScanContent request = ScanContent.all(PAGE); request != null; ) {
+      ContentPage page = cluster.scanContent(request);
+      for (FileContent file : page.files()) {
+        if (selected == null
+            || selected.test(file.attr().inode())
+            || isInSnapshotBelow(path, file)) {
+          visitor.visit(file);
+        }
+      }
+      request = page.next();
+    }
   }
 
   private void checkFile(FileContent file, @Nullable ContentVerifier verifier) throws IOException {
@@ -152,6 +185,7 @@ public final class Fsck implements AutoCloseable {
         findings.add(use.problem(loss.kind(), place, loss.detail()));
       }
     }
+    damagedFiles.consider(file);
     if (!file.continued()) {
       progress.file();
     }
@@ -159,8 +193,18 @@ public final class Fsck implements AutoCloseable {
 
   private void checkChunk(long inode, ChunkUse use, ChunkPlace chunk) throws IOException {
     chunks++;
-    for (Problem problem : checker.check(use, chunk)) {
-      if (problem.kind().isLoss()) {
+    List<Problem> problems = checker.check(use, chunk);
+    if (!problems.isEmpty() && problems.getFirst().kind() == Problem.Kind.LOST) {
+      long suspects = 0;
+      for (Problem ofBlock : problems.subList(1, problems.size())) {
+        suspects |= 1L << ofBlock.block();
+        findings.add(ofBlock.withoutFile());
+      }
+      damagedChunks.suspect(chunk.chunk(), suspects, problems.getFirst().detail());
+      return;
+    }
+    for (Problem problem : problems) {
+      if (problem.kind() == Problem.Kind.AWAY) {
         unreadable.add(chunk.chunk(), inode, problem);
       }
       findings.add(problem);

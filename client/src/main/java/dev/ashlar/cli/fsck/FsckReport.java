@@ -16,7 +16,8 @@ import java.util.Map;
  * @param verifiedBytes bytes that --verify read
  * @param counts the total number of problems of each kind
  * @param problems every LOST and AWAY problem, and the first 1,000 others
- * @param volumes the effect of the LOST problems on volumes and snapshots
+ * @param volumes empty unless {@link #withVolumes} has set it; see {@link VolumeLoss#find}
+ * @param damaged the files that have lost bytes
  */
 public record FsckReport(
     boolean clean,
@@ -32,7 +33,42 @@ public record FsckReport(
     long verifiedBytes,
     Map<Problem.Kind, Long> counts,
     List<Problem> problems,
-    List<VolumeLoss> volumes) {
+    List<VolumeLoss> volumes,
+    List<DamagedFile> damaged) {
+  /** Creates a report without damaged files. */
+  public FsckReport(
+      boolean clean,
+      String path,
+      long files,
+      long chunks,
+      long blocks,
+      long bytes,
+      long staged,
+      long pendingDeletion,
+      boolean verified,
+      long verifiedChunks,
+      long verifiedBytes,
+      Map<Problem.Kind, Long> counts,
+      List<Problem> problems,
+      List<VolumeLoss> volumes) {
+    this(
+        clean,
+        path,
+        files,
+        chunks,
+        blocks,
+        bytes,
+        staged,
+        pendingDeletion,
+        verified,
+        verifiedChunks,
+        verifiedBytes,
+        counts,
+        problems,
+        volumes,
+        List.of());
+  }
+
   /** Creates a report without volume losses. */
   public FsckReport(
       boolean clean,
@@ -80,6 +116,7 @@ public record FsckReport(
         verifiedBytes,
         counts,
         problems,
-        losses);
+        losses,
+        damaged);
   }
 }

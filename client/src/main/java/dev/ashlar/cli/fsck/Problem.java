@@ -3,7 +3,8 @@ package dev.ashlar.cli.fsck;
 /**
  * One inconsistency that fsck found.
  *
- * @param path the file's path, empty for an unreferenced block
+ * @param path the file's path; empty for an unreferenced block, and for a chunk that is damaged
+ *     beyond its policy, because some of its files may be readable
  * @param index the chunk's index in the file, or -1
  * @param chunk the chunk id in hexadecimal, empty if the problem concerns the whole file
  * @param block the index in the placement group, -1 if the problem concerns the whole chunk
@@ -20,9 +21,20 @@ public record Problem(
     String server,
     String disk,
     String detail) {
+  /** A problem of a chunk that concerns no particular file. */
+  static Problem ofChunk(Kind kind, long chunk, String detail) {
+    return new Problem(kind, "", -1, Long.toHexString(chunk), -1, "", "", detail).withoutFile();
+  }
+
+  /** The same problem, with a detail that names the chunk in place of a file. */
+  Problem withoutFile() {
+    String subject = "chunk " + chunk + (block < 0 ? "" : ", block " + block);
+    return new Problem(kind, "", -1, chunk, block, server, disk, subject + ": " + detail);
+  }
+
   /** The kinds of problem. */
   public enum Kind {
-    /** More blocks of the chunk are known to be gone than its policy tolerates. */
+    /** The file needs bytes of the chunk that can be neither read nor decoded. */
     LOST,
     /**
      * The chunk cannot be decoded now, but enough of its blocks are on unreachable servers that no
@@ -40,7 +52,9 @@ public record Problem(
     /** No file references this block, and its deletion is not pending. */
     UNEXPECTED,
     /** The block could not be read, or parity does not match the data. */
-    UNVERIFIED;
+    UNVERIFIED,
+    /** The chunk has lost bytes, but none that a checked file needs. */
+    UNNEEDED;
 
     /** Whether file data is unreadable, temporarily or permanently. */
     boolean isLoss() {

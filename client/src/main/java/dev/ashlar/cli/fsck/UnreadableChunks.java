@@ -3,8 +3,8 @@ package dev.ashlar.cli.fsck;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers unreadable chunks in {@link ScratchSpace}, so that fsck reports each once for every
- * file that refers to it. Files must be visited one at a time. Not thread-safe.
+ * Remembers the chunks that are away in {@link ScratchSpace}, so that fsck reports each once for
+ * every file that refers to it. Files must be visited one at a time. Not thread-safe.
  */
 final class UnreadableChunks {
   private final ScratchSpace scratch;
@@ -20,6 +20,10 @@ final class UnreadableChunks {
   void add(long chunk, long inode, Problem problem) {
     problemByChunk.set(chunk, scratch.write(problem));
     lastFileByChunk.set(chunk, inode);
+  }
+
+  boolean contains(long chunk) {
+    return problemByChunk.get(chunk) != 0;
   }
 
   /** Returns the chunk's problem, or null if it is readable or was reported for this file. */

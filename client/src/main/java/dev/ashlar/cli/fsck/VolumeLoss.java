@@ -1,17 +1,23 @@
 package dev.ashlar.cli.fsck;
 
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.LostPiece;
 import dev.ashlar.protocol.internal.ReservedNames;
+import dev.ashlar.protocol.message.ExtentReply;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -41,19 +47,63 @@ public record VolumeLoss(String name, List<Range> lost, String detail) {
    */
   public record StoreLoss(List<String> readers, String detail) {}
 
-  /** Maps lost chunks to volume ranges. It is implemented in the module that knows the format. */
+  /** The lost ranges of each chunk, as offsets in it. It has none for a readable chunk. */
+  @FunctionalInterface
+  public interface LostChunks {
+    List<ExtentReply.Range> of(long chunk);
+
+    /** Chunks of which nothing is left. */
+    static LostChunks whole(Set<Long> chunks) {
+      List<ExtentReply.Range> all = List.of(new ExtentReply.Range(0, Long.MAX_VALUE));
+      return chunk -> chunks.contains(chunk) ? all : List.of();
+    }
+  }
+
+  /**
+   * Maps lost bytes of chunks to volumes, without reading their data. It is implemented in the
+   * module that knows the format; the defaults know nothing about it.
+   */
   @FunctionalInterface
   public interface Locator {
+    /** The loss that a volume has if nothing is left of some chunks. */
     VolumeLoss locate(AshlarFileSystem fs, String name, Set<Long> lostChunks);
+
+    /** The ranges are those that {@code volume export --skip-errors} replaces by zeros. */
+    default VolumeLoss locate(AshlarFileSystem fs, String name, LostChunks lostChunks) {
+      return new VolumeLoss(name, List.of(), "Its log has lost data");
+    }
+
+    /**
+     * Visits the lost bytes that a volume or snapshot shows, with their offsets in it. Lost parts
+     * of its log's own structures, and data that it has overwritten, are not among them.
+     */
+    default void pieces(
+        AshlarFileSystem fs, String name, LostChunks lostChunks, Consumer<LostPiece> visitor)
+        throws AshlarException {}
+
+    /**
+     * The inode of a file that has the same bytes at the same offsets as the one with this path.
+     * Each of the two copies of a store's index has such a twin.
+     */
+    default OptionalLong twin(AshlarFileSystem fs, String path) throws AshlarException {
+      return OptionalLong.empty();
+    }
 
     /** Describes the loss in a file with a {@linkplain VolumeFiles#isReserved reserved} name. */
     default StoreLoss locateInStore(
-        AshlarFileSystem fs, String directory, String file, Set<Long> lostChunks) {
+        AshlarFileSystem fs, String directory, String file, LostChunks lostChunks) {
       return new StoreLoss(List.of(), "Its store has lost chunks");
     }
   }
 
-  /** One element for each volume and snapshot that a lost chunk among the problems affects. */
+  /** Whether the loss in the file with this path is described as that of a volume. */
+  public static boolean describes(String path) {
+    Matcher entry = ENTRY.matcher(path);
+    return entry.matches()
+        && (VolumeFiles.isReserved(entry.group(4)) || nameOf(entry, entry.group(4)).isPresent());
+  }
+
+  /** One element for each volume and snapshot that needs any byte of the problems' lost chunks. */
   public static List<VolumeLoss> find(
       AshlarFileSystem fs, List<Problem> problems, Locator locator) {
     Set<String> paths = new TreeSet<>();
@@ -64,6 +114,30 @@ public record VolumeLoss(String name, List<Range> lost, String detail) {
         chunks.add(Long.parseUnsignedLong(problem.chunk(), 16));
       }
     }
+    List<VolumeLoss> losses = new ArrayList<>();
+    find(fs, paths, LostChunks.whole(chunks), locator, name -> locator.locate(fs, name, chunks))
+        .forEach(losses::add);
+    return losses;
+  }
+
+  /**
+   * One element for each volume and snapshot that the damaged files affect. Each is located when
+   * the iteration reaches it, because the ranges of all may not fit into memory.
+   */
+  public static Iterable<VolumeLoss> find(
+      AshlarFileSystem fs, List<DamagedFile> files, LostChunks chunks, Locator locator) {
+    Set<String> paths = new TreeSet<>();
+    files.forEach(
+        file -> file.paths().stream().filter(ENTRY.asMatchPredicate()).forEach(paths::add));
+    return find(fs, paths, chunks, locator, name -> locator.locate(fs, name, chunks));
+  }
+
+  private static Iterable<VolumeLoss> find(
+      AshlarFileSystem fs,
+      Set<String> paths,
+      LostChunks chunks,
+      Locator locator,
+      Function<String, VolumeLoss> locate) {
     Set<String> logs = new HashSet<>();
     Set<String> candidates = new TreeSet<>();
     Map<String, Set<String>> storeDetails = new HashMap<>();
@@ -80,22 +154,25 @@ public record VolumeLoss(String name, List<Range> lost, String detail) {
       }
     }
     candidates.addAll(logs);
-    Map<String, VolumeLoss> losses = new TreeMap<>();
-    for (String name : candidates) {
-      VolumeLoss loss = locator.locate(fs, name, chunks);
-      if (logs.contains(name) || !loss.detail.equals(OBSOLETE)) {
-        losses.put(name, loss);
-      }
-    }
-    storeDetails.forEach((name, details) ->
-        losses.merge(
-            name, new VolumeLoss(name, List.of(), String.join(". ", details)), VolumeLoss::plus));
-    return List.copyOf(losses.values());
+    Set<String> names = new TreeSet<>(candidates);
+    names.addAll(storeDetails.keySet());
+    return () ->
+        names.stream()
+            .map(name ->
+                (candidates.contains(name)
+                        ? locate.apply(name)
+                        : new VolumeLoss(name, List.of(), OBSOLETE))
+                    .plus(String.join(". ", storeDetails.getOrDefault(name, Set.of()))))
+            .filter(loss -> logs.contains(loss.name) || !loss.detail.equals(OBSOLETE))
+            .iterator();
   }
 
-  private VolumeLoss plus(VolumeLoss store) {
+  /** Adds what has happened to the volume's store, if anything. */
+  private VolumeLoss plus(String store) {
     boolean replace = detail.isEmpty() || detail.equals(OBSOLETE);
-    return new VolumeLoss(name, lost, replace ? store.detail : detail + ". " + store.detail);
+    return store.isEmpty()
+        ? this
+        : new VolumeLoss(name, lost, replace ? store : detail + ". " + store);
   }
 
   /** The name of a log in the directory of an entry. A snapshot in a snapshot has none. */

@@ -48,6 +48,7 @@ public final class Get implements AutoCloseable {
   private final RemoteFiles files;
   private final Tasks tasks;
   private final Progress progress;
+  private final @Nullable SalvagingCopy salvaging;
   private final TemporaryFiles temporary = new TemporaryFiles();
 
   /** Directories that still need their mode and time, each after its subdirectories. */
@@ -60,6 +61,14 @@ public final class Get implements AutoCloseable {
   private Targets targets = new Targets(List.of());
 
   public Get(RemoteFiles files, Tasks tasks, Progress progress) {
+    this(files, tasks, progress, null);
+  }
+
+  /**
+   * @param salvaging null if a file with lost bytes is to fail
+   */
+  public Get(RemoteFiles files, Tasks tasks, Progress progress, @Nullable SalvagingCopy salvaging) {
+    this.salvaging = salvaging;
     this.files = files;
     this.tasks = tasks;
     this.progress = progress;
@@ -315,8 +324,12 @@ public final class Get implements AutoCloseable {
       throws IOException {
     Attr attr = reader.attr();
     // The mode is set at creation, so that the umask applies.
+    int mode = given == null ? attr.mode() | 0600 : 0600;
+    // A salvaged file is not resumed: the next run would not know of its zeros.
     try (PartFile part =
-        PartFile.open(temporary, target, attr, given == null ? attr.mode() | 0600 : 0600)) {
+        salvaging == null
+            ? PartFile.open(temporary, target, attr, mode)
+            : PartFile.openOnce(temporary, target, attr, mode)) {
       sparseContent(reader, path, part);
       if (keep) { // the time first: setting it needs read permission
         LocalAttributes.setModified(part.path(), attr.modifiedNs(), target, progress);
@@ -368,8 +381,11 @@ public final class Get implements AutoCloseable {
   private void copyRange(
       FileReader reader, String path, DataRange range, WritableByteChannel target)
       throws IOException {
+    CountedTarget counted = new CountedTarget(target, progress);
     long written =
-        reader.transferTo(range.offset(), range.length(), new CountedTarget(target, progress));
+        salvaging == null
+            ? reader.transferTo(range.offset(), range.length(), counted)
+            : salvaging.copy(reader, path, range, counted);
     if (written != range.length()) {
       throw new FailedException(
           path

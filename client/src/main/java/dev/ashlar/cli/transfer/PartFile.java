@@ -88,6 +88,12 @@ final class PartFile implements GatheringByteChannel {
         // Another process or another user has it.
       }
     }
+    return openOnce(temporary, target, source, mode);
+  }
+
+  /** Like {@link #open}, for a file that cannot be resumed. */
+  static PartFile openOnce(TemporaryFiles temporary, Path target, Attr source, int mode)
+      throws IOException {
     Path path = temporary.beside(target);
     return new PartFile(temporary, path, create(path, mode), source, false);
   }

@@ -1,19 +1,23 @@
 package dev.ashlar.cli.fsck;
 
+import dev.ashlar.client.internal.damage.ChunkSurvey;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentReply.Chunk;
 import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentReply.FileContent;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
@@ -237,6 +241,50 @@ final class FakeFsckCluster implements FsckCluster {
   @Override
   public List<BlockFate> fates(long disk, List<BlockEntry> blocks) {
     return blocks.stream().map(b -> fates.getOrDefault(b.block(), BlockFate.GARBAGE)).toList();
+  }
+
+  /** Each chunk of a file is one extent. */
+  @Override
+  public synchronized ExtentReply.Extents extents(ExtentRequest.GetExtents request)
+      throws AshlarException {
+    MasterReply.FileChunks file = files.get(request.inode());
+    if (file == null) {
+      throw new AshlarException(ErrorCode.NOT_FOUND, "No such file");
+    }
+    return extentsOf(file);
+  }
+
+  static ExtentReply.Extents extentsOf(MasterReply.FileChunks file) {
+    return new ExtentReply.Extents(
+        file.attr(),
+        file.attr().version(),
+        IntStream.range(0, file.chunks().size())
+            .mapToObj(i -> new ExtentReply.Extent((long) i * LENGTH, LENGTH, i, 0))
+            .toList(),
+        file.chunks().stream().map(place -> new Chunk(POLICY.toString(), place, false)).toList(),
+        Long.MAX_VALUE,
+        FeatureLevel.LATEST);
+  }
+
+  /** The blocks have no bytes, so each is either absent or taken for intact. */
+  @Override
+  public synchronized ChunkSurvey survey(Policy policy, ChunkPlace chunk, long suspects)
+      throws AshlarException {
+    long absent = 0;
+    for (int i = 0; i < policy.width(); i++) {
+      long disk = chunk.blocks().get(i).disk();
+      boolean present =
+          disks.containsKey(disk)
+              && listing(disk).containsKey(new BlockKey(chunk.chunk(), chunk.version(), i));
+      absent |= present ? 0 : 1L << i;
+    }
+    return ChunkSurvey.read(
+        (_, _) -> {
+          throw new AshlarException(ErrorCode.VERSION_GONE, "Not here");
+        },
+        policy,
+        chunk,
+        suspects & absent);
   }
 
   @Override

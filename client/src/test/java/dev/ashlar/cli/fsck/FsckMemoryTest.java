@@ -12,6 +12,8 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ChunkReply;
 import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.ExtentReply;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
@@ -138,6 +140,11 @@ final class FsckMemoryTest {
     @Override
     public List<BlockFate> fates(long disk, List<BlockEntry> blocks) {
       throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public ExtentReply.Extents extents(ExtentRequest.GetExtents request) {
+      return FakeFsckCluster.extentsOf(file(request.inode()));
     }
 
     @Override

@@ -111,7 +111,8 @@ class FsckTest {
     cluster.disk(1).remove(new BlockKey(3, 1, 1));
     FsckReport r = run(false);
     assertEquals(Map.of(Problem.Kind.LOST, 1L, Problem.Kind.MISSING, 2L), r.counts());
-    assertEquals(Problem.Kind.LOST, reported.getFirst().kind());
+    assertEquals(Set.of("/f3"), lost());
+    assertEquals(List.of("", "", "/f3"), reported.stream().map(Problem::path).toList());
   }
 
   @Test

@@ -258,7 +258,6 @@ final class Catalog {
     while (true) {
       PinnedLog log = pin(name, get(name).inode());
       try {
-        log.checkEnd();
         return opener.open(log);
       } catch (AshlarException | RuntimeException e) {
         log.close();

@@ -4,6 +4,7 @@ import static dev.ashlar.volume.log.Blocks.BLOCK_BYTES;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.LostPiece;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.DamagedLog;
@@ -11,7 +12,7 @@ import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
 import dev.ashlar.volume.internal.base.LogBase;
-import dev.ashlar.volume.internal.files.BaseSurvey;
+import dev.ashlar.volume.internal.files.LossMap;
 import dev.ashlar.volume.internal.files.LostExtents;
 import dev.ashlar.volume.internal.files.PinnedLog;
 import dev.ashlar.volume.internal.store.StoreImage;
@@ -24,7 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.LongPredicate;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -76,7 +77,6 @@ record Inspector(Catalog catalog) {
     long version = listed.version();
     List<MasterReply.Entry> snapshots = catalog.snapshots(name);
     try (PinnedLog log = catalog.pin(name, inode)) {
-      log.checkEnd();
       Attr file = log.reader().attr();
       Footer footer;
       try {
@@ -212,27 +212,18 @@ record Inspector(Catalog catalog) {
     }
   }
 
-  /** Determines which parts of a volume become unreadable if some chunks are lost. */
-  Salvage.Report loss(VolumeName name, LongPredicate lostChunks) throws AshlarException {
+  /** See {@link LossMap#find}. Pieces are visited again if the volume changes meanwhile. */
+  Salvage.Report loss(VolumeName name, LostExtents.Finder finder, Consumer<LostPiece> pieces)
+      throws AshlarException {
+    VolumeConfig config =
+        VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {});
     return catalog.open(
         name,
         log -> {
-          Salvage.Report report = loss(name, log, lostChunks);
+          Salvage.Report report =
+              LossMap.find(catalog.directoryWith(name), name.volume(), log, config, finder, pieces);
           log.close();
           return report;
         });
-  }
-
-  private Salvage.Report loss(VolumeName name, PinnedLog log, LongPredicate lostChunks)
-      throws AshlarException {
-    LostExtents lost = LostExtents.in(catalog.fs, log.reader().attr(), lostChunks);
-    lost.chunks().forEach(log::noteLost);
-    DamagedLog damaged = new DamagedLog(log);
-    return Salvage.inspect(
-        damaged,
-        lost.bytes(),
-        BaseSurvey.readSuspects(
-            catalog.directoryWith(name), name.volume(), damaged.base(), lostChunks),
-        VolumeConfig.standard(catalog.world, 0, () -> Volumes.DEFAULT_MEMORY_BYTES, () -> {}));
   }
 }

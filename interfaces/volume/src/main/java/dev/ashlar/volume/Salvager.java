@@ -28,7 +28,6 @@ record Salvager(Catalog catalog, Attacher attacher) {
       throws AshlarException {
     try (LeasedLog old = attacher.lease(name, Attacher.DETACH_WAIT);
         PinnedLog source = catalog.pin(name, old.inode())) {
-      source.checkEnd();
       RangeSet suspect = Salvage.survey(source, progress);
       DamagedLog damaged = new DamagedLog(source);
       RangeSet lostInBase =

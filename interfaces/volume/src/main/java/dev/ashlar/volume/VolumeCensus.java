@@ -180,7 +180,6 @@ final class VolumeCensus {
 
   private void read(Entry entry) throws AshlarException {
     try (PinnedLog log = catalog.pin(entry.name, entry.file.inode())) {
-      log.checkEnd();
       Footer last = Footer.readLast(log);
 
       entry.base = Footer.readBase(log, last.position());

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Deadline;
+import dev.ashlar.protocol.internal.LostPiece;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -19,6 +20,7 @@ import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.engine.VolumeConfig;
+import dev.ashlar.volume.internal.files.LostExtents;
 import dev.ashlar.volume.internal.files.VolumeDirectory;
 import java.io.IOException;
 import java.time.Duration;
@@ -117,7 +119,18 @@ public final class Volumes {
    */
   public Salvage.Report locateLoss(VolumeName name, LongPredicate lostChunks)
       throws AshlarException {
-    return new Inspector(catalog).loss(name, lostChunks);
+    return locateLoss(name, LostExtents.Finder.ofWholeChunks(catalog.fs, lostChunks), _ -> {});
+  }
+
+  /**
+   * The same for lost parts of chunks. For Ashlar's own use.
+   *
+   * @param pieces receives the lost bytes that the volume shows, with their offsets in it
+   */
+  public Salvage.Report locateLoss(
+      VolumeName name, LostExtents.Finder losses, Consumer<LostPiece> pieces)
+      throws AshlarException {
+    return new Inspector(catalog).loss(name, losses, pieces);
   }
 
   /**

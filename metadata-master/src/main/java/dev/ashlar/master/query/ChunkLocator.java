@@ -48,17 +48,20 @@ public final class ChunkLocator {
     long absent = Chunks.all(policy) & ~Chunks.stored(row, policy);
     long reachable = blocks.stream().filter(BlockPlace::reachable).count();
     BlockToken token = tokens.issue(row.chunk(), row.version(), BlockToken.READ, 0, group.id());
+    long lost = 0;
     if (reachable + Long.bitCount(absent) < policy.k()) {
       blocks = places(row, group, policy, view, _ -> true); // try unresponsive servers too
       if (includeMissing) {
+        lost = lostBlocks(blocks, policy, absent);
         addDoubtful(blocks, row, group, policy, view, token.expiresMs() >> 10 & 1);
+        addSilent(blocks, lost, group, view);
       }
     }
     return new ChunkPlace(
         index,
         row.chunk(),
         row.version(),
-        0,
+        lost,
         row.storedLength(),
         row.validLength(),
         group.id(),
@@ -66,6 +69,30 @@ public final class ChunkLocator {
         blocks,
         row.roots(),
         token);
+  }
+
+  /** What is left of a lost block on a silent disk is away, and readers must not give it up. */
+  private static void addSilent(
+      List<BlockPlace> blocks, long lost, GroupRow group, ClusterView view) {
+    for (int i = 0; i < blocks.size(); i++) {
+      for (long disk : new long[] {group.members()[i], group.replacements()[i]}) {
+        if (Chunks.has(lost, i)
+            && !blocks.get(i).exists()
+            && disk != 0
+            && view.disk(disk).health().isSilent()) {
+          blocks.set(i, at(disk, disk != group.members()[i], view, _ -> true));
+        }
+      }
+    }
+  }
+
+  /** See {@link ChunkPlace#lostBlocks}. */
+  private static long lostBlocks(List<BlockPlace> blocks, Policy policy, long absent) {
+    long lost = 0;
+    for (int i = 0; i < blocks.size(); i++) {
+      lost |= blocks.get(i).exists() || Chunks.has(absent, i) ? 0 : 1L << i;
+    }
+    return Long.bitCount(lost) > policy.m() ? lost : 0;
   }
 
   private static List<BlockPlace> places(

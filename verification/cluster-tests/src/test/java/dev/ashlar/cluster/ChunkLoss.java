@@ -1,16 +1,26 @@
 package dev.ashlar.cluster;
 
 import dev.ashlar.chunkserver.server.ChunkServer;
+import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.chunkserver.store.FileExtent;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentRequest;
+import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.NullMarked;
@@ -35,12 +45,64 @@ record ChunkLoss(InProcessCluster cluster, AshlarFileSystem fs) {
             .filter(i -> i != spared && blocks.get(i).exists())
             .toArray();
     for (int i : doomed) {
-      storeOf(blocks.get(i)).delete(List.of(key(chunk, i))).join();
+      delete(chunk, i);
     }
     for (int i : doomed) { // only now, so that no block is rebuilt from the others
-      fs.admin().reportBad(key(chunk, i), blocks.get(i).disk(), "destroyed by a test");
+      report(chunk, i);
     }
     InProcessCluster.await("the masters to notice the loss", () -> lostChunks() > before);
+  }
+
+  /** Changes one bit of a stored slice, and tells nobody. */
+  void spoil(ChunkPlace chunk, int index, int slice)
+      throws IOException, ReflectiveOperationException {
+    long offset = (long) slice * BlockLayout.SLICE_BYTES;
+    try (BlockBytes bytes =
+        storeOf(chunk.blocks().get(index)).locate(key(chunk, index), offset, 1)) {
+      FileExtent first = bytes.extents().getFirst();
+      ByteBuffer one = ByteBuffer.allocate(1);
+      first.channel().read(one, first.position());
+      Path segment = segmentOf(chunk.blocks().get(index).disk(), first.channel());
+      try (FileChannel file = FileChannel.open(segment, StandardOpenOption.WRITE)) {
+        file.write(one.put(0, (byte) (one.get(0) ^ 1)).flip(), first.position());
+      }
+    }
+  }
+
+  /** The store's own channel cannot write, so this finds its file by the header. */
+  private Path segmentOf(long disk, FileChannel channel) throws IOException {
+    String home =
+        fs.admin().status().disks().stream()
+            .filter(d -> d.id() == disk)
+            .findFirst()
+            .orElseThrow()
+            .path();
+    try (DirectoryStream<Path> segments = Files.newDirectoryStream(Path.of(home, "log"), "*.seg")) {
+      for (Path segment : segments) {
+        try (FileChannel candidate = FileChannel.open(segment)) {
+          if (header(candidate).equals(header(channel))) {
+            return segment;
+          }
+        }
+      }
+    }
+    throw new AssertionError("No such segment in " + home);
+  }
+
+  private static ByteBuffer header(FileChannel segment) throws IOException {
+    ByteBuffer bytes = ByteBuffer.allocate(64);
+    segment.read(bytes, 0);
+    return bytes.flip();
+  }
+
+  /** Deletes one block, and tells nobody. */
+  void delete(ChunkPlace chunk, int index) throws ReflectiveOperationException {
+    storeOf(chunk.blocks().get(index)).delete(List.of(key(chunk, index))).join();
+  }
+
+  /** Makes the masters have a block verified. */
+  void report(ChunkPlace chunk, int index) throws AshlarException {
+    fs.admin().reportBad(key(chunk, index), chunk.blocks().get(index).disk(), "damaged by a test");
   }
 
   long lostChunks() throws AshlarException {

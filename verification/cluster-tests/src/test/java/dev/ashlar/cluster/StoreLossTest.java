@@ -150,7 +150,7 @@ class StoreLossTest extends StoreFixture {
     loss().destroy(lane, offsetOf(lane, 1, 0), 1);
 
     assertTrue(cluster.run("fsck").out().contains("volume v@s: volume bytes 0 to "));
-    List<Range> lost = volumes.locateLoss(name("v"), _ -> true).lost();
+    List<Range> lost = lostRanges("v");
     assertEquals(lost, salvage("v").lost());
     lost.forEach(
         range -> Arrays.fill(tags, (int) (range.start() / BLOCK), (int) (range.end() / BLOCK), 0));
@@ -246,7 +246,7 @@ class StoreLossTest extends StoreFixture {
     roundsUntil("the next job to report the loss", () -> !jobFailures().isEmpty());
     assertEquals(BaseNotice.Pressure.NONE, BaseNotice.read(fs, log).orElseThrow().pressure());
 
-    List<Range> lost = volumes.locateLoss(name("v@b"), _ -> true).lost();
+    List<Range> lost = lostRanges("v@b");
     assertEquals(1, lost.size());
     int first = (int) (lost.getFirst().start() / BLOCK);
     assertTrue(first > 0, "the first leaf is intact");
@@ -331,11 +331,16 @@ class StoreLossTest extends StoreFixture {
   /** Reads as {@code export --skip-errors} does, compares the content, and returns the losses. */
   private List<Range> export(String volume, int[] tags) throws IOException {
     try (AttachedVolume attached = volumes.attachReadOnly(name(volume), MEMORY, true)) {
+      verify(new LenientReader(attached), tags, volume);
+    }
+    return lostRanges(volume);
+  }
+
+  private List<Range> lostRanges(String volume) throws IOException {
+    try (AttachedVolume attached = volumes.attachReadOnly(name(volume), MEMORY, true)) {
       LenientReader reader = new LenientReader(attached);
       RawImages.exportStream(reader, Channels.newChannel(OutputStream.nullOutputStream()), _ -> {});
-      List<Range> lost = reader.lost();
-      verify(reader, tags, volume);
-      return lost;
+      return reader.lost();
     }
   }
 

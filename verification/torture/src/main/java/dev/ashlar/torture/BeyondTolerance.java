@@ -72,7 +72,10 @@ record BeyondTolerance(
     log(unreadable.size() + " files are lost; reported by the masters: " + reported.size());
     Set<String> found = lost(health.fsck());
     requireSubset("Lost but not found by fsck", found, unreadable);
-    requireSubset("Reported as lost by the masters, but not by fsck", found, reported);
+    requireSubset(
+        "Reported as lost by the masters, but not by fsck",
+        found,
+        reported.stream().filter(unreadable::contains).toList());
     if (reported.size() < LISTED) {
       requireSubset("Lost but not reported by the masters", reported, unreadable);
     }

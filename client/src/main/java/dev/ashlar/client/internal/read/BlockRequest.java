@@ -25,6 +25,7 @@ final class BlockRequest {
   private @Nullable ByteBuf bytes;
   private @Nullable String failure;
   private boolean gone;
+  private boolean absent;
 
   /**
    * Creates a pending request.
@@ -86,10 +87,20 @@ final class BlockRequest {
     failure = reason;
   }
 
-  /** Records that the server lacks the block, or has it damaged. */
+  /** Records that the requested range of the block is damaged. */
   void failPermanently(String reason) {
     fail(reason);
     gone = true;
+  }
+
+  /** Records that the server lacks the whole block. */
+  void failAsAbsent(String reason) {
+    failPermanently(reason);
+    absent = true;
+  }
+
+  boolean absent() {
+    return absent;
   }
 
   /** Whether the block is known to be missing or damaged. */

@@ -8,7 +8,10 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Backoff;
+import dev.ashlar.protocol.internal.LostBytes;
 import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -35,7 +38,10 @@ public final class ContentStream implements AutoCloseable {
   /** The smallest read-ahead; it doubles with each read. */
   private static final long MIN_AHEAD = 256 << 10;
 
-  /** How long an undecodable range is retried: servers may be restarting. */
+  /**
+   * How long an undecodable range is retried, unless the masters know that it is lost. Servers may
+   * be restarting, and the masters may offer further copies once they have learned of the damage.
+   */
   private static final Duration RETRY_PERIOD = Duration.ofSeconds(5);
 
   private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(256 << 10).asReadOnlyBuffer();
@@ -200,23 +206,36 @@ public final class ContentStream implements AutoCloseable {
       }
       Extent failed = head.extent();
       long limit = failed.end();
-      if (confirmed) {
-        long sliceEnd =
-            position + BlockLayout.SLICE_BYTES - failed.chunkOffset() % BlockLayout.SLICE_BYTES;
-        if (limit > sliceEnd) {
+      long sliceEnd =
+          position + BlockLayout.SLICE_BYTES - failed.chunkOffset() % BlockLayout.SLICE_BYTES;
+      boolean damageIsKnown = range.place().lostBlocks() != 0;
+      List<Range> lost = limit > sliceEnd ? List.of() : range.lostRanges();
+      boolean hopeless = damageIsKnown && !lost.isEmpty();
+      if (limit > sliceEnd) {
+        if (confirmed || damageIsKnown) {
           // Blocks that are damaged in different places can still be decoded slice by slice.
           limit = sliceEnd;
           ahead = 1;
-        } else if (world.nanoTime() - deadline > 0) {
-          throw unreadable(failed, range);
         }
+      } else if (confirmed && world.nanoTime() - deadline > 0) {
+        throw unreadable(failed, range, lost);
+      } else if (confirmed && !hopeless) {
         Waits.sleep(world, backoff.nextMs(world.random()));
       }
       releaseAll();
       Extent fresh = source.refresh(position).clip(position, limit);
       confirmed = !fresh.isHole() && fresh.chunk().id() == failed.chunk().id();
+      if (hopeless && confirmed && isUnchanged(range.place(), fresh.chunk().place())) {
+        throw unreadable(failed, range, lost);
+      }
       var _ = tryStart(firstStripes(fresh));
     }
+  }
+
+  private static boolean isUnchanged(ChunkPlace before, ChunkPlace after) {
+    return before.version() == after.version()
+        && before.lostBlocks() == after.lostBlocks()
+        && before.blocks().equals(after.blocks());
   }
 
   /** Whether decoding stood in for a block that had no server when its location was fetched. */
@@ -225,24 +244,45 @@ public final class ContentStream implements AutoCloseable {
         && !range.place().blocks().stream().allMatch(BlockPlace::reachable);
   }
 
-  private AshlarException unreadable(Extent extent, RangeRead range) {
-    boolean away = range.isOnlyUnavailable();
+  /** The error for a slice whose bytes are in one of the {@code lost} ranges, or else are away. */
+  private AshlarException unreadable(Extent extent, RangeRead range, List<Range> lost)
+      throws AshlarException {
     Policy policy = extent.chunk().policy();
-    return new AshlarException(
-        away ? ErrorCode.DATA_AWAY : ErrorCode.DATA_LOST,
+    Range inFile = new Range(source.fileOffset(extent.offset()), lostLength(extent, lost));
+    String message =
         String.format(
             Locale.ROOT,
-            "Bytes %d to %d of %s cannot be read: fewer than %d of the %d blocks of chunk %d are readable (%s). %s",
-            source.fileOffset(extent.offset()),
-            source.fileOffset(extent.offset()) + extent.length(),
+            "Bytes %d to %d of %s cannot be read: fewer than %d of the %d blocks of chunk %d are readable (%s). ",
+            inFile.offset(),
+            inFile.offset() + inFile.length(),
             name,
             policy.k(),
             policy.width(),
             extent.chunk().id(),
-            range.describeFailures(),
-            away
-                ? "They are not lost: bring back the servers that do not answer ('ashlar status'), or open their ports to this host ('ashlar doctor'), then read it again"
-                : "Bring back the disks that held them if you can; 'ashlar fsck' lists the affected files"));
+            range.describeFailures());
+    return lost.isEmpty()
+        ? new AshlarException(
+            ErrorCode.DATA_AWAY,
+            message
+                + "They are not lost: bring back the servers that do not answer ('ashlar status'), or open their ports to this host ('ashlar doctor'), then read it again")
+        : new AshlarException(
+            ErrorCode.DATA_LOST,
+            message
+                + "Bring back the disks that held them if you can; 'ashlar fsck' lists the affected files",
+            new LostBytes(extent.chunk().id(), lost, inFile));
+  }
+
+  /** The length of a failed slice, together with the lost bytes that follow it in its extent. */
+  private long lostLength(Extent slice, List<Range> lost) throws AshlarException {
+    for (Range range : lost) {
+      long length = range.offset() + range.length() - slice.chunkOffset();
+      if (length > 0) {
+        Extent whole = source.at(slice.offset()).clip(slice.offset(), end);
+        boolean unmoved = !whole.isHole() && whole.chunk().id() == slice.chunk().id();
+        return Math.min(length, (unmoved ? whole : slice).length());
+      }
+    }
+    return slice.length();
   }
 
   /** Read-only zeros: at most {@code count} bytes, and at most a few MiB. */

@@ -1,5 +1,6 @@
 package dev.ashlar.client.internal.read;
 
+import dev.ashlar.client.internal.damage.SliceState;
 import dev.ashlar.erasure.ErasureCode;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
@@ -7,6 +8,7 @@ import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -168,7 +170,7 @@ final class RangeRead {
 
   /** Advances the read after a request has changed state. Returns further requests to send. */
   List<BlockRequest> advance(long nowNs, Predicate<BlockPlace> avoided) {
-    if (done || !anyOutstanding(_ -> true)) {
+    if (done || !anyOutstanding(request -> !isRecovered(request.block))) {
       done = true;
       return List.of();
     }
@@ -205,17 +207,41 @@ final class RangeRead {
     return anyOutstanding(request -> !request.isAwaited());
   }
 
+  /** Whether a second request has fetched a data block itself. */
+  private boolean isRecovered(int i) {
+    return recovery[i] != null && recovery[i].isReceived();
+  }
+
+  /** Whether a data block can only be decoded, because all requests for it have failed. */
+  private boolean needsDecoding(BlockRequest own) {
+    BlockRequest second = recovery[own.block];
+    return own.state() == BlockRequest.State.FAILED
+        && (second == null || second.state() == BlockRequest.State.FAILED);
+  }
+
   /** Whether neither the requests in flight nor any further ones can complete the read. */
   boolean stuck() {
-    return !done && missing() && count(this::mayArrive) < policy.k();
+    return !done && anyOutstanding(this::needsDecoding) && count(this::mayArrive) < policy.k();
   }
 
   /**
-   * For a stuck read, whether it would succeed if every server answered: enough blocks are on disks
-   * that are not lost, and are not known to be missing.
+   * For a stuck read within one slice, the ranges of the chunk that it has shown to be lost. Empty
+   * if the read might succeed once every server answers.
    */
-  boolean isOnlyUnavailable() {
-    return count(i -> isZero(i) || (place.blocks().get(i).exists() && !isGone(i))) >= policy.k();
+  List<Range> lostRanges() {
+    long row = rowsFrom / BlockLayout.SLICE_BYTES;
+    List<Range> lost =
+        SliceState.LOST.rangesIn(
+            policy,
+            place.storedLength(),
+            (i, slice) ->
+                !place.blocks().get(i).exists()
+                        || anyRequest(i, slice == row ? BlockRequest::gone : BlockRequest::absent)
+                    ? SliceState.LOST
+                    : SliceState.AWAY);
+    return lost.stream().anyMatch(r -> r.offset() <= from && from < r.offset() + r.length())
+        ? lost
+        : List.of();
   }
 
   /** Whether block {@code i} has no byte in the rows: it counts as zeros. */
@@ -256,9 +282,9 @@ final class RangeRead {
             : request.state() != BlockRequest.State.FAILED);
   }
 
-  private boolean isGone(int i) {
-    return (i < policy.k() && primary[i] != null && primary[i].gone())
-        || (recovery[i] != null && recovery[i].gone());
+  private boolean anyRequest(int i, Predicate<BlockRequest> condition) {
+    return (i < policy.k() && primary[i] != null && condition.test(primary[i]))
+        || (recovery[i] != null && condition.test(recovery[i]));
   }
 
   /** Chooses another block to request. Healthy servers come first, then data before parity. */

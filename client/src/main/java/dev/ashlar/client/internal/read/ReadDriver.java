@@ -261,15 +261,19 @@ final class ReadDriver implements AutoCloseable {
       case UNAVAILABLE, TIMEOUT -> services.readHealth().recordFailure(request.place, code);
       case DISK_FAILED -> {
         services.readHealth().recordFailure(request.place, code);
-        request.failPermanently(failure);
+        request.failAsAbsent(failure);
       }
       case BAD_TOKEN -> placesMoved = true;
       case VERSION_GONE, NOT_FOUND -> {
         placesMoved = true;
-        request.failPermanently(failure);
+        request.failAsAbsent(failure);
       }
       case CORRUPT -> {
         report(request, "The server found it corrupt");
+        request.failPermanently(failure);
+      }
+      case DATA_LOST -> { // masked parity, which hides any damage of the stored block
+        report(request, "Its server could not decode the chunk for a reader");
         request.failPermanently(failure);
       }
       default -> {}
@@ -311,8 +315,11 @@ final class ReadDriver implements AutoCloseable {
     return Arrays.equals(Checksums.slices(bytes.nioBuffer()), crcs);
   }
 
-  /** Reports a bad block to the leader in the background. */
+  /** Reports a bad block to the leader in the background, unless the leader knows it. */
   private void report(BlockRequest request, String reason) {
+    if ((request.range.place().lostBlocks() >>> request.block & 1) != 0) {
+      return;
+    }
     MasterRequest.ReportBad bad =
         new MasterRequest.ReportBad(request.range.key(request), request.place.disk(), reason);
     // A failure is ignored, because the scrub finds the block too.

@@ -39,10 +39,9 @@ record ImageExport(Volumes volumes, Terminal terminal) {
 
   /** Returns the exit code. */
   int exportImage(VolumeName name, String file, boolean skipErrors) throws IOException {
-    try (AttachedVolume volume =
-        volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES, skipErrors)) {
+    try (AttachedVolume volume = attach(name, skipErrors)) {
       LenientReader lenient = new LenientReader(volume);
-      int exit = write(skipErrors ? lenient : volume, file);
+      int exit = write(skipErrors ? lenient : volume, file, skipErrors);
       LostRanges.print(lenient.lost(), terminal.err());
       Damage damage = volume.damage().orElse(null);
       if (damage != null) {
@@ -56,8 +55,15 @@ record ImageExport(Volumes volumes, Terminal terminal) {
     }
   }
 
-  private int write(BlockDevice volume, String file) throws IOException {
-    try (Progress progress = Progress.start("export", terminal)) {
+  private AttachedVolume attach(VolumeName name, boolean skipErrors) throws IOException {
+    try (Progress progress = Progress.start("export", terminal, skipErrors)) {
+      progress.stage("searching for the newest readable state");
+      return volumes.attachReadOnly(name, () -> Volumes.DEFAULT_MEMORY_BYTES, skipErrors);
+    }
+  }
+
+  private int write(BlockDevice volume, String file, boolean skipErrors) throws IOException {
+    try (Progress progress = Progress.start("export", terminal, skipErrors)) {
       progress.expect(1, volume.size());
       if (file.equals(VolumeCall.STANDARD_STREAM)) {
         return exportToStandardOutput(volume, progress);

@@ -29,10 +29,14 @@ final class SalvageAction {
               + " NEW' and salvage the clone");
     }
     PrintStream out = call.terminal().out();
-    Optional<String> journal = call.volumes().salvageJournal(name);
+    Optional<String> journal;
+    try (Progress progress = Progress.start("salvage", call.terminal(), true)) {
+      progress.stage("reading the replicas of the journal");
+      journal = call.volumes().salvageJournal(name);
+    }
     journal.ifPresent(outcome -> out.println(call.terminal().printable(outcome)));
     Optional<Salvage.Report> report;
-    try (Progress progress = Progress.start("salvage", call.terminal())) {
+    try (Progress progress = Progress.start("salvage", call.terminal(), true)) {
       report = call.volumes().salvage(name, !call.has("consistent"), progress::bytes);
     }
     if (report.isEmpty() && journal.isEmpty()) {

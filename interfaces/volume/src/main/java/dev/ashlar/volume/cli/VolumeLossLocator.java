@@ -1,11 +1,14 @@
 package dev.ashlar.volume.cli;
 
 import dev.ashlar.cli.fsck.VolumeLoss;
+import dev.ashlar.cli.fsck.VolumeLoss.LostChunks;
 import dev.ashlar.cli.fsck.VolumeLoss.StoreLoss;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.LostPiece;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
@@ -17,10 +20,16 @@ import dev.ashlar.volume.internal.files.VolumeDirectory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
-/** Translates the lost chunks that {@code fsck} finds in logs and stores into volume offsets. */
+/**
+ * Translates the lost bytes that {@code fsck} finds in logs and stores into volume offsets. Not
+ * thread-safe.
+ */
 public final class VolumeLossLocator implements VolumeLoss.Locator {
   private static final String DATA =
       "Its store has lost chunks. Do not delete the store's files: the cluster frees these chunks"
@@ -34,11 +43,57 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
   private static final String WORKING_COPY =
       "A working copy of its log has lost chunks, and the cluster removes that copy by itself";
 
+  /** The finder of the last call, which the next one is likely to need. */
+  private record Search(AshlarFileSystem fs, LostChunks chunks, LostExtents.Finder finder) {}
+
+  private @Nullable Search last;
+
+  private LostExtents.Finder finder(AshlarFileSystem fs, LostChunks chunks) {
+    Search search = last;
+    if (search == null || !search.fs.equals(fs) || !search.chunks.equals(chunks)) {
+      search = new Search(fs, chunks, new LostExtents.Finder(fs, chunks::of));
+      last = search;
+    }
+    return search.finder;
+  }
+
+  private Salvage.Report map(
+      AshlarFileSystem fs, String name, LostChunks chunks, Consumer<LostPiece> pieces)
+      throws AshlarException {
+    return new Volumes(fs, RealWorld.INSTANCE, "ashlar fsck", Duration.ZERO)
+        .locateLoss(VolumeName.parse(name), finder(fs, chunks), pieces);
+  }
+
+  @Override
+  public void pieces(
+      AshlarFileSystem fs, String name, LostChunks lostChunks, Consumer<LostPiece> visitor)
+      throws AshlarException {
+    var _ = map(fs, name, lostChunks, visitor);
+  }
+
+  @Override
+  public OptionalLong twin(AshlarFileSystem fs, String path) throws AshlarException {
+    StoreName name = StoreName.parse(Paths.name(path)).orElse(null);
+    if (name == null || name.kind() != StoreName.Kind.INDEX) {
+      return OptionalLong.empty();
+    }
+    return new VolumeDirectory(
+            fs, RealWorld.INSTANCE, fs.resolve(Paths.parent(path)).attr().inode())
+        .links(name.volume(), name.store()).stream()
+            .filter(link -> link.name().kind() == name.kind() && !link.name().equals(name))
+            .mapToLong(link -> link.file().inode())
+            .findFirst();
+  }
+
   @Override
   public VolumeLoss locate(AshlarFileSystem fs, String name, Set<Long> lostChunks) {
+    return locate(fs, name, LostChunks.whole(lostChunks));
+  }
+
+  @Override
+  public VolumeLoss locate(AshlarFileSystem fs, String name, LostChunks lostChunks) {
     try {
-      Volumes volumes = new Volumes(fs, RealWorld.INSTANCE, "ashlar fsck", Duration.ZERO);
-      Salvage.Report report = volumes.locateLoss(VolumeName.parse(name), lostChunks::contains);
+      Salvage.Report report = map(fs, name, lostChunks, _ -> {});
       Damage damage = report.damage();
       return new VolumeLoss(
           name,
@@ -51,7 +106,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
 
   @Override
   public StoreLoss locateInStore(
-      AshlarFileSystem fs, String directory, String file, Set<Long> lostChunks) {
+      AshlarFileSystem fs, String directory, String file, LostChunks lostChunks) {
     StoreName name = StoreName.parse(file).filter(StoreName::isLinked).orElse(null);
     if (name == null) {
       return new StoreLoss(List.of(), WORKING_COPY);
@@ -65,7 +120,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
       List<LostExtents> copies = new ArrayList<>();
       for (VolumeDirectory.Link link : files.links(name.volume(), name.store())) {
         if (link.name().kind() == StoreName.Kind.INDEX) {
-          copies.add(LostExtents.in(fs, link.file().inode(), lostChunks::contains));
+          copies.add(finder(fs, lostChunks).in(link.file().inode()));
         }
       }
       return !copies.isEmpty() && LostExtents.overlap(copies)

@@ -11,12 +11,8 @@ import dev.ashlar.volume.internal.store.Version;
 import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.LongConsumer;
-import java.util.function.LongPredicate;
-import org.jspecify.annotations.Nullable;
 
 /** Finds the bytes of a volume that its base has lost, in a lane or in both index copies. */
 public final class BaseSurvey implements EpochWalk.Visitor {
@@ -25,16 +21,11 @@ public final class BaseSurvey implements EpochWalk.Visitor {
   private final PinnedStore store;
   private final LongConsumer progress;
 
-  /** The bytes of each lane that are worth reading; null for all. */
-  private final @Nullable Map<Integer, RangeSet> suspects;
-
   private final RangeSet lost = new RangeSet();
   private final ByteBuffer buffer = ByteBuffer.allocate(BLOCKS_PER_READ * BLOCK_BYTES);
 
-  private BaseSurvey(
-      PinnedStore store, @Nullable Map<Integer, RangeSet> suspects, LongConsumer progress) {
+  private BaseSurvey(PinnedStore store, LongConsumer progress) {
     this.store = store;
-    this.suspects = suspects;
     this.progress = progress;
   }
 
@@ -49,30 +40,8 @@ public final class BaseSurvey implements EpochWalk.Visitor {
     if (!base.hasData()) {
       return new RangeSet();
     }
-    try (PinnedStore store =
-        PinnedStore.open(directory, volume, base.store(), new FailedChunks())) {
-      return new BaseSurvey(store, null, progress).run(base);
-    }
-  }
-
-  /** Reads only the data of a base that lies in chunks that a check has reported as lost. */
-  public static RangeSet readSuspects(
-      VolumeDirectory directory, String volume, LogBase base, LongPredicate lostChunks)
-      throws AshlarException {
-    if (!base.hasData()) {
-      return new RangeSet();
-    }
-    FailedChunks failed = new FailedChunks();
-    Map<Integer, RangeSet> suspects = new HashMap<>();
-    for (VolumeDirectory.Link link : directory.links(volume, base.store())) {
-      LostExtents found = LostExtents.in(directory.fs(), link.file().inode(), lostChunks);
-      failed.of(link.file().inode()).addAll(found.chunks());
-      if (link.name().kind() == StoreName.Kind.DATA) {
-        suspects.put((int) link.name().number(), found.bytes());
-      }
-    }
-    try (PinnedStore store = PinnedStore.open(directory, volume, base.store(), failed)) {
-      return new BaseSurvey(store, suspects, _ -> {}).run(base);
+    try (PinnedStore store = PinnedStore.open(directory, volume, base.store())) {
+      return new BaseSurvey(store, progress).run(base);
     }
   }
 
@@ -89,17 +58,7 @@ public final class BaseSurvey implements EpochWalk.Visitor {
 
   @Override
   public void visit(List<Version> versions) throws AshlarException {
-    check(
-        versions.stream()
-            .filter(this::isSuspect)
-            .sorted(Comparator.comparingLong(Version::position))
-            .toList());
-  }
-
-  private boolean isSuspect(Version version) {
-    RangeSet lane = suspects == null ? null : suspects.get(Version.lane(version.position()));
-    long offset = Version.offset(version.position());
-    return lane == null || lane.overlaps(offset, offset + (long) version.count() * BLOCK_BYTES);
+    check(versions.stream().sorted(Comparator.comparingLong(Version::position)).toList());
   }
 
   /** Halves the versions until they fit into one read that succeeds, or are one lost block. */
@@ -116,6 +75,7 @@ public final class BaseSurvey implements EpochWalk.Visitor {
       progress.accept(blocks * BLOCK_BYTES);
     } else if (blocks == 1) {
       lost(first.block(), first.end());
+      progress.accept(BLOCK_BYTES);
     } else if (versions.size() > 1) {
       check(versions.subList(0, versions.size() / 2));
       check(versions.subList(versions.size() / 2, versions.size()));

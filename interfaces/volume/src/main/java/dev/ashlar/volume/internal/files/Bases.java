@@ -37,10 +37,9 @@ public final class Bases implements BaseSource {
   public BaseImage open(LogBase base, Resources resources) throws AshlarException {
     VolumeDirectory found = directory.run();
     memoryBytes = resources.memoryBytes();
-    FailedChunks failed = new FailedChunks();
     StoredBase opened =
         new StoredBase(
-            () -> PinnedStore.open(found, volume, base.store(), failed),
+            () -> PinnedStore.open(found, volume, base.store()),
             base,
             cacheOf(base.store()),
             resources,

@@ -28,7 +28,6 @@ public record LogHead(LogBase base, long bytes) {
     if (log.size() == 0 || log.size() % BLOCK_BYTES != 0) {
       throw Blocks.corrupt("footer", log.size() / BLOCK_BYTES);
     }
-    log.checkEnd();
     return new LogHead(Footer.readBase(log, log.size() / BLOCK_BYTES - 1), log.size());
   }
 

@@ -8,18 +8,16 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.LostBytes;
 import dev.ashlar.volume.internal.base.BaseImage;
 import dev.ashlar.volume.internal.base.BaseSource;
 import dev.ashlar.volume.internal.base.LogBase;
 import dev.ashlar.volume.log.Blocks;
-import dev.ashlar.volume.log.Footer;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 
 /** One committed version of a log, which stays readable whatever happens to the file. */
 public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
@@ -34,32 +32,18 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
   private final FileReader reader;
   private final KnownLosses losses;
   private final BaseSource bases;
-  private volatile boolean damaged;
 
   /** Opens a file whose base, if it has one, is not needed. */
   public PinnedLog(AshlarFileSystem fs, World world, long inode) throws AshlarException {
     this(fs, world, inode, NO_BASES);
   }
 
-  /** Opens a file of a store, and shares the failed chunks with its other versions. */
-  PinnedLog(AshlarFileSystem fs, World world, long inode, FailedChunks failed)
-      throws AshlarException {
-    this(fs, world, inode, NO_BASES, failed.of(inode));
-  }
-
   /** Takes over the bases. */
   public PinnedLog(AshlarFileSystem fs, World world, long inode, BaseSource bases)
       throws AshlarException {
-    this(fs, world, inode, bases, new HashSet<>());
-  }
-
-  private PinnedLog(
-      AshlarFileSystem fs, World world, long inode, BaseSource bases, Set<Long> failedChunks)
-      throws AshlarException {
     this.fs = fs;
     reader = fs.reader(inode);
-    losses = new KnownLosses(fs, world, reader.attr(), failedChunks);
-    damaged = !failedChunks.isEmpty();
+    losses = new KnownLosses(fs, world, reader.attr());
     this.bases = bases;
   }
 
@@ -78,19 +62,6 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
     return reader;
   }
 
-  /** Marks the log as damaged if its last {@link Footer} is lost, so that reads fail fast. */
-  public void checkEnd() throws AshlarException {
-    if (size() > 0 && losses.overlap(size() - 1, size())) {
-      damaged = true;
-    }
-  }
-
-  /** Records a lost chunk, so that its first read fails at once instead of after seconds. */
-  public void noteLost(long chunk) {
-    damaged = true;
-    losses.noteLost(chunk);
-  }
-
   @Override
   public long size() {
     return reader.size();
@@ -98,44 +69,28 @@ public final class PinnedLog implements LogSource, BaseSource, AutoCloseable {
 
   @Override
   public void read(long offset, ByteBuffer target) throws AshlarException {
-    long end = offset + target.remaining();
-    if (damaged && losses.overlap(offset, end)) {
-      throw new AshlarException(ErrorCode.DATA_LOST, "A part of the volume's log is lost");
+    read(new long[] {offset}, new ByteBuffer[] {target}); // this form does not read ahead
+  }
+
+  @Override
+  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
+    for (int i = 0; i < offsets.length; i++) {
+      if (losses.overlap(offsets[i], offsets[i] + targets[i].remaining())) {
+        throw new AshlarException(ErrorCode.DATA_LOST, "A part of the volume's log is lost");
+      }
     }
     try {
-      reader.read(new long[] {offset}, new ByteBuffer[] {target}); // this form does not read ahead
+      reader.read(offsets, targets);
     } catch (AshlarException e) {
-      if (e.code() == ErrorCode.DATA_LOST) {
-        damaged = true;
-        losses.noteFailure(offset, end);
+      LostBytes found = LostBytes.of(e);
+      if (found != null) {
+        losses.add(found);
       }
       throw e;
     }
-    if (target.hasRemaining()) {
-      throw Blocks.corrupt("data", offset / BLOCK_BYTES);
-    }
-  }
-
-  /** Once a loss is known, ranges are read one by one, to learn which are affected. */
-  @Override
-  public void read(long[] offsets, ByteBuffer[] targets) throws AshlarException {
-    try {
-      if (!damaged) {
-        reader.read(offsets, targets);
-      }
-    } catch (AshlarException e) {
-      if (e.code() != ErrorCode.DATA_LOST) {
-        throw e;
-      }
-      damaged = true;
-      if (offsets.length == 1) {
-        losses.noteFailure(offsets[0], offsets[0] + targets[0].remaining());
-        throw e;
-      }
-    }
     for (int i = 0; i < offsets.length; i++) {
       if (targets[i].hasRemaining()) {
-        read(offsets[i], targets[i]);
+        throw Blocks.corrupt("data", offsets[i] / BLOCK_BYTES);
       }
     }
   }

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.volume.internal.store.StoreImage;
 import dev.ashlar.volume.internal.store.StoreRoot;
 import dev.ashlar.volume.log.LogSource;
@@ -13,6 +14,9 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** One version of a store, which stays readable whatever happens to its files. Thread-safe. */
 public final class PinnedStore implements AutoCloseable {
@@ -20,21 +24,19 @@ public final class PinnedStore implements AutoCloseable {
   private static final int ATTEMPTS = 20;
 
   private final AshlarFileSystem fs;
-  private final FailedChunks failed;
   private final List<PinnedLog> copies = new ArrayList<>();
   private final Map<Integer, PinnedLog> lanes = new HashMap<>();
   private StoreRoot root = new StoreRoot();
 
-  private PinnedStore(AshlarFileSystem fs, FailedChunks failed) {
-    this.failed = failed;
+  private PinnedStore(AshlarFileSystem fs) {
     this.fs = fs;
   }
 
   /** Fails with VERSION_GONE if the directory does not have the store. */
-  static PinnedStore open(VolumeDirectory directory, String volume, long store, FailedChunks failed)
+  static PinnedStore open(VolumeDirectory directory, String volume, long store)
       throws AshlarException {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-      PinnedStore pinned = new PinnedStore(directory.fs(), failed);
+      PinnedStore pinned = new PinnedStore(directory.fs());
       boolean complete = false;
       try {
         complete =
@@ -55,7 +57,7 @@ public final class PinnedStore implements AutoCloseable {
   /** Reads only the root of a store's present version. */
   public static StoreRoot readRoot(VolumeDirectory directory, List<VolumeDirectory.Link> links)
       throws AshlarException {
-    try (PinnedStore pinned = new PinnedStore(directory.fs(), new FailedChunks())) {
+    try (PinnedStore pinned = new PinnedStore(directory.fs())) {
       pinned.pinIndex(directory, links);
       return StoreRoot.read(pinned.index());
     }
@@ -68,8 +70,7 @@ public final class PinnedStore implements AutoCloseable {
     for (VolumeDirectory.Link link : links) {
       if (link.name().kind() == StoreName.Kind.DATA) {
         lanes.put(
-            (int) link.name().number(),
-            new PinnedLog(fs, directory.world(), link.file().inode(), failed));
+            (int) link.name().number(), new PinnedLog(fs, directory.world(), link.file().inode()));
       }
     }
     List<VolumeDirectory.Link> after = directory.links(volume, store);
@@ -91,7 +92,7 @@ public final class PinnedStore implements AutoCloseable {
             .filter(link -> link.name().kind() == StoreName.Kind.INDEX)
             .sorted(Comparator.comparingLong(link -> link.name().number()))
             .toList()) {
-      copies.add(new PinnedLog(fs, directory.world(), link.file().inode(), failed));
+      copies.add(new PinnedLog(fs, directory.world(), link.file().inode()));
     }
     if (copies.isEmpty()) {
       throw StoreImage.released();
@@ -104,12 +105,24 @@ public final class PinnedStore implements AutoCloseable {
     return fs.getattr(pinned.inode()).version() == pinned.version();
   }
 
+  /** The versions of all its files. They are equal for two pins of an unchanged store. */
+  Set<ExtentRequest.Pin> versions() {
+    return Stream.concat(copies.stream(), lanes.values().stream())
+        .map(file -> file.reader().attr())
+        .map(file -> new ExtentRequest.Pin(file.inode(), file.version()))
+        .collect(Collectors.toSet());
+  }
+
   public StoreRoot root() {
     return root;
   }
 
   public LogSource index() {
     return new MirroredIndex(copies);
+  }
+
+  Set<Integer> laneNumbers() {
+    return Set.copyOf(lanes.keySet());
   }
 
   public int laneCount() {
@@ -119,10 +132,14 @@ public final class PinnedStore implements AutoCloseable {
   public PinnedLog lane(int lane) throws AshlarException {
     PinnedLog file = lanes.get(lane);
     if (file == null) {
-      throw new AshlarException(
-          ErrorCode.DATA_LOST, "A data file of the volume's store was removed from /.volumes");
+      throw laneRemoved();
     }
     return file;
+  }
+
+  static AshlarException laneRemoved() {
+    return new AshlarException(
+        ErrorCode.DATA_LOST, "A data file of the volume's store was removed from /.volumes");
   }
 
   @Override

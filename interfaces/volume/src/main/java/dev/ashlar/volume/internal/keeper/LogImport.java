@@ -135,7 +135,6 @@ final class LogImport implements AutoCloseable {
     PinnedLog file =
         new PinnedLog(directory.fs(), directory.world(), inode, (_, _) -> BaseImage.EMPTY);
     pinned.add(file);
-    file.checkEnd();
     return Volume.openReadOnly(
         file,
         VolumeConfig.standard(directory.world(), 0, () -> MEMORY_BYTES, () -> {}),
