@@ -180,6 +180,7 @@ public final class LmdbFile implements Closeable {
   private long lastPage;
   private long entries;
   private @Nullable Tree main;
+  private @Nullable PageChecksums checksums;
 
   /** Checks nothing until {@link #tables} is called. */
   public LmdbFile(Path path) throws IOException {
@@ -247,6 +248,10 @@ public final class LmdbFile implements Closeable {
     BitSet lists = (BitSet) taken.clone();
     lists.andNot(free);
     return new LmdbTable.Version(transaction, tree, (int) lastPage + 1, free, lists);
+  }
+
+  void shareChecksums(PageChecksums shared) {
+    checksums = shared;
   }
 
   int pageBytes() {
@@ -484,7 +489,8 @@ public final class LmdbFile implements Closeable {
     if (!leaf) {
       children.add(new Page(page.tree, child, page.height - 1, previous, page.to));
     }
-    if (filled != pageBytes - upper) {
+    if (filled != pageBytes - upper
+        || (checksums != null && !checksums.matches((int) page.number, bytes))) {
       throw damaged(page.number);
     }
     return children;

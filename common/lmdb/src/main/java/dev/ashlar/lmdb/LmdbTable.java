@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * Here both concern only the calling thread. The two can take turns on a file.
  *
  * <p>Any thread may read a {@link Snapshot}. One thread at a time may run an {@link LmdbUpdate}.
- * The caller keeps other processes away, and verifies the file with {@link LmdbFile}.
+ * The caller keeps other processes away, and verifies the file with {@link LmdbFile}. A page that
+ * is damaged after it was written, read or {@linkplain #trust verified} fails its next read.
  */
 public final class LmdbTable implements Closeable {
   static final int MAX_VALUE_BYTES = 16 << 20;
@@ -59,14 +60,30 @@ public final class LmdbTable implements Closeable {
   public static LmdbTable open(Path path, String name, boolean writable) throws IOException {
     if (writable && (Files.notExists(path) || Files.size(path) == 0)) {
       Files.write(path, new byte[0]);
-      try (PageFile created = new PageFile(path, NEW_PAGE_BYTES, true)) {
+      try (PageFile created = new PageFile(path, NEW_PAGE_BYTES, PageWriter.open(path, true))) {
         LmdbUpdate.format(created);
       }
     }
+    return open(path, name, PageWriter.open(path, writable));
+  }
+
+  /** Takes ownership of the writer. */
+  static LmdbTable open(Path path, String name, PageWriter writer) throws IOException {
     try (LmdbFile stored = new LmdbFile(path)) {
       Version newest = stored.version(name);
-      return new LmdbTable(new PageFile(path, stored.pageBytes(), writable), newest);
+      return new LmdbTable(new PageFile(path, stored.pageBytes(), writer), newest);
+    } catch (IOException | RuntimeException e) {
+      writer.close();
+      throw e;
     }
+  }
+
+  /**
+   * Remembers the checksums of the pages that a check of this file reads from now on. A snapshot
+   * must keep the version that it checks.
+   */
+  public void trust(LmdbFile check) {
+    check.shareChecksums(file.checksums);
   }
 
   /** The pages of the current version are not reused until the result is closed. */
@@ -166,6 +183,22 @@ public final class LmdbTable implements Closeable {
         }
       }
       return true;
+    }
+
+    /** The lowest key from this one on, null if there is none. Reads no large value. */
+    public byte @Nullable [] ceilingKey(byte[] key) throws IOException {
+      return ceilingKey(root, height, key);
+    }
+
+    private byte @Nullable [] ceilingKey(Node page, int level, byte[] key) throws IOException {
+      List<Node> nodes = file.nodes(page, level);
+      for (Node node : nodes.subList(start(nodes, level, key), nodes.size())) {
+        byte[] found = level == 0 ? node.key().clone() : ceilingKey(node, level - 1, key);
+        if (found != null) {
+          return found;
+        }
+      }
+      return null;
     }
 
     /** The highest key below this one, null if there is none. */

@@ -12,17 +12,17 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and writes the pages of an LMDB file with system calls. Any thread may read, but not a page
- * that is being written. A page that cannot be read counts as {@link Damaged}.
+ * that is being written. A page that cannot be read counts as {@link Damaged}, and so does a branch
+ * or a leaf that is out of order or has changed behind this class.
  */
 final class PageFile implements Closeable {
   private static final int CONCURRENT_READS = 4;
@@ -31,6 +31,7 @@ final class PageFile implements Closeable {
   private record Cached(int number, List<Node> nodes) {}
 
   final int pageBytes;
+  final PageChecksums checksums = new PageChecksums();
   private final Path path;
 
   /** Not a FileChannel, because interrupting one reader would close it for all. */
@@ -38,12 +39,13 @@ final class PageFile implements Closeable {
 
   private final AtomicReferenceArray<@Nullable Cached> cache =
       new AtomicReferenceArray<>(CACHED_PAGES);
-  private final FileChannel writer;
+  private final PageWriter writer;
 
-  PageFile(Path path, int pageBytes, boolean writable) throws IOException {
+  /** Takes ownership of the writer. */
+  PageFile(Path path, int pageBytes, PageWriter writer) throws IOException {
     this.path = path;
     this.pageBytes = pageBytes;
-    writer = FileChannel.open(path, writable ? StandardOpenOption.WRITE : StandardOpenOption.READ);
+    this.writer = writer;
     try {
       while (readers.size() < CONCURRENT_READS) {
         readers.add(new RandomAccessFile(path.toFile(), "r"));
@@ -69,9 +71,23 @@ final class PageFile implements Closeable {
       } catch (RuntimeException e) {
         throw damaged(number);
       }
+      if (!isInOrder(cached.nodes, height) || !checksums.matches(number, page)) {
+        throw damaged(number);
+      }
       cache.set(number % CACHED_PAGES, cached);
     }
     return cached.nodes;
+  }
+
+  /** A branch ignores its first key. */
+  private static boolean isInOrder(List<Node> nodes, int height) {
+    int first = height == 0 ? 0 : 1;
+    for (int i = first + 1; i < nodes.size(); i++) {
+      if (Arrays.compareUnsigned(nodes.get(i - 1).key(), nodes.get(i).key()) >= 0) {
+        return false;
+      }
+    }
+    return nodes.size() > first;
   }
 
   byte[] value(Node entry) throws Damaged {
@@ -111,13 +127,14 @@ final class PageFile implements Closeable {
   void write(int number, int kind, ByteBuffer page) throws IOException {
     cache.set(number % CACHED_PAGES, null);
     page.clear().putLong(PAGE_NUMBER, number).putChar(PAGE_KIND, (char) kind);
-    while (page.hasRemaining()) {
-      writer.write(page, (long) number * pageBytes + page.position());
+    if (kind == BRANCH || kind == LEAF) {
+      checksums.written(number, page);
     }
+    writer.write((long) number * pageBytes, page);
   }
 
   void sync() throws IOException {
-    writer.force(false);
+    writer.sync();
   }
 
   /** Waits for the reads in progress, whose descriptors must not be reused meanwhile. */

@@ -75,6 +75,11 @@ public final class PageProbe implements Closeable {
     }
   }
 
+  /** See {@link LmdbTable#trust}. */
+  public void vouchTo(LmdbTable table) {
+    table.trust(file);
+  }
+
   /** Checks the pages that lead to a key, and their neighbours. */
   public void checkAround(byte[] key) throws IOException {
     Checked page = root;

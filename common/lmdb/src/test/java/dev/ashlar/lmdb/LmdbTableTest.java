@@ -112,6 +112,7 @@ class LmdbTableTest {
       byte[][] next = {null};
       tree.scan(key, (first, _) -> (next[0] = first) == null);
       assertArrayEquals(expected.ceilingKey(key), next[0]);
+      assertArrayEquals(next[0], tree.ceilingKey(key));
     }
   }
 

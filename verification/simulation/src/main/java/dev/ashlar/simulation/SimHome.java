@@ -84,7 +84,7 @@ final class SimHome implements DiskHome {
   }
 
   @Override
-  public void invalidateIndex() {
+  public void suspectIndex() {
     disk.distrustIndex();
   }
 

@@ -532,11 +532,6 @@ public final class DiskDirectory implements DiskHome {
   }
 
   @Override
-  public void invalidateIndex() throws IOException {
-    index.invalidate();
-  }
-
-  @Override
   public void suspectIndex() throws IOException {
     check();
     index.suspect();

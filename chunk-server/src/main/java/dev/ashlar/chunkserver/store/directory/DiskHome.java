@@ -92,13 +92,8 @@ public interface DiskHome extends AutoCloseable {
    */
   default void markIndexClean() throws IOException {}
 
-  /** Makes the next start build the index from the log. */
-  void invalidateIndex() throws IOException;
-
   /** Makes the next start verify the whole index before it uses it. */
-  default void suspectIndex() throws IOException {
-    invalidateIndex();
-  }
+  void suspectIndex() throws IOException;
 
   /**
    * The last stored stamp of the masters' metadata history, which reveals a rollback; empty if

@@ -116,7 +116,7 @@ final class IndexFiles {
       temporaryIndex = true;
       return;
     }
-    invalidate();
+    LocalFiles.delete(folder.resolve(BOOT));
     LocalFiles.delete(folder.resolve(DATA));
     LocalFiles.delete(folder.resolve(LOCK_MDB));
     Files.createDirectories(folder);
@@ -146,10 +146,6 @@ final class IndexFiles {
       file.write(ByteBuffer.wrap(marker.getBytes(StandardCharsets.UTF_8)));
       file.force(true);
     }
-  }
-
-  void invalidate() throws IOException {
-    LocalFiles.delete(folder.resolve(BOOT));
   }
 
   void suspect() throws IOException {

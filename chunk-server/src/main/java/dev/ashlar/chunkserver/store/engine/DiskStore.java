@@ -567,12 +567,12 @@ public final class DiskStore implements BlockStore {
     if (closed.get() || state.log.isReadOnly()) {
       return reason;
     }
-    // A failed write needs no mark: the next opening takes the last checkpoint from the device.
+    // The next opening takes the last checkpoint from the device, and no failed write or lack of
+    // memory has touched that. A bug may have.
     try {
-      if (cause instanceof IndexException) {
+      if (cause instanceof IndexException
+          || !(cause instanceof IOException || cause instanceof OutOfMemoryError)) {
         directory.suspectIndex();
-      } else if (!(cause instanceof IOException)) {
-        directory.invalidateIndex(); // a bug, whose effects no check may find
       }
     } catch (IOException e) {
       LOG.warn("Disk {}: cannot mark its index as suspect", DiskName.id(diskId()), e);

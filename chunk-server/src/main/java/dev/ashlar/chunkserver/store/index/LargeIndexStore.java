@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.store.index;
 
 import dev.ashlar.chunkserver.store.io.LinuxFiles;
 import dev.ashlar.lmdb.LmdbFile;
+import dev.ashlar.lmdb.LmdbTable;
 import dev.ashlar.lmdb.PageProbe;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.EnvironmentException;
@@ -20,8 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * An {@link LmdbStore} that is too large to be verified before it is used. A background thread runs
- * an {@link IndexCheck} on the version that was opened. Until then, the pages around each key are
- * checked before they are used. After any damage was found, every access fails.
+ * an {@link IndexCheck} on the version that was opened. Until then, the pages and entries around
+ * each key are checked before they are used. After any damage was found, every access fails.
  */
 public final class LargeIndexStore implements OrderedStore {
   private static final Logger LOG = LoggerFactory.getLogger(LargeIndexStore.class);
@@ -41,7 +42,10 @@ public final class LargeIndexStore implements OrderedStore {
   private final LmdbFile file;
   private final LmdbFile.Tree table;
   private final LmdbStore store;
-  private final Runnable unpin;
+
+  /** The version that was opened. Its pages are not reused until it has been verified. */
+  private final LmdbTable.Snapshot opened;
+
   private boolean started;
   private long turnStartNs;
   private volatile boolean probing = true;
@@ -84,7 +88,9 @@ public final class LargeIndexStore implements OrderedStore {
     this.file = file;
     this.table = table;
     this.store = store;
-    unpin = store.pin();
+    opened = store.table().snapshot();
+    store.table().trust(file);
+    probe.vouchTo(store.table());
   }
 
   private static IOException translated(Path path, IOException e) {
@@ -180,7 +186,7 @@ public final class LargeIndexStore implements OrderedStore {
   private synchronized void endProbing() {
     if (probing) {
       probing = false;
-      unpin.run();
+      opened.close();
       try (probe;
           file) {
       } catch (IOException e) {
@@ -210,6 +216,7 @@ public final class LargeIndexStore implements OrderedStore {
     try {
       if (probing && failure == null) {
         probe.checkAround(key);
+        new KeyCheck(opened).checkAround(key);
       }
     } catch (IOException e) {
       fail(e);

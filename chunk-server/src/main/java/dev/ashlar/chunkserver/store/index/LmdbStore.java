@@ -69,9 +69,8 @@ public final class LmdbStore implements OrderedStore {
     }
   }
 
-  /** Keeps the pages of the present version from being reused, until the result is run. */
-  Runnable pin() {
-    return table.snapshot()::close;
+  LmdbTable table() {
+    return table;
   }
 
   /** The highest committed key below this one, null if there is none. */

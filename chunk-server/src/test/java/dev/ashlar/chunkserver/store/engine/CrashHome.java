@@ -67,7 +67,7 @@ final class CrashHome implements DiskHome {
   }
 
   @Override
-  public void invalidateIndex() {
+  public void suspectIndex() {
     if (io.alive()) {
       index = null;
     }

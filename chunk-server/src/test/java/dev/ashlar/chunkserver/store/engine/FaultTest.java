@@ -98,6 +98,28 @@ class FaultTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void bugOrLackOfMemoryKeepsTheIndex(boolean bug) throws IOException {
+    try (DiskStore store = open(DiskOptions.DEFAULTS)) {
+      put(store, A, random(1, 100));
+    }
+    try (DiskStore store = open(DiskOptions.DEFAULTS)) {
+      faults.beforeWrite =
+          () -> {
+            if (bug) {
+              throw new IllegalStateException("simulated");
+            }
+            throw new OutOfMemoryError("simulated");
+          };
+      refused(ErrorCode.DISK_FAILED, () -> put(store, B, random(2, 100)));
+    }
+    assertEquals(bug, Files.readString(dir.resolve("d/index/boot")).equals("suspect"));
+    try (DiskHome home = DiskHome.of(dir.resolve("d"))) {
+      assertTrue(home.prepareIndex());
+    }
+  }
+
   /** Cached pages may be those that a failed sync has dropped. */
   @Test
   void indexThatWasNotClosedCleanlyIsReadFromTheDevice() throws IOException {

@@ -19,6 +19,7 @@ record FaultyIo(DiskIo real, Faults faults) implements DiskIo {
   static final class Faults {
     volatile boolean failSync;
     volatile boolean failWrite;
+    volatile Runnable beforeWrite = () -> {};
     volatile int failedSyncs;
     volatile int syncs;
     volatile long fullAfter = Long.MAX_VALUE;
@@ -78,6 +79,7 @@ record FaultyIo(DiskIo real, Faults faults) implements DiskIo {
     @Override
     public void write(long position, ByteBuffer... parts) throws IOException {
       faults.changes.incrementAndGet();
+      faults.beforeWrite.run();
       if (faults.failWrite) {
         throw new IOException("simulated: write failed");
       }

@@ -181,7 +181,7 @@ class LargeIndexTest {
         String.join("\n", entries));
   }
 
-  private static BlockRow row(long chunk) {
+  static BlockRow row(long chunk) {
     int length = BlockLayout.BLOCK_BYTES;
     int segment = (int) (1 + chunk / 32);
     return new BlockRow(
