@@ -430,7 +430,7 @@ public final class ChunkServer implements AutoCloseable {
     reported = drives.addTo(disks.reports());
     for (ServedDisk d : disks.all()) {
       reported.stream()
-          .filter(r -> r.disk() == d.id() && !r.drives().isEmpty())
+          .filter(r -> r.disk() == d.id())
           .forEach(
               r -> d.store().meter().drivesWorked(r.drives().stream().mapToLong(driveWork).sum()));
     }

@@ -66,6 +66,9 @@ final class DiskMonitor {
     this.outbox = outbox;
     this.onStateChange = onStateChange;
     stamps = new StampWriter(disk, world);
+    if (!disk.isSsd()) {
+      disk.store().meter().allowRest(disk.store().report().measured().medium());
+    }
     clockMs = steadyClockMs(world);
     scrub =
         new DiskScrub(
@@ -89,6 +92,7 @@ final class DiskMonitor {
 
   /** Notes for how long the disk has not answered. Call from another thread at every heartbeat. */
   void detectHang() {
+    disk.hang().resting(disk.store().meter().isResting()); // first, so that it outlasts the stall
     long stalledNs = disk.store().meter().stalledNs();
     long now = world.nanoTime(); // read last, so that a pause between the reads is detected
     if (now - watchedNs > timing.heartbeat().plus(PAUSE).toNanos() && !disk.hang().isHung()) {

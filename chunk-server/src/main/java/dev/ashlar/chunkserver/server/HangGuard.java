@@ -24,6 +24,7 @@ final class HangGuard {
   private long stalledNs;
   private boolean overdue;
   private boolean hung;
+  private boolean resting;
 
   HangGuard(long disk) {
     this.disk = disk;
@@ -37,6 +38,11 @@ final class HangGuard {
       overdue = isOverdue;
     }
     releaseWriters();
+  }
+
+  /** Notes whether the disk may have spun down. */
+  synchronized void resting(boolean isResting) {
+    resting = isResting;
   }
 
   /** Notes the leader's verdict. */
@@ -94,6 +100,6 @@ final class HangGuard {
   }
 
   synchronized DiskCondition addTo(DiskCondition condition) {
-    return condition.withStall(TimeUnit.NANOSECONDS.toMillis(stalledNs), overdue);
+    return condition.withStall(TimeUnit.NANOSECONDS.toMillis(stalledNs), overdue, resting);
   }
 }

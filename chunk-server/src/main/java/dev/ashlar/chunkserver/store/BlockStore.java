@@ -184,8 +184,8 @@ public interface BlockStore extends AutoCloseable {
   DiskMeter meter();
 
   /**
-   * Writes and reads a few bytes unless the {@link #meter} has seen such requests lately, so that
-   * the condition of an idle disk is known too. Blocks for the read.
+   * Writes and reads a few bytes if the {@link #meter} needs that, so that the condition of a disk
+   * that gets no requests is known too. Blocks for the read.
    */
   void probe();
 

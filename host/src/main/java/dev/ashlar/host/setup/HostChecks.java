@@ -17,6 +17,7 @@ import dev.ashlar.master.server.MasterConfig;
 import dev.ashlar.master.server.PeerFile;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.DiskCondition;
 import dev.ashlar.protocol.internal.PortCheck;
 import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
@@ -41,11 +42,13 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The checks of {@code ashlar doctor}. One that fails does not stop the others. */
 final class HostChecks {
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration SPIN_UP = Duration.ofMillis(DiskCondition.MAX_WAKING_MS);
   private static final Duration RENEWAL_NOTICE = Duration.ofDays(30);
   private static final Duration CLOCK_LEAD = Duration.ofHours(1);
   private static final int MIN_FREE_PERCENT = 10;
@@ -298,7 +301,12 @@ final class HostChecks {
     } else if (master != null) {
       checkDirectory(master.dir(), Host.MASTER_UNIT);
     }
-    for (DiskDir disk : server == null ? List.<DiskDir>of() : server.disks()) {
+    List<DiskDir> disks = server == null ? List.of() : server.disks();
+    if (!disks.isEmpty()) {
+      var _ =
+          host.machine.succeedsWithin(SPIN_UP, wakeUp(disks.stream().map(DiskDir::path).toList()));
+    }
+    for (DiskDir disk : disks) {
       if (!host.machine.succeedsWithin(TIMEOUT, diskProbe(disk.path()))
           || (failedDisks.contains(disk.path()) && DiskHome.exists(disk.path()))) {
         problem(
@@ -338,6 +346,16 @@ final class HostChecks {
         }
       }
     }
+  }
+
+  /** A command that reads from all disks at once, and ends when they have spun up. */
+  static String[] wakeUp(List<Path> disks) {
+    String script =
+        "for file; do dd if=\"$file\" iflag=nocache count=0 && cat \"$file\" & done; wait";
+    return Stream.concat(
+            Stream.of("sh", "-c", script, "sh"),
+            disks.stream().map(disk -> disk.resolve(DiskDirectory.IDENTITY).toString()))
+        .toArray(String[]::new);
   }
 
   /**

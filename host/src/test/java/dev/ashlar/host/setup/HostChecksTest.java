@@ -36,6 +36,27 @@ class HostChecksTest {
     assertEquals(Set.of(Path.of("/c")), HostChecks.failedPaths(disks));
   }
 
+  /** Each of the two reads ends only once the other has begun. */
+  @Test
+  void disksAreWokenTogether(@TempDir Path dir) throws IOException {
+    Path dd =
+        Files.writeString(
+            dir.resolve("dd"),
+            """
+            #!/bin/sh
+            case $1 in if=first/*) cat pipe >woken ;; *) echo both >pipe ;; esac
+            """);
+    Files.setPosixFilePermissions(dd, PosixFilePermissions.fromString("rwx------"));
+    assertEquals(0, Programs.run(List.of("mkfifo", dir + "/pipe")).exitCode());
+    List<String> command =
+        new ArrayList<>(
+            List.of("env", "--chdir=" + dir, "PATH=" + dir + ":" + System.getenv("PATH")));
+    command.addAll(List.of(HostChecks.wakeUp(List.of(Path.of("first"), Path.of("second")))));
+
+    assertEquals(0, Programs.run(command).exitCode());
+    assertEquals("both\n", Files.readString(dir.resolve("woken")));
+  }
+
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',

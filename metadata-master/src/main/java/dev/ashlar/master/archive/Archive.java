@@ -7,6 +7,8 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.WorkerThread;
 import dev.ashlar.protocol.message.Command;
@@ -20,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,11 +39,26 @@ public final class Archive implements AutoCloseable {
   private static final long STUCK_NS = Duration.ofSeconds(10).toNanos();
 
   private static final long WARN_NS = Duration.ofSeconds(15).toNanos();
+
+  /** The disks may have spun down once the log has not been written for this long. */
+  private static final long REST_NS = Duration.ofMinutes(1).toNanos();
+
+  /** Longer than it takes to learn that a write waits for a spin-up. */
+  private static final long WAKING_KNOWN_NS = Duration.ofSeconds(4).toNanos();
+
+  /**
+   * A change that waits longer for the disks is sent back, so that its client does not time out.
+   */
+  private static final Duration CHANGE_WAIT = Duration.ofSeconds(2);
+
+  private static final Duration BARRIER_WAIT = Duration.ofSeconds(5);
+
   private static final CompletableFuture<Boolean> NOW = CompletableFuture.completedFuture(true);
 
   private final boolean enabled;
   private final ArchiveContext context;
   private final BooleanSupplier held;
+  private final Supplier<CompletableFuture<?>> checkpoint;
   private final LaterChanges laterChanges;
   private final ArchiveKeeper keeper;
   private final RestoreTest test;
@@ -51,6 +69,7 @@ public final class Archive implements AutoCloseable {
   private boolean started;
   private volatile boolean shortOfSpace;
   private volatile boolean spaceWanted;
+  private volatile boolean disksWaking;
 
   /** When the archive was last seen to be restorable, or to have nothing to do. */
   private volatile long restorableNs;
@@ -60,6 +79,7 @@ public final class Archive implements AutoCloseable {
 
   /**
    * @param held whether the metadata may be older than the disks, so that nothing may be written
+   * @param checkpoint logs an entry that makes every disk store a stamp
    */
   public Archive(
       long term,
@@ -69,9 +89,11 @@ public final class Archive implements AutoCloseable {
       RpcSender toServers,
       ScratchStores scratch,
       BooleanSupplier held,
+      Supplier<CompletableFuture<?>> checkpoint,
       LaterChanges laterChanges) {
     this.enabled = enabled;
     this.held = held;
+    this.checkpoint = checkpoint;
     this.laterChanges = laterChanges;
     context = new ArchiveContext(term, metadata, view, toServers);
     logThread = new WorkerThread(context.world, "master-archive-log");
@@ -94,7 +116,9 @@ public final class Archive implements AutoCloseable {
         || context.metadata.topology().disks().isEmpty()) {
       restorableNs = context.world.nanoTime();
     }
-    boolean stuck = behindNs() >= STUCK_NS;
+    disksWaking =
+        context.metadata.topology().disks().keySet().stream().anyMatch(context::isWorthWaitingFor);
+    boolean stuck = lateNs() >= STUCK_NS;
     shortOfSpace = stuck && (spaceWanted || isShortOfSpace.getAsBoolean());
     spaceWanted &= behindNs() > 0;
     overtaken &= stuck;
@@ -155,6 +179,52 @@ public final class Archive implements AutoCloseable {
         : backlog == null ? 0 : now - backlog.seenNs();
   }
 
+  /** As {@link #behindNs}, but from the end of the last spin-up. */
+  private long lateNs() {
+    return Math.min(behindNs(), context.awakeNs());
+  }
+
+  private boolean isLate() {
+    return lateNs() >= WARN_NS;
+  }
+
+  private boolean isWaking() {
+    return context.awakeNs() < WAKING_KNOWN_NS;
+  }
+
+  private boolean mayBeAsleep(LogArchiver log) {
+    return isWaking() || (log.idleNs() >= REST_NS && behindNs() < WAKING_KNOWN_NS);
+  }
+
+  /**
+   * Wakes all disks before the first change after a rest, and delays the change until the archive
+   * can take it. A spin-up would otherwise outlast the time for which a change may stay unarchived.
+   * Fails with RETRY while any disk spins up, because a writer would leave out its block.
+   */
+  public CompletableFuture<?> beforeChange(Command command) {
+    LogArchiver log = keeper.log();
+    if (log == null
+        || command instanceof Command.OpenSession
+        || command instanceof Command.CloseSession) {
+      return NOW;
+    }
+    if (!mayBeAsleep(log)) {
+      return retryIf(disksWaking);
+    }
+    CompletableFuture<?> logged = log.backlog() == null ? checkpoint.get() : NOW;
+    return logged
+        .thenCompose(_ -> flush(CHANGE_WAIT, () -> mayBeAsleep(log)))
+        .thenCompose(_ -> retryIf(disksWaking));
+  }
+
+  private static CompletableFuture<Boolean> retryIf(boolean waking) {
+    return waking
+        ? CompletableFuture.failedFuture(
+            new AshlarException(
+                ErrorCode.RETRY, "Waiting for disks to spin up", ErrorReason.IN_PROGRESS, ""))
+        : NOW;
+  }
+
   /**
    * Call this after deciding that blocks are no longer needed. The result says whether they may be
    * deleted, and is false if the archive takes too long; the caller then tries again later.
@@ -168,7 +238,7 @@ public final class Archive implements AutoCloseable {
       return NOW;
     }
     logThread.wake();
-    return barrier.await(context.metadata.replicator().appliedIndex());
+    return barrier.await(context.metadata.replicator().appliedIndex(), BARRIER_WAIT);
   }
 
   /** Notes that a write waits for deletions. */
@@ -180,26 +250,31 @@ public final class Archive implements AutoCloseable {
   /** Delays the reply to a lock or to the removal of a key; see {@link #flush}. */
   public CompletableFuture<Message> beforeReply(Command command, Message reply) {
     return ArchivedEntries.mustPrecedeReply(command) && !(reply instanceof Failure)
-        ? flush().thenApply(_ -> reply)
+        ? flush(BARRIER_WAIT, this::isWaking).thenApply(_ -> reply)
         : CompletableFuture.completedFuture(reply);
   }
 
   /** Blocks until {@link #flush} completes. */
   public void awaitFlush() throws AshlarException {
-    var _ = context.metadata.await(flush());
+    var _ = context.metadata.await(flush(BARRIER_WAIT, this::isWaking));
   }
 
-  /** Completes when the disks have the present state, or within seconds if they cannot take it. */
-  private CompletableFuture<Boolean> flush() {
+  /**
+   * Completes when the disks have the present state, or within seconds if they cannot take it.
+   *
+   * @param waking whether they are only spinning up, in which case this fails with RETRY instead
+   */
+  private CompletableFuture<?> flush(Duration wait, BooleanSupplier waking) {
     if (!enabled
         || keeper.isUnsupported()
-        || behindNs() >= STUCK_NS
+        || lateNs() >= STUCK_NS
         || context.metadata.topology().disks().isEmpty()) {
       return NOW;
     }
-    CompletableFuture<Boolean> done = barrier.await(context.metadata.replicator().appliedIndex());
+    CompletableFuture<Boolean> done =
+        barrier.await(context.metadata.replicator().appliedIndex(), wait);
     hurry();
-    return done;
+    return done.thenCompose(archived -> retryIf(!archived && waking.getAsBoolean()));
   }
 
   private void hurry() {
@@ -249,7 +324,7 @@ public final class Archive implements AutoCloseable {
         raft.appliedIndex(),
         state == null ? behindNs() / 1_000_000 : nowMs - timeMs,
         content == null ? 0 : content.bytes(),
-        behindNs() >= WARN_NS ? cause() : "",
+        isLate() ? cause() : "",
         test.succeededMs(),
         test.isPending(),
         test.problem(),
@@ -266,7 +341,7 @@ public final class Archive implements AutoCloseable {
 
   public List<Problem> healthReasons() {
     List<Problem> problems = new ArrayList<>();
-    if (behindNs() >= WARN_NS) {
+    if (isLate()) {
       RecoveryReply.Archive status = status();
       String lag = describe(Duration.ofMillis(Math.max(status.behindMs(), behindNs() / 1_000_000)));
       problems.add(

@@ -11,10 +11,7 @@ import java.util.function.Predicate;
 final class ArchiveBarrier {
   private static final int MAX_WAITERS = 16_384;
 
-  /** Below the timeout of the requests whose replies wait. */
-  private static final long TIMEOUT_NS = Duration.ofSeconds(5).toNanos();
-
-  private record Waiter(long index, long sinceNs, CompletableFuture<Boolean> done) {}
+  private record Waiter(long index, long endNs, CompletableFuture<Boolean> done) {}
 
   private final LongSupplier clockNs;
   private final List<Waiter> waiters = new ArrayList<>();
@@ -25,11 +22,12 @@ final class ArchiveBarrier {
   }
 
   /** Completes with whether the archive has reached the index in time. Never fails. */
-  synchronized CompletableFuture<Boolean> await(long index) {
+  synchronized CompletableFuture<Boolean> await(long index, Duration timeout) {
     if (index <= archivedIndex || waiters.size() == MAX_WAITERS) {
       return CompletableFuture.completedFuture(index <= archivedIndex);
     }
-    Waiter waiter = new Waiter(index, clockNs.getAsLong(), new CompletableFuture<>());
+    Waiter waiter =
+        new Waiter(index, clockNs.getAsLong() + timeout.toNanos(), new CompletableFuture<>());
     waiters.add(waiter);
     return waiter.done;
   }
@@ -37,7 +35,7 @@ final class ArchiveBarrier {
   /** Ends the waits that have succeeded or expired. */
   void update(long index) {
     long now = clockNs.getAsLong();
-    end(index, waiter -> waiter.index <= index || now - waiter.sinceNs >= TIMEOUT_NS);
+    end(index, waiter -> waiter.index <= index || now - waiter.endNs >= 0);
   }
 
   void close() {

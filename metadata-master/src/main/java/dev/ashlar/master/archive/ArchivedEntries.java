@@ -3,9 +3,11 @@ package dev.ashlar.master.archive;
 import dev.ashlar.master.raft.log.Entry;
 import dev.ashlar.master.state.LockReplay;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.RoutineCommands;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.internal.archive.LogBatch;
 import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -16,7 +18,7 @@ import java.util.List;
 /** Decides how urgently a log entry must reach the archive, and removes its secrets. */
 public final class ArchivedEntries {
   private static final byte[] TICK = RecordCodec.encodeTagged(new LogCommand.Tick());
-  private static final byte[] TIME_SERIES = tagOf(new LogCommand.AppendTimeSeries(List.of()));
+
   private static final byte[] TOKEN_KEY = tagOf(new LogCommand.AddTokenKey(0, new byte[0]));
 
   private ArchivedEntries() {}
@@ -42,11 +44,16 @@ public final class ArchivedEntries {
 
   /** Whether an idle cluster would write this entry too. No disk is woken for such an entry. */
   public static boolean isRoutine(LogBatch.Item item) {
-    return decode(item).commands().stream()
-        .allMatch(command ->
-            Arrays.equals(command, TICK)
-                || hasTag(command, TIME_SERIES)
-                || hasTag(command, TOKEN_KEY));
+    return decode(item).commands().stream().allMatch(ArchivedEntries::isRoutine);
+  }
+
+  private static boolean isRoutine(byte[] command) {
+    try {
+      return RoutineCommands.isRoutine(
+          RecordCodec.decodeTagged(LogCommand.class, ByteBuffer.wrap(command)));
+    } catch (DecodeException e) {
+      return false;
+    }
   }
 
   /** Replaces each new token signing key by a tick, which has the same effect on other rows. */

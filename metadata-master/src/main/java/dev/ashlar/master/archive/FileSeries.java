@@ -6,7 +6,9 @@ import dev.ashlar.protocol.internal.archive.ArchiveCatalog;
 import dev.ashlar.protocol.internal.archive.ArchiveFile;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,14 +77,16 @@ final class FileSeries {
       if (disks.isEmpty()) {
         throw new AshlarException(ErrorCode.UNAVAILABLE, "no disk is in service");
       }
+      Map<Long, AshlarException> failures = new TreeMap<>();
       if (context.disks.append(
-          disks, context.cluster(), file, offset, bytes, timeout, context::failed)) {
+          disks, context.cluster(), file, offset, bytes, timeout, failures::put)) {
         context.succeeded();
         open = file;
         lastId = file.id();
         lastBytes = offset + bytes.length;
         return new ArchiveCatalog.Piece(file, lastBytes);
       }
+      context.failed(failures);
     }
     throw Objects.requireNonNullElseGet(
         context.lastFailure(),

@@ -61,6 +61,7 @@ final class LogArchiver {
   private long fileBytes;
   private long pauseEndNs;
   private volatile long writtenIndex;
+  private volatile long writtenNs;
   private volatile long safeIndex;
   private volatile ArchiveCatalog.@Nullable Piece tail;
   private volatile @Nullable Backlog backlog;
@@ -76,6 +77,7 @@ final class LogArchiver {
     scannedIndex = after;
     safeIndex = after;
     pauseEndNs = context.world.nanoTime();
+    writtenNs = pauseEndNs;
   }
 
   /** Starts a new chain, which needs a base. */
@@ -105,6 +107,11 @@ final class LogArchiver {
   /** Every entry up to this one is on the disks. */
   long writtenIndex() {
     return writtenIndex;
+  }
+
+  /** The time since the last write. */
+  long idleNs() {
+    return context.world.nanoTime() - writtenNs;
   }
 
   /** Every entry up to this one is on the disks, or is routine. */
@@ -233,6 +240,7 @@ final class LogArchiver {
             frame, ArchiveFile.Kind.LOG, writtenIndex, ArchivedEntries.crc(items.getFirst()));
     fileBytes = bytes + (before != null && before.file().equals(written.file()) ? fileBytes : 0);
     tail = written;
+    writtenNs = context.world.nanoTime();
     writtenIndex = last.index();
     scannedIndex = Math.max(scannedIndex, last.index());
     safeIndex = scannedIndex;

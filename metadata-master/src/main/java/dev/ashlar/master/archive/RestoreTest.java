@@ -42,6 +42,11 @@ final class RestoreTest {
   private static final Duration SMALL_INTERVAL = Duration.ofDays(1);
   private static final Duration LARGE_INTERVAL = Duration.ofDays(7);
 
+  /** A test waits until the log is written, and so wakes no disk, but not for longer than this. */
+  private static final Duration IDLE_INTERVAL = Duration.ofDays(30);
+
+  private static final long AWAKE_NS = Duration.ofMinutes(2).toNanos();
+
   private final ArchiveContext context;
   private final ArchiveKeeper keeper;
   private final ScratchStores scratch;
@@ -95,6 +100,7 @@ final class RestoreTest {
           lastSuccess(content.catalog(), log.timeline).map(ArchiveFile::timeMs).orElse(0L);
     }
     Duration interval = content.bytes() < SMALL_BYTES ? SMALL_INTERVAL : LARGE_INTERVAL;
+    interval = log.idleNs() < AWAKE_NS ? interval : IDLE_INTERVAL;
     boolean due =
         !problem.isEmpty() || Math.abs(context.world.wallMs() - succeededMs) >= interval.toMillis();
     if (!requested && (!due || context.world.nanoTime() - notBeforeNs < 0)) {

@@ -214,6 +214,7 @@ public final class Leader {
             toServers,
             scratch,
             rollback::held,
+            rollback::checkpoint,
             laterChanges);
     health.register(_ -> archive.healthReasons());
     heartbeats = new HeartbeatHandler(this, metadata, dispatcher, stopped, tokenIssuer);

@@ -168,8 +168,13 @@ public final class RollbackGuard {
         && metadata.level() > FeatureLevel.INITIAL) {
       checkpointedChanges = changes;
       checkpointNs = now;
-      checkpoint = metadata.propose(new HistoryCommand.Checkpoint(leaderId));
+      checkpoint = checkpoint();
     }
+  }
+
+  /** Advances the stamp, which every disk then stores. */
+  CompletableFuture<?> checkpoint() {
+    return metadata.propose(new HistoryCommand.Checkpoint(leaderId));
   }
 
   /** The stamp for the disks of a heartbeat that was inspected. */

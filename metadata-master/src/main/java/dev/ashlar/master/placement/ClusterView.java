@@ -25,6 +25,11 @@ public interface ClusterView {
     return false;
   }
 
+  /** Whether the disk may be spinning up. It stops being writable if a hang is more likely. */
+  default boolean isWaking(long disk) {
+    return false;
+  }
+
   /**
    * The current state of one disk.
    *

@@ -411,8 +411,9 @@ final class MasterRequestHandler implements RpcHandler {
             metadata);
     var _ =
         leader
-            .journalGate()
-            .before(s.client(), filled)
+            .archive()
+            .beforeChange(filled)
+            .thenCompose(_ -> leader.journalGate().before(s.client(), filled))
             .thenCompose(_ -> metadata.propose(entry))
             .thenCompose(reply -> leader.journalGate().after(filled, reply))
             .thenCompose(leader.content().versionLeases()::after)

@@ -77,7 +77,8 @@ final class DiskErrorsTest {
             0,
             readErrors,
             writeErrors,
-            journalErrors);
+            journalErrors,
+            false);
     keeper.record(
         process,
         new DiskReport(

@@ -51,9 +51,18 @@ final class Cluster {
           Timing.DEFAULT.maxLimitedLock(),
           0);
 
-  /** The scrub period. */
+  /** The scrub verifies every block within this time, which is two of its periods. */
   static final Duration SCRUB = Duration.ofMinutes(4);
 
+  private static final ChunkServerConfig.Timing SERVER_TIMING =
+      new ChunkServerConfig.Timing(
+          Duration.ofSeconds(1),
+          Duration.ofSeconds(1),
+          Duration.ofSeconds(30),
+          SCRUB.dividedBy(2),
+          8L << 20);
+
+  private final ChunkServerConfig.Timing serverTiming;
   private final Scheduler scheduler;
   private final SimNetwork network;
 
@@ -77,6 +86,16 @@ final class Cluster {
   private final boolean used;
 
   Cluster(Plan plan, Scheduler scheduler, Model model, Workload.Counts counts) {
+    this(plan, scheduler, model, counts, SERVER_TIMING);
+  }
+
+  Cluster(
+      Plan plan,
+      Scheduler scheduler,
+      Model model,
+      Workload.Counts counts,
+      ChunkServerConfig.Timing serverTiming) {
+    this.serverTiming = serverTiming;
     this.scheduler = scheduler;
     random = new Random(plan.seed());
     used = plan.hardware().used();
@@ -202,7 +221,7 @@ final class Cluster {
     }
   }
 
-  private static ChunkServerConfig serverConfig(
+  private ChunkServerConfig serverConfig(
       Hardware.Host host, int disks, List<String> masterAddresses) {
     String name = host.name();
     List<ChunkServerConfig.DiskDir> dirs = new ArrayList<>();
@@ -217,8 +236,7 @@ final class Cluster {
         masterAddresses,
         dirs,
         host.domain(),
-        new ChunkServerConfig.Timing(
-            Duration.ofSeconds(1), Duration.ofSeconds(1), Duration.ofSeconds(30), SCRUB, 8L << 20),
+        serverTiming,
         ChunkServerConfig.RebuildLimits.DEFAULT,
         REPORT_BLOCKS,
         name);

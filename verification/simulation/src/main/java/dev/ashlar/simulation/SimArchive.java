@@ -25,7 +25,7 @@ record SimArchive(SimDisk disk, SimIo io) implements ArchiveFolder {
 
   @Override
   public byte[] read(String name, long offset, int length) throws IOException {
-    io.requireAlive();
+    io.touch();
     byte[] file = disk.archive().get(name);
     if (file == null) {
       throw new NoSuchFileException(name);

@@ -20,6 +20,9 @@ final class SimDisk {
   /** One in this many power cuts loses the index, and another tears its last checkpoint. */
   private static final int INDEX_FAULT_ONE_IN = 8;
 
+  /** A disk that spins down does so after this time without I/O. */
+  static final long SPIN_DOWN_NS = 120_000_000_000L;
+
   /** How much of an unsynced write survives a power cut. */
   private enum Torn {
     NOTHING,
@@ -76,11 +79,43 @@ final class SimDisk {
   private @Nullable SimIndex index;
   private boolean trusted;
   private long capacity;
+  private long spinUpNs;
+  private int spinUps;
+
+  /** The end of the last I/O, or of the spin-up that it waits for. */
+  private long usedNs;
 
   SimDisk(long disk, long capacity, Random random) {
     this.disk = disk;
     this.capacity = capacity;
     this.random = random;
+  }
+
+  /** Lets the disk spin down. */
+  void spinUpNs(long ns) {
+    spinUpNs = ns;
+  }
+
+  boolean spinsDown() {
+    return spinUpNs > 0;
+  }
+
+  int spinUps() {
+    return spinUps;
+  }
+
+  boolean isAsleep(long nowNs) {
+    return spinsDown() && nowNs - usedNs >= SPIN_DOWN_NS;
+  }
+
+  /** Notes an I/O, and returns how long it waits for the disk to spin up. */
+  long use(long nowNs) {
+    if (isAsleep(nowNs)) {
+      spinUps++;
+      usedNs = nowNs + spinUpNs;
+    }
+    usedNs = Math.max(usedNs, nowNs);
+    return usedNs - nowNs;
   }
 
   long disk() {

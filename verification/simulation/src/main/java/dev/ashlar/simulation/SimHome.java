@@ -95,7 +95,7 @@ final class SimHome implements DiskHome {
 
   @Override
   public void writeStamp(byte[] stamp) throws IOException {
-    io.requireAlive();
+    io.touch();
     disk.stamp(stamp);
   }
 

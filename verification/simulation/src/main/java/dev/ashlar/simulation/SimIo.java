@@ -59,13 +59,23 @@ final class SimIo implements DiskIo {
     }
   }
 
+  /** For a small file beside the log. It takes time only on a disk that spins down. */
+  void touch() {
+    requireAlive();
+    if (disk.spinsDown()) {
+      spend(SYNC_NS);
+    }
+  }
+
   private void spend(long ns) {
     requireAlive();
     Fiber me = world.scheduler().current();
     if (me != null) {
       long elapsedNs = ns / 2 + (long) (disk.random().nextDouble() * ns);
       try {
-        world.sleep(disk.faults().slow ? elapsedNs * SLOW : elapsedNs);
+        world.sleep(
+            disk.use(world.scheduler().nowNs())
+                + (disk.faults().slow ? elapsedNs * SLOW : elapsedNs));
         while (disk.faults().hangs) {
           world.sleep(HANG_STEP_NS);
         }

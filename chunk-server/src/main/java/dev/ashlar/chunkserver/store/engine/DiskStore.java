@@ -254,6 +254,7 @@ public final class DiskStore implements BlockStore {
   public void storeStamp(byte[] next) throws IOException {
     requireHealthy();
     state.log.requireWritable();
+    meter().check();
     try {
       directory.writeStamp(next);
     } catch (AshlarException | NoSpaceException | FileSystemException e) {
@@ -261,6 +262,7 @@ public final class DiskStore implements BlockStore {
     } catch (IOException e) {
       throw fail(e); // the device may have dropped other unsynced writes with this one
     }
+    meter().synced();
     stamp = next;
   }
 

@@ -30,7 +30,14 @@ public final class DiskMeter {
   private static final int MAX_RECENT_ERRORS = 1_000;
   private static final int MAX_UNREADABLE = 10_000;
 
+  /** A probe moves fewer bytes. */
+  private static final int MIN_USE_BYTES = 256;
+
+  /** A read that takes longer has come from the platters. */
+  private static final long SEEK_NS = 2_000_000;
+
   private final LongSupplier clockNs;
+  private final DiskRest rest;
   private final SequencedSet<Request> running = new LinkedHashSet<>();
   private final Latency reads;
   private final Latency writes;
@@ -58,6 +65,7 @@ public final class DiskMeter {
   /** A thread's work that may wait for the disk. */
   public final class Request implements AutoCloseable {
     private final long startNs = clockNs.getAsLong();
+    private final boolean afterRest = rest.mayBeAsleep(startNs);
 
     private Request() {}
 
@@ -107,8 +115,14 @@ public final class DiskMeter {
   public DiskMeter(LongSupplier clockNs) {
     this.clockNs = clockNs;
     sharedUntilNs = clockNs.getAsLong();
+    rest = new DiskRest(sharedUntilNs);
     reads = new Latency(sharedUntilNs);
     writes = new Latency(sharedUntilNs);
+  }
+
+  /** Ends the regular probes of this disk, and expects it to spin down when it is not used. */
+  public synchronized void allowRest(DiskCondition.Medium medium) {
+    rest.allow(medium);
   }
 
   public synchronized Request begin() {
@@ -121,6 +135,9 @@ public final class DiskMeter {
   private synchronized void end(Request request) {
     var _ = now();
     running.remove(request);
+    if ((sharedUntilNs - request.startNs) / 1_000_000 >= DiskCondition.MIN_WAKING_MS) {
+      rest.answered(sharedUntilNs);
+    }
   }
 
   /** The start of an I/O within a {@link Request}, for {@link #read} and {@link #wrote}. */
@@ -132,26 +149,58 @@ public final class DiskMeter {
   }
 
   public synchronized void read(long start, int count, long bytes) {
-    add(reads, start, count + bytes / UNIT_BYTES);
+    if (add(reads, start, count, bytes) >= SEEK_NS) {
+      rest.answered(sharedUntilNs);
+    }
   }
 
   public synchronized void wrote(long start, int syncs, long bytes) {
-    add(writes, start, syncs + bytes / UNIT_BYTES);
+    var _ = add(writes, start, syncs, bytes);
+    if (syncs > 0) {
+      synced();
+    }
   }
 
-  private void add(Latency kind, long start, double work) {
-    kind.add(now() - start, work, sharedUntilNs);
+  /** Has the disk probed soon, because other work wakes it anyway. */
+  public synchronized void check() {
+    rest.check(clockNs.getAsLong());
+  }
+
+  /** Notes a sync that is not measured. */
+  public synchronized void synced() {
+    rest.answered(clockNs.getAsLong());
+  }
+
+  /** Returns the request's share of the time. A spin-up is no latency. */
+  private long add(Latency kind, long start, int requests, long bytes) {
+    long costNs = now() - start;
+    double work = requests + bytes / UNIT_BYTES;
+    if (!isWaking()) {
+      kind.add(costNs, work, sharedUntilNs);
+    }
+    if (bytes >= MIN_USE_BYTES) {
+      rest.used(sharedUntilNs);
+    }
     ownWork += work;
+    return costNs;
   }
 
-  /** Notes the requests and MiB that the disk's drives have served so far, for all programs. */
+  /**
+   * Notes the requests and MiB that the disk's drives have served so far, for all programs; 0 if
+   * that is unknown. The count drops when the kernel has lost a drive.
+   */
   public synchronized void drivesWorked(long total) {
     long nowNs = clockNs.getAsLong();
-    if (driveWork >= 0 && nowNs - driveWorkNs < PERIOD_NS) {
+    if (total < driveWork) {
+      rest.check(nowNs);
+    } else if (driveWork >= 0 && nowNs - driveWorkNs < PERIOD_NS) {
       return;
     }
     double foreign = total - driveWork - AMPLIFICATION * ownWork;
-    foreignLoad = driveWork < 0 ? 0 : (long) Math.max(0, foreign * 1e9 / (nowNs - driveWorkNs));
+    foreignLoad =
+        driveWork <= 0 || total < driveWork
+            ? 0
+            : (long) Math.max(0, foreign * 1e9 / (nowNs - driveWorkNs));
     driveWork = total;
     driveWorkNs = nowNs;
     ownWork = 0;
@@ -224,13 +273,38 @@ public final class DiskMeter {
     }
   }
 
-  /** Whether no read has been measured for a while. */
+  /** Whether no read has been measured for a while, and the disk is not left to rest. */
   public synchronized boolean needsRead() {
-    return reads.isStale(clockNs.getAsLong());
+    return needsProbe(reads, false);
   }
 
   public synchronized boolean needsWrite() {
-    return writes.isStale(clockNs.getAsLong());
+    return needsProbe(writes, true);
+  }
+
+  private boolean needsProbe(Latency kind, boolean write) {
+    long nowNs = clockNs.getAsLong();
+    boolean erring =
+        !recentErrorsNs.isEmpty() && nowNs - recentErrorsNs.getLast() <= RECENT_ERROR_NS;
+    boolean looksWell = !erring && kind.micros() > 0 && !rest.isLate(write, kind.micros());
+    return rest.wantsProbe(looksWell, nowNs) && kind.isStale(nowNs);
+  }
+
+  /** A late request counts for nothing once no probe can confirm it any more. */
+  private long micros(Latency kind, boolean write) {
+    return rest.isLate(write, kind.micros()) && !rest.isWatched(clockNs.getAsLong())
+        ? 0
+        : kind.micros();
+  }
+
+  /** See {@link DiskCondition#resting}. */
+  public synchronized boolean isResting() {
+    return running.isEmpty() ? rest.mayBeAsleep(clockNs.getAsLong()) : running.getFirst().afterRest;
+  }
+
+  /** Whether the oldest request may be waiting for the disk to spin up. */
+  synchronized boolean isWaking() {
+    return isResting() && DiskCondition.isSpinUp(stalledNs() / 1_000_000);
   }
 
   /** How long the oldest request has been running. It grows without bound on a hung disk. */
@@ -248,8 +322,8 @@ public final class DiskMeter {
         0,
         false,
         readOnly,
-        reads.micros(),
-        readOnly ? 0 : writes.micros(),
+        micros(reads, false),
+        readOnly ? 0 : micros(writes, true),
         errors,
         recentErrorsNs.size(),
         hardDisk == null
@@ -258,6 +332,7 @@ public final class DiskMeter {
         foreignLoad,
         readErrors,
         writeErrors,
-        journalErrors);
+        journalErrors,
+        false);
   }
 }

@@ -59,6 +59,72 @@ class DiskMeterTest {
     assertEquals(8_000, condition().writeMicros());
   }
 
+  private void rest(long writeMs) {
+    meter.allowRest(DiskCondition.Medium.HARD_DISK);
+    long start = meter.now();
+    pass(8);
+    meter.read(start, 1, 4_096);
+    sync(writeMs, 4_096);
+  }
+
+  /** Probes as a store does, once a second, and returns the number of writes. */
+  private int probes(int seconds, long writeMs) {
+    int count = 0;
+    for (int i = 0; i < seconds; i++) {
+      pass(1_000);
+      if (meter.needsWrite()) {
+        sync(writeMs, 80);
+        count++;
+      }
+    }
+    return count;
+  }
+
+  @Test
+  void aRestingDiskIsProbedOnceADayAndWhenItsDriveVanishes() {
+    rest(20);
+    meter.drivesWorked(1_000);
+    assertEquals(0, probes(86_000, 20));
+    assertFalse(meter.needsRead());
+    assertEquals(1, probes(86_000, 20));
+    meter.drivesWorked(0);
+    assertTrue(meter.needsWrite() && meter.needsRead());
+    assertEquals(1, probes(600, 20));
+    meter.check();
+    assertEquals(1, probes(600, 20));
+  }
+
+  @Test
+  void aLateDiskIsProbedUntilItIsWellOrHasBeenUnusedForLong() {
+    rest(800);
+    assertEquals(1, probes(600, 20));
+    sync(800, 4_096);
+    assertTrue(probes(800, 400) > 70);
+    assertEquals(400_000.0, (double) condition().writeMicros(), 100);
+    var _ = probes(100, 400);
+    assertEquals(0, probes(600, 400));
+    assertEquals(0, condition().writeMicros());
+  }
+
+  @Test
+  void aSpinUpIsNoLatencyAndEndsAfter35Seconds() {
+    rest(20);
+    pass(60_000);
+    sync(30_000, 4_096);
+    assertEquals(20_000.0, (double) condition().writeMicros(), 100);
+    try (var _ = meter.begin()) {
+      pass(6_000);
+      assertFalse(meter.isWaking(), "It has just answered");
+    }
+    pass(60_000);
+    try (var _ = meter.begin()) {
+      pass(34_000);
+      assertTrue(meter.isWaking());
+      pass(1_000);
+      assertFalse(meter.isWaking());
+    }
+  }
+
   @Test
   void onlyWorkBeyondOurOwnCountsAsForeignLoad() {
     meter.drivesWorked(1_000_000);

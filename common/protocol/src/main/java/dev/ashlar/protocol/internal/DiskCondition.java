@@ -16,6 +16,7 @@ package dev.ashlar.protocol.internal;
  * @param readErrors the failed reads among the errors; repeated reads of one block count once
  * @param writeErrors the failed writes and syncs among them
  * @param journalErrors the journal records that failed their checksums; the masters count blocks
+ * @param resting whether it may have spun down, or may have had when its oldest request began
  */
 public record DiskCondition(
     long stalledMs,
@@ -29,7 +30,18 @@ public record DiskCondition(
     long foreignLoad,
     long readErrors,
     long writeErrors,
-    long journalErrors) {
+    long journalErrors,
+    boolean resting) {
+  /** A spin-up takes between these two times. */
+  public static final long MIN_WAKING_MS = 1_000;
+
+  public static final long MAX_WAKING_MS = 35_000;
+
+  /** Below these latencies, a disk is not slow however fast its peers are. */
+  public static final long HARD_DISK_FLOOR_MICROS = 100_000;
+
+  public static final long FAST_FLOOR_MICROS = 10_000;
+
   /** For a disk that is not open, or whose server is older than 0.6.0. */
   public static final DiskCondition UNKNOWN =
       new DiskCondition(0, false, false, 0, 0, 0, 0, Medium.UNKNOWN, 0);
@@ -65,10 +77,20 @@ public record DiskCondition(
         foreignLoad,
         0,
         0,
-        0);
+        0,
+        false);
   }
 
-  public DiskCondition withStall(long ms, boolean isOverdue) {
+  public static boolean isSpinUp(long ms) {
+    return ms >= MIN_WAKING_MS && ms < MAX_WAKING_MS;
+  }
+
+  /** Whether a spin-up may explain the stall. */
+  public boolean isWaking() {
+    return resting && isSpinUp(stalledMs);
+  }
+
+  public DiskCondition withStall(long ms, boolean isOverdue, boolean isResting) {
     return new DiskCondition(
         ms,
         isOverdue,
@@ -81,6 +103,7 @@ public record DiskCondition(
         foreignLoad,
         readErrors,
         writeErrors,
-        journalErrors);
+        journalErrors,
+        isResting);
   }
 }

@@ -14,8 +14,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Recomputes each placement group's digests (checksums of its block lists) from its chunk rows:
- * after the upgrade to level 3, then weekly, so that an error does not persist. Progress and age
- * are replicated, so a failover neither repeats nor postpones the work. Runs on the duty thread.
+ * after the upgrade to level 3, then weekly, so that an error does not persist. The disks list a
+ * group after its audit, so all groups are due at the same time, and wake a disk only once.
+ * Progress and age are replicated, so a failover neither repeats nor postpones the work. Runs on
+ * the duty thread.
  */
 public final class DigestAudit {
   static final long PERIOD_NS = TimeUnit.DAYS.toNanos(7);
@@ -55,7 +57,7 @@ public final class DigestAudit {
     DigestRow row = DigestRow.read(t, group);
     return row == null
         || row.partial() != null
-        || Math.abs(t.cluster().timeNs() - row.computedNs()) >= PERIOD_NS;
+        || t.cluster().timeNs() / PERIOD_NS != row.computedNs() / PERIOD_NS;
   }
 
   private void compute(long group) {

@@ -1,5 +1,8 @@
 package dev.ashlar.master.leader.liveness;
 
+import static dev.ashlar.protocol.internal.DiskCondition.FAST_FLOOR_MICROS;
+import static dev.ashlar.protocol.internal.DiskCondition.HARD_DISK_FLOOR_MICROS;
+
 import dev.ashlar.master.placement.Ailment;
 import dev.ashlar.master.placement.Placement;
 import dev.ashlar.master.placement.Slowness;
@@ -25,11 +28,6 @@ import java.util.stream.LongStream;
 final class DiskConditions {
   /** How many times the median of its peers a slow or hung disk takes. */
   private static final int FACTOR = 5;
-
-  /** Below these latencies, a disk is not slow however fast its peers are. */
-  private static final long HARD_DISK_FLOOR_MICROS = 100_000;
-
-  private static final long SSD_FLOOR_MICROS = 10_000;
 
   /** Longer than a single late request shows in a latency. */
   private static final long SLOW_AFTER_NS = TimeUnit.SECONDS.toNanos(20);
@@ -60,6 +58,12 @@ final class DiskConditions {
 
   private static final long MIN_STEP_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
+  /** A disk that was awake may take less than this for a request after a rest. */
+  private static final long MIN_SPIN_UP_MS = 3_000;
+
+  /** The daily probes of disks that spin down repeat the evidence within this time. */
+  private static final long FORGET_SPIN_UP_NS = TimeUnit.DAYS.toNanos(2);
+
   private static final class History {
     /** Grows while the disk looks slow, and shrinks otherwise. */
     long slowNs;
@@ -75,6 +79,8 @@ final class DiskConditions {
     long sinceHangNs;
     int hangs;
     boolean hung;
+    boolean stalled;
+    boolean spinningUp;
     boolean hangsOften;
 
     long peerMicros;
@@ -111,6 +117,10 @@ final class DiskConditions {
   private long[] readLast = {};
   private long hangMs = MIN_HANG_MS;
   private long assessedNs;
+  private long sinceSpinUpNs = FORGET_SPIN_UP_NS;
+
+  /** Whether a waking disk is more likely to be spinning up than to hang. */
+  private boolean awaitsWaking;
 
   DiskConditions(long nowNs) {
     assessedNs = nowNs;
@@ -135,6 +145,7 @@ final class DiskConditions {
                 .map(DiskReport::measured)
                 .mapToLong(c -> Math.max(c.stalledMs(), c.writeMicros() / 1000)));
     hangMs = Math.clamp(FACTOR * usualMs, MIN_HANG_MS, MAX_HANG_MS);
+    noteSpinUps(reports.stream().filter(report -> !report.ssd()).toList(), stepNs);
     for (boolean ssd : List.of(false, true)) {
       List<DiskReport> peers = reports.stream().filter(report -> report.ssd() == ssd).toList();
       compare(peers, stepNs);
@@ -162,6 +173,24 @@ final class DiskConditions {
     damaging = disks;
   }
 
+  /**
+   * One stall after a rest looks like a hang. It is taken for a spin-up until most disks have shown
+   * that they are awake, and from then on only if disks have been seen to spin up.
+   */
+  private void noteSpinUps(List<DiskReport> disks, long stepNs) {
+    sinceSpinUpNs = Math.min(sinceSpinUpNs + stepNs, FORGET_SPIN_UP_NS);
+    for (DiskReport report : disks) {
+      DiskCondition c = report.measured();
+      History history = history(report.disk());
+      if (history.spinningUp && c.stalledMs() < DiskCondition.MIN_WAKING_MS) {
+        sinceSpinUpNs = 0;
+      }
+      history.spinningUp = c.isWaking() && c.stalledMs() >= MIN_SPIN_UP_MS;
+    }
+    long resting = disks.stream().filter(report -> report.measured().resting()).count();
+    awaitsWaking = 2 * resting >= disks.size() || sinceSpinUpNs < FORGET_SPIN_UP_NS;
+  }
+
   long[] readLast() {
     return readLast;
   }
@@ -171,9 +200,10 @@ final class DiskConditions {
     for (DiskReport report : peers) {
       History history = history(report.disk());
       boolean hangs = ailment(report) == Ailment.HUNG;
-      if (history.hung && !hangs) {
+      if (history.stalled && !isStalled(report)) {
         returned.accept(report.disk());
       }
+      history.stalled = isStalled(report);
       history.countHang(hangs, stepNs);
       history.hangsOften = history.hangs >= MANY_HANGS && usual == 0;
     }
@@ -186,12 +216,12 @@ final class DiskConditions {
       DiskCondition c = report.measured();
       long floor =
           report.ssd() || c.medium() == DiskCondition.Medium.FAST
-              ? SSD_FLOOR_MICROS
+              ? FAST_FLOOR_MICROS
               : HARD_DISK_FLOOR_MICROS;
       History history = history(report.disk());
       history.peerMicros = c.readMicros() > c.writeMicros() ? usualRead : usualWrite;
       // A write cache makes a hard disk look fast, but does not help its reads.
-      long readFloor = report.ssd() ? SSD_FLOOR_MICROS : HARD_DISK_FLOOR_MICROS;
+      long readFloor = report.ssd() ? FAST_FLOOR_MICROS : HARD_DISK_FLOOR_MICROS;
       boolean late =
           c.readMicros() > Math.max(readFloor, FACTOR * usualRead)
               || c.writeMicros() > Math.max(floor, FACTOR * usualWrite);
@@ -261,12 +291,21 @@ final class DiskConditions {
     return histories.computeIfAbsent(disk, _ -> new History());
   }
 
+  /** A disk that may be spinning up does not hang yet. */
   Ailment ailment(DiskReport report) {
+    DiskCondition c = report.measured();
+    return c.overdue() || (isStalled(report) && !c.isWaking())
+        ? Ailment.HUNG
+        : lastingAilment(report);
+  }
+
+  /** Whether writers must go on without the disk, because it hangs or probably does. */
+  boolean isStalled(DiskReport report) {
     DiskCondition c = report.measured();
     History history = history(report.disk());
     // Long requests are no news on a slow disk, and no writer waits for them.
     long limitMs = history.slow && history.avoided ? MAX_HANG_MS : hangMs;
-    return c.overdue() || c.stalledMs() >= limitMs ? Ailment.HUNG : lastingAilment(report);
+    return c.overdue() || (c.stalledMs() >= limitMs && !(c.isWaking() && awaitsWaking));
   }
 
   private Ailment lastingAilment(DiskReport report) {
@@ -286,7 +325,7 @@ final class DiskConditions {
 
   /** Whether the disk gets no new data. An ailing one still does if nothing else will do. */
   boolean isAvoided(DiskReport report) {
-    return report.measured().readOnly() || history(report.disk()).avoided;
+    return report.measured().readOnly() || isStalled(report) || history(report.disk()).avoided;
   }
 
   /** For how long the disk has been slow, erring or read-only without being drained. */

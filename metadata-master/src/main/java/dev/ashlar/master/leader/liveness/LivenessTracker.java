@@ -163,11 +163,20 @@ public final class LivenessTracker implements ClusterView {
     conditions.damaging(damagingDisks);
   }
 
-  /** The disks in a heartbeat that hang. */
-  public long[] hungDisks(Heartbeat h) {
+  @Override
+  public synchronized boolean isWaking(long disk) {
+    DiskReport report = openReport(disk);
+    return report != null && report.measured().isWaking();
+  }
+
+  /** The disks in a heartbeat for which no writer may wait. */
+  public synchronized long[] hungDisks(Heartbeat h) {
     return h.disks().stream()
         .mapToLong(DiskReport::disk)
-        .filter(disk -> ailment(disk) == Ailment.HUNG)
+        .filter(disk -> {
+          DiskReport open = openReport(disk);
+          return open != null && conditions.isStalled(open);
+        })
         .toArray();
   }
 

@@ -4,12 +4,12 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.raft.ReplicationException;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.AppliedChanges;
-import dev.ashlar.master.state.ContentLogCommand;
 import dev.ashlar.master.state.Continuations;
 import dev.ashlar.master.state.FeatureGate;
 import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.HistoryCommand;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.RoutineCommands;
 import dev.ashlar.master.state.object.BucketTable;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.store.KeyValueStore;
@@ -189,11 +189,9 @@ public final class Metadata {
         });
   }
 
-  /** Whether an idle cluster logs this command too. Its loss in a rollback would do no harm. */
+  /** A checkpoint only follows other changes. */
   private static boolean isRoutine(LogCommand command) {
-    return command instanceof HistoryCommand.Checkpoint
-        || command instanceof LogCommand.AppendTimeSeries
-        || (command instanceof ContentLogCommand.EndLocks locks && locks.due().isEmpty());
+    return command instanceof HistoryCommand.Checkpoint || RoutineCommands.isRoutine(command);
   }
 
   /**

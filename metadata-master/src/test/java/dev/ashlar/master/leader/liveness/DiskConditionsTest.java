@@ -98,7 +98,7 @@ final class DiskConditionsTest {
     expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
     assertArrayEquals(new long[] {first.disk}, liveness.disksToReadLast());
     assertFalse(liveness.staysAiling(first.disk));
-    first.condition = SLOW.withStall(10_000, false);
+    first.condition = SLOW.withStall(10_000, false, false);
     seconds(1);
     expect(first, Ailment.SLOW, Health.AILING, "DISK_SLOW");
 
@@ -208,7 +208,7 @@ final class DiskConditionsTest {
 
   private void hang(List<FakeServer> oneAfterAnother) throws AshlarException {
     for (FakeServer server : oneAfterAnother) {
-      server.condition = WELL.withStall(8_000, false);
+      server.condition = WELL.withStall(8_000, false, false);
       seconds(3);
       server.condition = WELL;
       seconds(30);
@@ -249,17 +249,17 @@ final class DiskConditionsTest {
   @Test
   void aHangingDiskIsAwayAndNeverLost() throws Exception {
     FakeServer first = start(6, WELL);
-    first.condition = WELL.withStall(4_900, false);
+    first.condition = WELL.withStall(4_900, false, false);
     seconds(1);
     expect(first, Ailment.NONE, Health.UP);
 
-    first.condition = WELL.withStall(5_000, false);
+    first.condition = WELL.withStall(5_000, false, false);
     seconds(1);
     expect(first, Ailment.HUNG, Health.SUSPECT, "DISK_UNRESPONSIVE");
     assertArrayEquals(new long[] {first.disk}, liveness.hungDisks(first.heartbeat()));
 
     first.state = DiskState.OPENING;
-    first.condition = WELL.withStall(121_000, true);
+    first.condition = WELL.withStall(121_000, true, false);
     seconds(1);
     expect(first, Ailment.HUNG, Health.DOWN, "DISK_UNRESPONSIVE");
 
@@ -270,10 +270,38 @@ final class DiskConditionsTest {
   }
 
   @Test
-  void disksThatStallTogetherAreAwaitedLonger() throws Exception {
-    FakeServer first = start(3, WELL.withStall(29_000, false));
+  void aWakingDiskIsNoFaultAndIsAwaitedOnceDisksAreKnownToSpinDown() throws Exception {
+    FakeServer first = start(6, WELL);
+    for (int wakings = 0; wakings < 4; wakings++) {
+      first.condition = WELL.withStall(29_000, false, true);
+      seconds(1);
+      expect(first, Ailment.NONE, wakings == 0 ? Health.AILING : Health.UP);
+      assertEquals(wakings == 0 ? 1 : 0, liveness.hungDisks(first.heartbeat()).length);
+      first.condition = WELL;
+      seconds(70);
+      expect(first, Ailment.NONE, Health.UP);
+    }
+    first.condition = WELL.withStall(35_000, false, true);
+    seconds(1);
+    expect(first, Ailment.HUNG, Health.SUSPECT, "DISK_UNRESPONSIVE");
+  }
+
+  @Test
+  void aWakingDiskIsAwaitedUntilMostOthersHaveAnswered() throws Exception {
+    FakeServer first = start(3, WELL.withStall(0, false, true));
+    first.condition = WELL.withStall(20_000, false, true);
+    seconds(2);
     expect(first, Ailment.NONE, Health.UP);
-    first.condition = WELL.withStall(30_000, false);
+    servers.subList(1, 3).forEach(server -> server.condition = WELL);
+    seconds(2);
+    expect(first, Ailment.NONE, Health.AILING);
+  }
+
+  @Test
+  void disksThatStallTogetherAreAwaitedLonger() throws Exception {
+    FakeServer first = start(3, WELL.withStall(29_000, false, false));
+    expect(first, Ailment.NONE, Health.UP);
+    first.condition = WELL.withStall(30_000, false, false);
     seconds(1);
     expect(first, Ailment.HUNG, Health.SUSPECT, "DISK_UNRESPONSIVE");
   }
