@@ -243,10 +243,16 @@ class ServerArgumentsTest {
         new ServerSettings(
             new TreeMap<>(
                 Map.of(
-                    "capacity", "3g",
-                    "scrub-period", "9d",
-                    "scrub-rate", "7m",
-                    "rebuild-rate", "5m")));
+                    "capacity",
+                    "3g",
+                    "scrub-period",
+                    "9d",
+                    "scrub-rate",
+                    "7m",
+                    "scrub-hours",
+                    "22-6",
+                    "rebuild-rate",
+                    "5m")));
     ClusterSettings settings =
         new ClusterSettings(
             ClusterSettings.firstNames(3),
@@ -271,6 +277,7 @@ class ServerArgumentsTest {
         assertEquals(3L << 30, server(arguments).disks().get(1).capacityBytes());
         assertEquals(Duration.ofDays(9), server(arguments).timing().scrubPeriod());
         assertEquals(7 << 20, server(arguments).timing().scrubBytesPerSecond());
+        assertEquals("22-6", server(arguments).timing().scrubHours().text());
         assertEquals(5 << 20, server(arguments).rebuild().bytesPerSecond());
         assertEquals(
             dir.resolve("servers").resolve(m.name()).resolve("disk-2"),

@@ -1,6 +1,6 @@
 package dev.ashlar.chunkserver.scrub;
 
-import dev.ashlar.chunkserver.scrub.ScrubState.FullPass;
+import dev.ashlar.chunkserver.scrub.ScrubPace.Reason;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -18,17 +18,18 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
- * The checksum scrub of one disk. It verifies the blocks in key order, one per {@link #step}, in
- * rounds that are paced over the scrub period. Disk damage tends to cluster, so any newly found
- * damage suspends the round for a full pass at the maximum rate. Used by one thread, which also
- * decides when to step.
+ * The checksum scrub of one disk. A pass verifies the blocks in key order, one per {@link #step},
+ * and one starts in each period. Damage tends to cluster, so the next pass starts early if readers
+ * meet several damaged blocks that no pass has found. Used by one thread, which also decides when
+ * to step.
  */
 public final class DiskScrub {
   private static final Logger LOG = LoggerFactory.getLogger(DiskScrub.class);
 
-  /** The longest interval between two saves of the progress. */
+  /** The longest time for which a change of the state stays unsaved. */
   private static final long SAVE_MS = 60_000;
 
   private static final long WARN_INTERVAL_MS = 3_600_000;
@@ -39,77 +40,84 @@ public final class DiskScrub {
    */
   private static final long RETRY_MS = 1_000;
 
+  /** So many newly damaged blocks start a pass early. One alone is no sign of more. */
+  private static final int MANY_DAMAGED = 2;
+
+  /** Early passes are at least this far apart, so that a bad disk is not read to death. */
+  private static final int EARLY_PASS_PERIODS = 3;
+
+  private static final long MAX_EARLY_PASS_GAP_MS = Duration.ofDays(90).toMillis();
+
   private final Path directory;
   private final BlockStore store;
   private final ScrubPace pace;
-  private final long bytesPerSecond;
+  private final long earlyPassGapMs;
   private final LongSupplier clockMs;
   private final Predicate<BadBlock> damageListener;
   private final KnownDamage knownDamage = new KnownDamage();
-  private final BlockCursor round;
-  private final BlockCursor fullPassCursor;
+  private final BlockCursor cursor;
   private ScrubState state;
+  private ScrubState saved;
   private long savedMs;
   private long warnedMs;
-  private long notBeforeMs;
 
-  /**
-   * Bytes that were read but not yet charged, since they amount to less than 1 ms at the rate
-   * limit.
-   */
-  private long unchargedBytes;
+  /** The blocks that others have found damaged since the last start of a pass. */
+  private int newlyDamaged;
 
   /**
    * @param directory the disk's directory, where the progress is saved
-   * @param bytesPerSecond the maximum read rate, however late the round is
-   * @param clockMs ms since 1970, never set back while this runs
    * @param damageListener receives damaged blocks; if it returns false, the block is offered again
    *     later
    */
   public DiskScrub(
       Path directory,
       BlockStore store,
-      Duration period,
-      long bytesPerSecond,
-      LongSupplier clockMs,
+      ScrubSettings settings,
       Predicate<BadBlock> damageListener) {
     this.directory = directory;
     this.store = store;
-    this.pace = new ScrubPace(period.toMillis());
-    this.bytesPerSecond = bytesPerSecond;
-    this.clockMs = clockMs;
     this.damageListener = damageListener;
-    round = new BlockCursor(store);
-    fullPassCursor = new BlockCursor(store);
-    state = ScrubState.fresh(clockMs.getAsLong());
+    pace = new ScrubPace(settings, store);
+    earlyPassGapMs =
+        Math.min(MAX_EARLY_PASS_GAP_MS, EARLY_PASS_PERIODS * settings.period().toMillis());
+    clockMs = settings.clockMs();
+    cursor = new BlockCursor(store);
     savedMs = clockMs.getAsLong();
+    state = ScrubState.fresh(savedMs);
+    saved = state;
   }
 
   /** Resumes from the last {@link #save()}. Reads the disk, which may hang. */
   public void resume() {
-    state = ScrubState.load(directory, clockMs.getAsLong());
+    long now = clockMs.getAsLong();
+    state = ScrubState.load(directory, now);
+    saved = state;
+    state.damaged().forEach(block -> knownDamage.add(block, now));
   }
 
-  /** Starts a full pass at the maximum rate, unless this request number was already handled. */
+  /** Starts a pass now, unless this request number was already handled. */
   public void request(long number) {
     if (number > state.request()) {
-      long now = clockMs.getAsLong();
-      fullPassCursor.restart();
-      state = state.requested(number, now);
-      save(now);
+      start(Reason.REQUEST, number);
     }
+  }
+
+  private void start(Reason reason, long request) {
+    cursor.restart();
+    newlyDamaged = 0;
+    state = state.started(reason, request, clockMs.getAsLong());
+    save();
   }
 
   /** The progress to report in heartbeats. */
   public ScrubReport.Pass progress() {
-    FullPass s = state.search();
-    Activity activity =
-        s != null ? Activity.FULL_SPEED : state.waiting() ? Activity.IDLE : Activity.BACKGROUND;
+    ScrubState.Pass pass = state.pass();
+    Activity running = pass.reason() == Reason.PERIOD ? Activity.BACKGROUND : Activity.FULL_SPEED;
     return new ScrubReport.Pass(
         state.request(),
-        activity,
-        s == null ? state.doneBytes() : s.doneBytes(),
-        state.lastRoundMs(),
+        pass.ended() ? Activity.IDLE : running,
+        pass.doneBytes(),
+        state.completedMs(),
         !overdue().isEmpty());
   }
 
@@ -118,139 +126,103 @@ public final class DiskScrub {
     return knownDamage.size();
   }
 
-  /** When to call {@link #step} next, ms since 1970. */
+  /** When to call {@link #step} next, ms since 1970. Ask again within seconds. */
   public long nextMs() {
-    return Math.max(notBeforeMs, Math.min(knownDamage.nextMs(), nextBlockMs()));
+    return Math.min(Math.max(pace.earliestMs(), knownDamage.nextMs()), nextBlockMs());
   }
 
   private long nextBlockMs() {
-    if (state.search() != null) {
-      return 0;
-    }
-    return state.waiting()
-        ? state.startMs() + pace.targetDurationMs()
-        : pace.nextMs(state.startMs(), state.doneBytes(), store.report().usedBytes());
+    ScrubState.Pass pass = state.pass();
+    return pace.nextMs(pass.ended() ? pace.nextPassMs(pass.startMs()) : 0, pass.reason());
   }
 
-  /** Returns a warning if the round has exceeded the scrub period, else an empty string. */
+  /** Returns a warning if the pass has taken longer than the period, else an empty string. */
   public String overdue() {
-    long now = clockMs.getAsLong();
-    if (state.waiting() || now <= pace.dueMs(state.startMs())) {
-      return "";
-    }
-    return "scrub overdue since "
-        + Instant.ofEpochMilli(pace.dueMs(state.startMs()))
-        + ": "
-        + state.doneBytes()
-        + " of "
-        + store.report().usedBytes()
-        + " bytes verified";
+    long dueMs = pace.nextPassMs(state.pass().startMs());
+    return state.pass().ended() || clockMs.getAsLong() <= dueMs
+        ? ""
+        : "scrub overdue since " + Instant.ofEpochMilli(dueMs) + ": " + describeProgress();
   }
 
   /**
-   * Returns a note for the operator if a full pass is looking for damage or the scrub is overdue,
-   * else an empty string.
+   * Returns a note for the operator if damage has started a pass or the scrub is overdue, else an
+   * empty string.
    */
   public String notice() {
-    FullPass s = state.search();
-    return s == null || s.requested()
-        ? overdue()
-        : "damage was found, verifying the whole disk: "
-            + s.doneBytes()
-            + " of "
-            + store.report().usedBytes()
-            + " bytes verified";
+    return state.pass().reason() == Reason.DAMAGE
+        ? "damage was found, verifying the whole disk: " + describeProgress()
+        : overdue();
   }
 
-  /**
-   * Records damage that was reported to the master. New damage starts a full pass over the disk.
-   */
+  private String describeProgress() {
+    return state.pass().doneBytes() + " of " + store.report().usedBytes() + " bytes verified";
+  }
+
+  /** Records damage that something else has found, and has reported to the master. */
   public void damaged(BlockKey block) {
     long now = clockMs.getAsLong();
-    if (!knownDamage.add(block, now)) {
-      return;
-    }
-    FullPass s = state.search();
-    if (s == null) {
-      LOG.warn("{} on the disk in {} is damaged: verifying the whole disk now", block, directory);
-      fullPassCursor.restart();
-      state = state.with(FullPass.from(now));
-      save(now);
-    } else if (s.passed(block) && !s.again()) {
-      state = state.with(s.repeated());
-      save(now);
+    if (knownDamage.add(block, now)
+        && ++newlyDamaged >= MANY_DAMAGED
+        && state.pass().reason() == Reason.PERIOD
+        && (state.earlyMs() == 0 || now - state.earlyMs() >= earlyPassGapMs)) {
+      LOG.warn("Several blocks on the disk in {} are damaged: verifying the whole disk", directory);
+      start(Reason.DAMAGE, state.request());
     }
   }
 
   /**
-   * Checks the next block, or ends the round, or starts the next one. Blocks for as long as one
+   * Checks the next block, or ends the pass, or starts the next one. Blocks for as long as one
    * block takes to read.
    */
   public void step() throws AshlarException {
     long now = clockMs.getAsLong();
     BlockKey due = knownDamage.next(now);
-    FullPass search = state.search();
     if (due != null) {
       recheck(due, now);
-    } else if (search != null) {
-      search(search, now);
     } else if (nextBlockMs() <= now) {
-      round(now);
+      advance(now);
     }
     if (now - savedMs >= SAVE_MS) {
-      save(now);
+      savedMs = now;
+      if (!saved.equals(state.withDamaged(knownDamage.blocks()))) {
+        save();
+      }
     }
     warnIfOverdue(now);
   }
 
-  private void search(FullPass search, long now) throws AshlarException {
-    BlockEntry next = fullPassCursor.next(search.after());
-    if (next == null) {
-      LOG.info("Finished a full scrub of {}: {} damaged blocks", directory, knownDamage.size());
-      fullPassCursor.restart();
-      round.restart();
-      state = state.searched(search, now);
-      state = search.again() ? state.with(FullPass.from(now)) : state;
-      save(now);
-    } else if (verifyIfSealed(next, now)) {
-      fullPassCursor.advance();
-      // The check may have found damage and scheduled another pass, so read the state again.
-      FullPass s = state.search();
-      state = state.with((s == null ? search : s).checked(next.block(), next.length()));
+  private void advance(long now) throws AshlarException {
+    if (state.pass().ended()) {
+      start(Reason.PERIOD, state.request());
     }
-  }
-
-  private void round(long now) throws AshlarException {
-    if (state.waiting()) {
-      state = state.nextRound(now);
-      round.restart();
-      save(now);
-    }
-    BlockEntry next = round.next(state.after());
+    BlockEntry next = cursor.next(state.pass().after());
     if (next == null) {
+      LOG.atLevel(state.pass().reason() == Reason.PERIOD ? Level.DEBUG : Level.INFO)
+          .log("Finished a scrub of {}: {} damaged blocks", directory, knownDamage.size());
       state = state.ended(now);
-      round.restart();
-      save(now);
-      LOG.debug("Scrub of {} has checked every block", directory);
-    } else if (verifyIfSealed(next, now)) {
-      round.advance();
+      save();
+    } else if (!next.sealed() || check(next.block(), next.length(), now)) {
+      cursor.advance();
       state = state.checked(next.block(), next.length());
     }
   }
 
-  /** Verifies a block. Returns false if it has to be retried. */
-  private boolean verifyIfSealed(BlockEntry next, long now) throws AshlarException {
-    if (!next.sealed()) {
-      return true;
-    }
-    chargeRateLimit(next.length(), now);
-    return check(next.block(), now);
-  }
-
+  /** A block that nothing can repair must neither be read every hour, nor keep its disk awake. */
   private void recheck(BlockKey block, long now) throws AshlarException {
+    KnownDamage.Look last = knownDamage.settledLook(block);
+    long usedBytes = store.report().usedBytes();
+    if (last != null && last.usedBytes() == usedBytes) {
+      knownDamage.add(block, now);
+      return;
+    }
     try {
-      chargeRateLimit(store.stat(block).length(), now);
-      check(block, now);
+      long length = store.stat(block).length();
+      if (last != null && store.sealSegment(block) < last.segment()) {
+        knownDamage.add(block, now);
+        knownDamage.looked(block, new KnownDamage.Look(last.segment(), usedBytes));
+      } else {
+        check(block, length, now);
+      }
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.VERSION_GONE) {
         throw e;
@@ -272,38 +244,36 @@ public final class DiskScrub {
     BlockKey next = after.getFirst().block();
     if (next.chunk() == gone.chunk() && next.index() == gone.index()) {
       knownDamage.add(next, now);
-      chargeRateLimit(after.getFirst().length(), now);
-      check(next, now);
+      check(next, after.getFirst().length(), now);
     }
   }
 
-  private void chargeRateLimit(long bytes, long now) {
-    unchargedBytes += bytes;
-    long ms = (long) (1000.0 * unchargedBytes / bytesPerSecond);
-    unchargedBytes -= (long) (ms / 1000.0 * bytesPerSecond);
-    notBeforeMs = now + ms;
-  }
-
-  private boolean check(BlockKey block, long now) throws AshlarException {
+  /** Verifies a block. Returns false if it has to be retried. */
+  private boolean check(BlockKey block, long length, long now) throws AshlarException {
+    pace.charge(length, state.pass().reason());
+    KnownDamage.Look look;
     List<BadBlock> found;
     try {
+      look = new KnownDamage.Look(store.currentSegment(), store.report().usedBytes());
       found = store.verify(List.of(block));
     } catch (AshlarException e) {
       if (e.code() != ErrorCode.RETRY) {
         throw e;
       }
       LOG.debug("{} on the disk in {} cannot be checked now", block, directory, e);
-      notBeforeMs = Math.max(notBeforeMs, now + RETRY_MS);
+      pace.pause(RETRY_MS);
       return false;
     }
     if (found.isEmpty()) {
       knownDamage.remove(block);
       return true;
     }
-    damaged(block);
+    knownDamage.add(block, now);
     boolean reported = damageListener.test(found.getFirst());
-    if (!reported) {
-      notBeforeMs = Math.max(notBeforeMs, now + RETRY_MS);
+    if (reported) {
+      knownDamage.looked(block, look);
+    } else {
+      pace.pause(RETRY_MS);
     }
     return reported;
   }
@@ -316,17 +286,14 @@ public final class DiskScrub {
     }
   }
 
-  private void save(long now) {
-    savedMs = now;
+  /** Saves the progress for the next start. */
+  public void save() {
+    savedMs = clockMs.getAsLong();
+    saved = state.withDamaged(knownDamage.blocks());
     try {
-      state.save(directory);
+      saved.save(directory);
     } catch (IOException e) {
       LOG.warn("Cannot save the scrub progress of {}: {}", directory, e.getMessage());
     }
-  }
-
-  /** Saves the progress for the next start. */
-  public void save() {
-    save(clockMs.getAsLong());
   }
 }

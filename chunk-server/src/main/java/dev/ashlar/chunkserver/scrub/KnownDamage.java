@@ -3,7 +3,10 @@ package dev.ashlar.chunkserver.scrub;
 import dev.ashlar.protocol.BlockKey;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +36,14 @@ final class KnownDamage {
     }
   }
 
-  private final Map<BlockKey, Due> blocks = new HashMap<>();
+  /**
+   * The disk as it was when a block was last found damaged. A repair seals the block anew, in this
+   * segment of the log or a later one, and changes the used bytes.
+   */
+  record Look(int segment, long usedBytes) {}
+
+  private final Map<BlockKey, Look> looks = new HashMap<>();
+  private final NavigableMap<BlockKey, Due> blocks = new TreeMap<>();
   private final TreeSet<Due> order = new TreeSet<>();
 
   /** Records that a block is damaged. Returns whether it was newly added. */
@@ -46,7 +56,9 @@ final class KnownDamage {
     if (before != null && before.atMs() <= nowMs) {
       pause = Math.min(MAX_BACKOFF_MS, 2 * pause);
     }
-    remove(block);
+    if (before != null) {
+      order.remove(before);
+    }
     Due due = new Due(block, nowMs + pause, pause);
     blocks.put(block, due);
     order.add(due);
@@ -55,10 +67,28 @@ final class KnownDamage {
 
   /** Forgets a block that is intact again or was deleted. */
   void remove(BlockKey block) {
+    looks.remove(block);
     Due due = blocks.remove(block);
     if (due != null) {
       order.remove(due);
     }
+  }
+
+  void looked(BlockKey block, Look look) {
+    if (blocks.containsKey(block)) {
+      looks.put(block, look);
+    }
+  }
+
+  /** The last look at a block that has been reported often enough, else null. */
+  @Nullable Look settledLook(BlockKey block) {
+    Due due = blocks.get(block);
+    return due != null && due.afterMs() == MAX_BACKOFF_MS ? looks.get(block) : null;
+  }
+
+  /** In key order. */
+  List<BlockKey> blocks() {
+    return List.copyOf(blocks.keySet());
   }
 
   int size() {

@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.ScrubReport;
 import dev.ashlar.protocol.message.ScrubReport.Activity;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -37,6 +36,9 @@ public final class ParityScrub {
   private static final long SAVE_MS = 60_000;
   private static final long RETRY_MS = 1_000;
 
+  /** A chunk is tried for this long while its disks may be spinning up. */
+  private static final long WAKING_MS = 40_000;
+
   /** Bounds the lookups at the leader when chunks are tiny. */
   private static final long MIN_CHUNK_MS = 5;
 
@@ -46,7 +48,7 @@ public final class ParityScrub {
   private final Path directory;
   private final BlockStore store;
   private final ScrubPace pace;
-  private final long bytesPerSecond;
+
   private final LongSupplier clockMs;
   private final ParityRepair repair;
   private final BlockCursor walk;
@@ -55,35 +57,26 @@ public final class ParityScrub {
   private final Map<Long, Policy> policies = new HashMap<>();
 
   private ParityProgress state;
-  private long notBeforeMs;
+
   private long savedMs;
   private boolean retried;
+  private long firstTryMs;
 
-  /**
-   * Resumes from the saved progress. Reads the disk, which may hang.
-   *
-   * @param clockMs ms since 1970, never set back while this runs
-   */
+  /** Resumes from the saved progress. Reads the disk, which may hang. */
   public ParityScrub(
-      Path directory,
-      BlockStore store,
-      Duration period,
-      long bytesPerSecond,
-      LongSupplier clockMs,
-      ParityRepair repair) {
+      Path directory, BlockStore store, ScrubSettings settings, ParityRepair repair) {
     this.directory = directory;
     this.store = store;
-    this.bytesPerSecond = bytesPerSecond;
-    this.clockMs = clockMs;
     this.repair = repair;
-    pace = new ScrubPace(period.toMillis());
+    clockMs = settings.clockMs();
+    pace = new ScrubPace(settings, store);
     walk = new BlockCursor(store);
     savedMs = clockMs.getAsLong();
     state = ParityProgress.load(directory, savedMs);
   }
 
   /** The block whose disk compares the chunk: block 0 or a parity block, which every chunk has. */
-  private static int responsibleIndex(Policy policy, long chunk) {
+  static int responsibleIndex(Policy policy, long chunk) {
     // Hashed, since the chunk ids of a group may come in strides.
     int choice = (int) ((chunk * 0x9E3779B97F4A7C15L >>> 33) % (policy.m() + 1));
     return choice == 0 ? 0 : policy.k() + choice - 1;
@@ -103,16 +96,16 @@ public final class ParityScrub {
     save();
   }
 
-  /** When to call {@link #step} next, ms since 1970. */
+  /** When to call {@link #step} next, ms since 1970. Ask again within seconds. */
   public long nextMs() {
-    long dueMs =
-        switch (state.activity()) {
-          case IDLE -> state.startMs() + pace.targetDurationMs();
-          case BACKGROUND ->
-              pace.nextMs(state.startMs(), state.doneBytes(), store.report().usedBytes());
-          case FULL_SPEED -> 0;
-        };
-    return Math.max(notBeforeMs, dueMs);
+    boolean ended = state.activity() == Activity.IDLE;
+    return pace.nextMs(ended ? pace.nextPassMs(state.startMs()) : 0, reason());
+  }
+
+  private ScrubPace.Reason reason() {
+    return state.activity() == Activity.FULL_SPEED
+        ? ScrubPace.Reason.REQUEST
+        : ScrubPace.Reason.PERIOD;
   }
 
   /**
@@ -133,6 +126,7 @@ public final class ParityScrub {
       save();
       return;
     }
+    firstTryMs = retried ? firstTryMs : clockMs.getAsLong();
     Outcome outcome = block.sealed() ? compare(block) : Outcome.DONE;
     retried = outcome == Outcome.RETRY;
     if (!retried) {
@@ -160,7 +154,7 @@ public final class ParityScrub {
     if (segment == 0 || segment < state.comparedBelow()) {
       return Outcome.DONE;
     }
-    notBeforeMs = clockMs.getAsLong() + MIN_CHUNK_MS;
+    pace.pause(MIN_CHUNK_MS);
     ScrubReply.Located located = repair.locate(block.group(), key.chunk());
     ChunkPlace chunk = located.place();
     if (chunk == null || chunk.version() != key.version()) {
@@ -173,7 +167,7 @@ public final class ParityScrub {
     if (!isResponsible(policy, key)) {
       return Outcome.DONE;
     }
-    notBeforeMs += 1000 * chunk.storedLength() / bytesPerSecond;
+    pace.charge(chunk.storedLength(), reason());
     try {
       boolean matches = repair.run(policy, chunk);
       state = matches ? state : state.repeatingFrom(segment);
@@ -181,11 +175,13 @@ public final class ParityScrub {
       return Outcome.DONE;
     } catch (AshlarException e) {
       LOG.debug("Cannot compare the parity of {}: {}", key, e.getMessage());
-      if (retried || e.code() == ErrorCode.DATA_AWAY) {
+      boolean mayBeWaking =
+          e.code() == ErrorCode.TIMEOUT && clockMs.getAsLong() - firstTryMs < WAKING_MS;
+      if ((retried && !mayBeWaking) || e.code() == ErrorCode.DATA_AWAY) {
         state = state.repeatingFrom(segment);
         return Outcome.SKIPPED;
       }
-      notBeforeMs = clockMs.getAsLong() + RETRY_MS; // it may have been moved or deleted meanwhile
+      pace.pause(RETRY_MS); // it may have been moved or deleted meanwhile
       return Outcome.RETRY;
     }
   }
@@ -218,7 +214,7 @@ public final class ParityScrub {
   /** For heartbeats; the fields about checksums are left empty. */
   public ScrubReport report() {
     boolean overdue =
-        state.activity() != Activity.IDLE && clockMs.getAsLong() > pace.dueMs(state.startMs());
+        state.activity() != Activity.IDLE && clockMs.getAsLong() > pace.nextPassMs(state.startMs());
     return new ScrubReport(
         ScrubReport.Pass.UNKNOWN,
         new ScrubReport.Pass(

@@ -1,6 +1,6 @@
 /**
- * Scrubbing: verifies the checksums and the parity of every block within a period, at an even pace
- * that survives restarts.
+ * Scrubbing: verifies the checksums and the parity of every block once in a period, in passes that
+ * yield to other work and survive restarts.
  */
 @NullMarked
 package dev.ashlar.chunkserver.scrub;

@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.server;
 import dev.ashlar.chunkserver.rebuild.BoundedWait;
 import dev.ashlar.chunkserver.scrub.ParityRepair;
 import dev.ashlar.chunkserver.scrub.ParityVerifier;
+import dev.ashlar.chunkserver.scrub.ScrubSettings;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
@@ -91,6 +92,10 @@ public final class ChunkServer implements AutoCloseable {
   private final boolean requiresEncryption;
   private volatile List<String> knownMasters = List.of();
   private final ParityRepair parityRepair;
+  private final ClientLoad load;
+
+  /** Whether blocks are being rebuilt or moved anywhere in the cluster. */
+  private volatile boolean rebuilding;
 
   private @Nullable DiskSet openDisks;
 
@@ -171,7 +176,7 @@ public final class ChunkServer implements AutoCloseable {
               DiskSet.Opener.of(environment, storedRevocations::load),
               world);
       openDisks = disks;
-      ClientLoad load = new ClientLoad(world::nanoTime);
+      load = new ClientLoad(world::nanoTime);
       Throttle throttle =
           new Throttle(
               config.rebuild().bytesPerSecond(),
@@ -372,16 +377,27 @@ public final class ChunkServer implements AutoCloseable {
         if (!monitors.containsKey(d)) {
           DiskMonitor monitor =
               new DiskMonitor(
-                  config.name(), d, config.timing(), outbox, this::requestHeartbeat, world);
+                  config.name(),
+                  d,
+                  config.timing(),
+                  scrubSettings(),
+                  outbox,
+                  this::requestHeartbeat,
+                  world);
           monitor.start();
           monitors.put(d, monitor);
         }
-        parityWorkers.computeIfAbsent(d, _ -> new ParityWorker(config, d, parityRepair, world));
+        parityWorkers.computeIfAbsent(
+            d, _ -> new ParityWorker(config.name(), d, scrubSettings(), parityRepair, world));
       } catch (OutOfMemoryError e) {
         LOG.error("Cannot start the threads that monitor the disk in {}", d.path(), e);
         return; // the next heartbeat tries again, and this one must not fail
       }
     }
+  }
+
+  private ScrubSettings scrubSettings() {
+    return config.timing().scrub(world, () -> rebuilding || load.active());
   }
 
   private boolean stopDiskMonitors() {
@@ -463,6 +479,7 @@ public final class ChunkServer implements AutoCloseable {
     disks.join(orders.cluster());
     disks.setFeatureLevel(orders.featureLevel());
     knownMasters = orders.masters();
+    rebuilding = orders.rebuilding();
     boolean formatted = disks.format(reportedBlank, orders.held());
     for (ServedDisk d : disks.all()) {
       d.scrub().request(orders.scrubRequest());

@@ -1,5 +1,8 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.scrub.ScrubHours;
+import dev.ashlar.chunkserver.scrub.ScrubSettings;
+import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.rpc.PayloadPool;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -7,6 +10,8 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
 /**
  * The settings of one chunk server.
@@ -66,22 +71,45 @@ public record ChunkServerConfig(
    * @param heartbeat the heartbeat interval when there is nothing urgent to report
    * @param diskCheck the interval between health checks of a disk's directory
    * @param diskHang the blocks of a disk that has not answered for this long are rebuilt elsewhere
-   * @param scrubPeriod every block is verified within this time
-   * @param scrubBytesPerSecond the maximum scrub rate of one disk, however late the scrub is
+   * @param scrubPeriod the time between the starts of two passes of the scrub
+   * @param scrubBytesPerSecond the scrub rate of a disk that has nothing else to do
    */
   public record Timing(
       Duration heartbeat,
       Duration diskCheck,
       Duration diskHang,
       Duration scrubPeriod,
-      long scrubBytesPerSecond) {
+      long scrubBytesPerSecond,
+      ScrubHours scrubHours) {
     public static final Timing DEFAULT =
         new Timing(
             Duration.ofSeconds(1),
             Duration.ofSeconds(1),
             Duration.ofMinutes(2),
-            Duration.ofDays(14),
+            Duration.ofDays(30),
             64L << 20);
+
+    /** With a scrub that may run at any time of day. */
+    public Timing(
+        Duration heartbeat,
+        Duration diskCheck,
+        Duration diskHang,
+        Duration scrubPeriod,
+        long scrubBytesPerSecond) {
+      this(heartbeat, diskCheck, diskHang, scrubPeriod, scrubBytesPerSecond, ScrubHours.ALWAYS);
+    }
+
+    /** The scrubs get a clock that is never set back, which would delay them. */
+    public ScrubSettings scrub(World world, BooleanSupplier contended) {
+      long aheadMs = world.wallMs() - TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
+      return new ScrubSettings(
+          scrubPeriod,
+          scrubBytesPerSecond,
+          scrubHours,
+          () -> aheadMs + TimeUnit.NANOSECONDS.toMillis(world.nanoTime()),
+          world::wallMs,
+          contended);
+    }
 
     public Timing {
       requirePositive("heartbeat", heartbeat);

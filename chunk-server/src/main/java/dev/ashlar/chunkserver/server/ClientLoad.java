@@ -33,7 +33,7 @@ final class ClientLoad {
     intervalStartNs = clockNs.getAsLong();
     heavyUntilNs = intervalStartNs;
     waitingUntilNs = intervalStartNs;
-    lastNs = intervalStartNs - RECENT_NS;
+    lastNs = intervalStartNs - INTERVAL_NS;
   }
 
   /** Records a client request with little or no payload. */
@@ -72,6 +72,11 @@ final class ClientLoad {
   /** Whether any client was served just now. */
   synchronized boolean busy() {
     return clockNs.getAsLong() - lastNs < RECENT_NS;
+  }
+
+  /** Whether any client was served within the last second. */
+  synchronized boolean active() {
+    return clockNs.getAsLong() - lastNs < INTERVAL_NS;
   }
 
   /** Whether clients ask for so much that they compete with background work for throughput. */

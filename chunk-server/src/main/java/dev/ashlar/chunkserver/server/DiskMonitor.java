@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.scrub.DiskScrub;
+import dev.ashlar.chunkserver.scrub.ScrubSettings;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.Timing;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
@@ -54,6 +55,7 @@ final class DiskMonitor {
       String server,
       ServedDisk disk,
       Timing timing,
+      ScrubSettings settings,
       HeartbeatOutbox outbox,
       Runnable onStateChange,
       World world) {
@@ -69,21 +71,8 @@ final class DiskMonitor {
     if (!disk.isSsd()) {
       disk.store().meter().allowRest(disk.store().report().measured().medium());
     }
-    clockMs = steadyClockMs(world);
-    scrub =
-        new DiskScrub(
-            disk.path(),
-            disk.store(),
-            timing.scrubPeriod(),
-            timing.scrubBytesPerSecond(),
-            clockMs,
-            outbox::bad);
-  }
-
-  /** A clock that starts at the wall clock but never goes back, which would delay a scrub. */
-  static LongSupplier steadyClockMs(World world) {
-    long aheadMs = world.wallMs() - TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
-    return () -> aheadMs + TimeUnit.NANOSECONDS.toMillis(world.nanoTime());
+    clockMs = settings.clockMs();
+    scrub = new DiskScrub(disk.path(), disk.store(), settings, outbox::bad);
   }
 
   void start() {

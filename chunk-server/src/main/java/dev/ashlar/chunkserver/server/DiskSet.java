@@ -389,7 +389,7 @@ final class DiskSet implements AutoCloseable {
     return !openings.isEmpty() && openings.stream().anyMatch(o -> o.disk() == disk && o.isAway());
   }
 
-  /** Passes damage on a local disk to that disk's scrub, which then verifies the whole disk. */
+  /** Passes damage on a local disk to that disk's scrub. */
   void damaged(BadBlock block) {
     for (ServedDisk d : disks) {
       if (d.id() == block.disk()) {

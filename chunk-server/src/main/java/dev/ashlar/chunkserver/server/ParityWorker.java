@@ -2,6 +2,7 @@ package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.scrub.ParityRepair;
 import dev.ashlar.chunkserver.scrub.ParityScrub;
+import dev.ashlar.chunkserver.scrub.ScrubSettings;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
@@ -28,20 +29,12 @@ final class ParityWorker {
   private final WorkerThread worker;
 
   /** Starts the thread. */
-  ParityWorker(ChunkServerConfig config, ServedDisk disk, ParityRepair repair, World world) {
+  ParityWorker(
+      String server, ServedDisk disk, ScrubSettings settings, ParityRepair repair, World world) {
     this.disk = disk;
-    clockMs = DiskMonitor.steadyClockMs(world);
-    worker = new WorkerThread(world, config.name() + "-parity-" + DiskName.id(disk.id()));
-    ChunkServerConfig.Timing timing = config.timing();
-    worker.start(() ->
-        run(
-            new ParityScrub(
-                disk.path(),
-                disk.store(),
-                timing.scrubPeriod(),
-                timing.scrubBytesPerSecond(),
-                clockMs,
-                repair)));
+    clockMs = settings.clockMs();
+    worker = new WorkerThread(world, server + "-parity-" + DiskName.id(disk.id()));
+    worker.start(() -> run(new ParityScrub(disk.path(), disk.store(), settings, repair)));
   }
 
   private void run(ParityScrub scrub) throws InterruptedException {

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 final class ServedDisk {
   private static final Logger LOG = LoggerFactory.getLogger(ServedDisk.class);
 
-  /** The most damaged blocks queued for the scrub. One is enough to trigger a full pass. */
+  /** The most damaged blocks queued for the scrub. A pass finds the others again. */
   private static final int DAMAGE_LIMIT = 1_000;
 
   private final DiskDir dir;
@@ -134,7 +134,7 @@ final class ServedDisk {
     notice = text;
   }
 
-  /** Queues a damaged block for the scrub, which then verifies the whole disk. */
+  /** Queues a damaged block for the scrub, which may then verify the whole disk. */
   void damaged(BlockKey block) {
     if (damage.size() < DAMAGE_LIMIT) {
       damage.add(block);

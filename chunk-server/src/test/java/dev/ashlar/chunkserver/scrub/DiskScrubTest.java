@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.chunkserver.Damage;
+import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.engine.DiskStore;
@@ -13,12 +14,16 @@ import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Checksums;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -28,13 +33,14 @@ import org.junit.jupiter.api.io.TempDir;
 class DiskScrubTest {
   private static final int BLOCKS = 10;
   private static final int BYTES = 20_000;
-  private static final long PERIOD_MS = 1_000_000;
+  private static final long PERIOD_MS = Duration.ofDays(30).toMillis();
 
   @TempDir private Path dir;
   private DiskStore store;
   private long nowMs = 5_000_000;
   private final List<BadBlock> bad = new ArrayList<>();
   private boolean told = true;
+  private final Map<String, Integer> calls = new HashMap<>();
 
   @BeforeEach
   void open() throws Exception {
@@ -53,14 +59,33 @@ class DiskScrubTest {
     store.close();
   }
 
+  private BlockStore observed() {
+    return (BlockStore)
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(),
+            new Class<?>[] {BlockStore.class},
+            (_, method, arguments) -> {
+              calls.merge(method.getName(), 1, Integer::sum);
+              try {
+                return method.invoke(store, arguments);
+              } catch (InvocationTargetException e) {
+                throw e.getCause();
+              }
+            });
+  }
+
   private DiskScrub scrub() {
     DiskScrub scrub =
         new DiskScrub(
             dir,
-            store,
-            Duration.ofMillis(PERIOD_MS),
-            1L << 40,
-            () -> nowMs,
+            observed(),
+            new ScrubSettings(
+                Duration.ofMillis(PERIOD_MS),
+                BYTES * 1_000L,
+                ScrubHours.ALWAYS,
+                () -> nowMs,
+                () -> nowMs,
+                () -> false),
             b -> told && bad.add(b));
     scrub.resume();
     return scrub;
@@ -79,25 +104,28 @@ class DiskScrubTest {
   }
 
   @Test
-  void aRoundTakesHalfThePeriodAndTheNextOneFollows() throws IOException {
+  void onePassStartsInEachPeriod() throws IOException {
     DiskScrub scrub = scrub();
     long start = nowMs;
-    assertEquals(BLOCKS + 1, runUntil(scrub, start + PERIOD_MS / 2 - 1));
-    assertEquals(start + PERIOD_MS / 2, scrub.nextMs());
-    assertEquals(BLOCKS + 1, runUntil(scrub, start + PERIOD_MS - 1));
+    assertEquals(BLOCKS + 1, runNow(scrub));
+    assertEquals(start + BLOCKS, scrub.progress().completedMs());
+    assertEquals(0, runUntil(scrub, start + PERIOD_MS - 1));
+    assertEquals(BLOCKS + 1, runNow(scrub));
+    assertEquals(start + 2 * PERIOD_MS, scrub().nextMs());
     assertTrue(scrub.overdue().isEmpty());
     assertTrue(bad.isEmpty());
   }
 
   @Test
-  void restartResumesTheRoundAndKeepsItsDeadline() throws IOException {
+  void restartResumesThePassAndKeepsItsDeadline() throws IOException {
     DiskScrub scrub = scrub();
     long start = nowMs;
-    int before = runUntil(scrub, start + PERIOD_MS / 8);
+    int before = runUntil(scrub, start + 3);
     scrub.save();
     DiskScrub again = scrub();
-    assertEquals(BLOCKS + 1 - before, runUntil(again, start + PERIOD_MS / 2 - 1));
-    assertEquals(start + PERIOD_MS / 2, again.nextMs());
+    assertEquals(4L * BYTES, again.progress().doneBytes());
+    assertEquals(BLOCKS + 1 - before, runNow(again));
+    assertEquals(start + PERIOD_MS, again.nextMs());
   }
 
   private static BlockKey key(int i) {
@@ -119,93 +147,83 @@ class DiskScrubTest {
     return bad.stream().map(BadBlock::block).toList();
   }
 
-  /** Runs all steps that are due now, and returns their number. */
+  /** Runs for long enough to finish a pass, and returns the number of steps. */
   private int runNow(DiskScrub scrub) throws IOException {
-    return runUntil(scrub, nowMs);
+    return runUntil(scrub, nowMs + 2 * BLOCKS);
   }
 
   @Test
-  void damageFoundByAReaderStartsAFullPass() throws IOException {
+  void oneDamagedBlockStartsNoPassButASecondDoes() throws IOException {
     DiskScrub scrub = scrub();
     runNow(scrub);
     damage(3);
+    damage(5);
     damage(8);
-    assertEquals(0, runNow(scrub), "Nobody has met it");
     scrub.damaged(key(3));
-    assertTrue(scrub.notice().startsWith("damage was found"), scrub.notice());
-    assertEquals(BLOCKS + 1, runNow(scrub));
-    assertEquals(List.of(key(3), key(8)), found());
-    assertEquals("", scrub.notice());
-    assertEquals(nowMs + KnownDamage.FIRST_BACKOFF_MS, scrub.nextMs());
     scrub.damaged(key(3));
-    scrub.damaged(key(8));
-    assertEquals(0, runNow(scrub), "Both are known");
+    assertEquals(0, runNow(scrub));
+    scrub.damaged(key(5));
+    DiskScrub afterKill = scrub();
+    assertTrue(afterKill.notice().startsWith("damage was found"), afterKill.notice());
+    assertEquals(BLOCKS + 1, runNow(afterKill));
+    assertEquals(List.of(key(3), key(5), key(8)), found());
+    assertEquals("", afterKill.notice());
   }
 
   @Test
-  void damageFoundByTheRoundStartsAFullPass() throws IOException {
-    DiskScrub scrub = scrub();
+  void damageThatAPassHasFoundStartsNoOtherEvenAfterARestart() throws IOException {
     damage(1);
     damage(10);
-    runNow(scrub); // the first block is due at once
-    assertEquals(List.of(key(1), key(1), key(10)), found());
-  }
-
-  @Test
-  void fullPassResumesAfterARestart() throws IOException {
-    DiskScrub scrub = scrub();
-    runNow(scrub);
-    damage(7);
-    scrub.damaged(key(4));
-    for (int i = 0; i < 5; i++) {
-      scrub.step();
-    }
-    scrub.save();
+    assertEquals(BLOCKS + 1, runNow(scrub()));
+    assertEquals(List.of(key(1), key(10)), found());
     DiskScrub again = scrub();
-    assertEquals(BLOCKS + 1 - 5, runNow(again));
-    assertEquals(List.of(key(7)), found());
-    assertEquals("", again.notice());
+    assertEquals(2, again.damagedBlocks());
+    again.damaged(key(1));
+    again.damaged(key(10));
+    assertEquals(0, runNow(again));
   }
 
   @Test
-  void fullPassStartsOverAfterAKill() throws IOException {
+  void earlyPassesAreThreePeriodsApart() throws IOException {
     DiskScrub scrub = scrub();
-    runNow(scrub);
-    damage(7);
-    scrub.damaged(key(4));
-    scrub.step();
-    DiskScrub again = scrub();
-    assertTrue(again.notice().startsWith("damage was found"), again.notice());
-    assertEquals(BLOCKS + 1, runNow(again));
-    assertEquals(List.of(key(7)), found());
-  }
-
-  @Test
-  void onlyDamageBehindAFullPassTriggersAnother() throws IOException {
-    DiskScrub scrub = scrub();
-    runNow(scrub);
-    scrub.damaged(key(2));
-    for (int i = 0; i < 5; i++) {
-      scrub.step();
+    for (int period = 0; period < 7; period++) {
+      runUntil(scrub, nowMs + PERIOD_MS + 1_000);
+      scrub = scrub();
+      scrub.damaged(key(100 + period));
+      scrub.damaged(key(200 + period));
+      assertEquals(period % 3 == 0, !scrub.notice().isEmpty(), "period " + period);
     }
-    scrub.damaged(key(9));
-    scrub.damaged(key(4));
-    assertEquals(BLOCKS + 1 - 5 + BLOCKS + 1, runNow(scrub));
-    assertEquals(List.of(), found(), "In truth nothing was damaged");
   }
 
   @Test
   void unreportedDamageIsReportedAgain() throws IOException {
     DiskScrub scrub = scrub();
-    runNow(scrub);
     damage(3);
     damage(8);
     told = false;
-    scrub.damaged(key(3));
     runNow(scrub);
     told = true;
     runUntil(scrub, nowMs + 10_000);
     assertEquals(List.of(key(3), key(8)), found());
+  }
+
+  @Test
+  void lostBlockIsLeftAloneUntilItIsReplaced() throws Exception {
+    damage(3);
+    DiskScrub scrub = scrub();
+    runUntil(scrub, nowMs + 3 * KnownDamage.MAX_BACKOFF_MS);
+    calls.clear();
+    runUntil(scrub, nowMs + PERIOD_MS / 2);
+    assertTrue(bad.size() < 10, bad.size() + " reports");
+    assertTrue(
+        calls.getOrDefault("stat", 0) < 5, calls::toString); // a mark or a checkpoint may follow
+    assertEquals(1, scrub.damagedBlocks());
+    ByteBuffer bytes = ByteBuffer.allocateDirect(BYTES).put(content(3)).flip();
+    store
+        .replace(new BlockWrite(key(3), 1, 1, 0, 0, 0, Checksums.slices(bytes)), bytes)
+        .get(30, TimeUnit.SECONDS);
+    runUntil(scrub, nowMs + KnownDamage.MAX_BACKOFF_MS);
+    assertEquals(0, scrub.damagedBlocks());
   }
 
   @Test
@@ -215,12 +233,12 @@ class DiskScrubTest {
     damage(3);
     scrub.damaged(key(3));
     runUntil(scrub, nowMs + KnownDamage.FIRST_BACKOFF_MS);
-    assertEquals(List.of(key(3), key(3)), found());
+    assertEquals(List.of(key(3)), found());
     runUntil(scrub, nowMs + 2 * KnownDamage.FIRST_BACKOFF_MS - 1);
-    assertEquals(2, bad.size());
+    assertEquals(1, bad.size());
     store.delete(List.of(key(3))).get(30, TimeUnit.SECONDS);
     runUntil(scrub, nowMs + 3 * KnownDamage.FIRST_BACKOFF_MS);
-    assertEquals(2, bad.size(), "It is gone");
+    assertEquals(1, bad.size(), "It is gone");
   }
 
   /** An append shares the damaged bytes, and the reported version may be deleted afterwards. */
@@ -239,10 +257,10 @@ class DiskScrubTest {
         .get(30, TimeUnit.SECONDS);
     store.delete(List.of(key(3))).get(30, TimeUnit.SECONDS);
     runUntil(scrub, nowMs + KnownDamage.FIRST_BACKOFF_MS);
-    assertEquals(List.of(key(3), newer), found());
+    assertEquals(List.of(newer), found());
     assertEquals("", scrub.notice(), "That is no new damage");
     runUntil(scrub, nowMs + KnownDamage.FIRST_BACKOFF_MS);
-    assertEquals(List.of(key(3), newer, newer), found());
+    assertEquals(List.of(newer, newer), found());
   }
 
   @Test
@@ -254,10 +272,7 @@ class DiskScrubTest {
     scrub.save();
     DiskScrub again = scrub();
     assertFalse(again.overdue().isEmpty());
-    for (int i = 0; i < BLOCKS; i++) {
-      assertTrue(again.nextMs() <= nowMs);
-      again.step();
-    }
+    runNow(again);
     assertTrue(again.overdue().isEmpty());
   }
 
@@ -267,7 +282,6 @@ class DiskScrubTest {
     long start = nowMs;
     Thread.currentThread().interrupt();
     try {
-      nowMs = scrub.nextMs();
       scrub.step();
     } finally {
       assertTrue(Thread.interrupted());

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.Checksums;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -51,6 +52,7 @@ class ParityPassTest implements Peers {
   private final Set<Long> uncommitted = new HashSet<>();
   private final Set<Long> unavailable = new HashSet<>();
   private final List<Long> compared = new ArrayList<>();
+  private int timeouts;
 
   @BeforeEach
   void open() throws Exception {
@@ -94,6 +96,14 @@ class ParityPassTest implements Peers {
     assertEquals(List.of(2L), pass(0));
     unavailable.clear();
     assertEquals(List.of(3L), pass(0));
+    assertEquals(List.of(), pass(0));
+  }
+
+  /** A chunk that is skipped would have the next pass repeat all later ones. */
+  @Test
+  void waitsForDisksThatSpinUp() throws Exception {
+    timeouts = 5;
+    assertEquals(List.of(1L, 2L, 3L), pass(0));
     assertEquals(List.of(), pass(0));
   }
 
@@ -143,7 +153,15 @@ class ParityPassTest implements Peers {
         new ParityVerifier(this, _ -> ErasureCode.mirror(2), RealWorld.INSTANCE);
     ParityRepair repair =
         new ParityRepair(verifier, r -> locate(((ScrubRequest.Locate) r).chunk()), () -> "s:1");
-    return new ParityScrub(dir, store, Duration.ofDays(14), 1L << 40, () -> 1_000, repair);
+    ScrubSettings settings =
+        new ScrubSettings(
+            Duration.ofDays(14),
+            1L << 40,
+            ScrubHours.ALWAYS,
+            () -> 1_000,
+            () -> 1_000,
+            () -> false);
+    return new ParityScrub(dir, store, settings, repair);
   }
 
   private ScrubReply.Located locate(long chunk) {
@@ -169,6 +187,9 @@ class ParityPassTest implements Peers {
 
   @Override
   public CompletableFuture<BlockInfo> stat(BlockPlace place, BlockKey block, BlockToken token) {
+    if (timeouts-- > 0) {
+      return CompletableFuture.failedFuture(new AshlarException(ErrorCode.TIMEOUT, "simulated"));
+    }
     compared.add(block.chunk());
     return CompletableFuture.completedFuture(new BlockInfo(BYTES.length, ROOT, CRCS, true, 1));
   }

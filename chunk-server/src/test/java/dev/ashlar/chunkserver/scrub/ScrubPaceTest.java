@@ -1,53 +1,101 @@
 package dev.ashlar.chunkserver.scrub;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import dev.ashlar.protocol.BlockKey;
-import dev.ashlar.testing.Seed;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.Random;
+import dev.ashlar.chunkserver.scrub.ScrubPace.Reason;
+import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.protocol.message.MasterRequest.DiskReport;
+import dev.ashlar.protocol.message.MasterRequest.DiskState;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
+/** A pass over a disk of the reference cluster, with the default period and rate. */
 class ScrubPaceTest {
-  private final ScrubPace pace = new ScrubPace(1_000);
+  private static final long HOUR_MS = 3_600_000;
+  private static final int BLOCK_BYTES = 64 << 20;
+  private static final int BLOCKS = 167_000;
+  private static final DiskReport DISK =
+      new DiskReport(1, "/d", DiskState.UP, 0, (long) BLOCKS * BLOCK_BYTES, 0, BLOCKS, "");
 
-  @Test
-  void spreadsARoundOverHalfThePeriod() {
-    assertEquals(100, pace.nextMs(100, 0, 50));
-    assertEquals(350, pace.nextMs(100, 25, 50));
-    assertEquals(600, pace.nextMs(100, 50, 50));
-    assertEquals(600, pace.nextMs(100, 70, 50));
-    assertEquals(100, pace.nextMs(100, 0, 0));
-    assertEquals(1_100, pace.dueMs(100));
+  private long nowMs;
+  private boolean contended;
+
+  private ScrubPace pace(String hours, ZoneId zone) {
+    BlockStore store =
+        (BlockStore)
+            Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {BlockStore.class}, (_, _, _) -> DISK);
+    return new ScrubPace(
+        new ScrubSettings(
+            Duration.ofDays(30),
+            64 << 20,
+            ScrubHours.parse(hours, zone),
+            () -> nowMs,
+            () -> nowMs,
+            () -> contended),
+        store);
   }
 
-  @Test
-  void readsEveryBlockWithinThePeriodWhereverItComesInTheRound() {
-    long seed = Seed.value();
-    Random random = new Random(seed);
-    for (int n = 0; n < 1_000; n++) {
-      long total = 1L + random.nextInt(1_000);
-      long before = random.nextLong(total + 1);
-      long after = random.nextLong(total + 1);
-      long gap = pace.nextMs(pace.targetDurationMs(), after, total) - pace.nextMs(0, before, total);
-      assertTrue(gap <= pace.periodMs(), "seed " + seed);
+  @ParameterizedTest
+  @CsvSource({
+    "PERIOD, 0-24, false, 46",
+    "PERIOD, 0-24, true, 360",
+    "DAMAGE, 0-24, true, 186",
+    "REQUEST, 0-24, true, 186",
+    "PERIOD, 0-6, false, 172",
+    "PERIOD, 0-6, true, 342",
+    "DAMAGE, 0-6, false, 172",
+    "REQUEST, 0-6, false, 46"
+  })
+  void passEndsWithinHalfThePeriod(Reason reason, String hours, boolean busy, long expectedHours) {
+    contended = busy;
+    ScrubPace pace = pace(hours, ZoneOffset.UTC);
+    for (int i = 0; i < BLOCKS; i++) {
+      nowMs = Math.max(nowMs, pace.nextMs(0, reason));
+      pace.charge(BLOCK_BYTES, reason);
     }
+    assertEquals((double) expectedHours, (double) nowMs / HOUR_MS, 1);
   }
 
   @Test
-  void keepsItsProgressAndSurvivesGarbage(@TempDir Path dir) throws IOException {
-    ScrubState state = ScrubState.fresh(100).checked(new BlockKey(5, 2, 1), 77);
-    state.save(dir);
-    assertEquals(state, ScrubState.load(dir, 500));
-    assertEquals(50, ScrubState.load(dir, 50).startMs());
-    ScrubState ended = state.ended(600);
-    ended.save(dir);
-    assertEquals(ended, ScrubState.load(dir, 700));
-    Files.writeString(dir.resolve(ScrubState.FILE), "start=never");
-    assertEquals(ScrubState.fresh(800), ScrubState.load(dir, 800));
+  void fullRateReturnsAsSoonAsTheDisksAreFree() {
+    ScrubPace pace = pace("0-24", ZoneOffset.UTC);
+    contended = true;
+    pace.charge(BLOCK_BYTES, Reason.PERIOD);
+    assertEquals(7_760, pace.nextMs(0, Reason.PERIOD));
+    contended = false;
+    assertEquals(1_000, pace.nextMs(0, Reason.PERIOD));
+  }
+
+  @Test
+  void smallBlocksAddUp() {
+    ScrubPace pace = pace("0-24", ZoneOffset.UTC);
+    for (int i = 0; i < 16_384; i++) {
+      pace.charge(4_096, Reason.PERIOD);
+      nowMs = pace.nextMs(0, Reason.PERIOD);
+    }
+    assertEquals(1_000, nowMs);
+  }
+
+  @Test
+  void hoursAreLocalAndMayIncludeMidnight() {
+    ScrubPace pace = pace("22:30-6", ZoneOffset.ofHours(2));
+    assertEquals(3 * HOUR_MS, pace.nextMs(3 * HOUR_MS, Reason.PERIOD));
+    assertEquals(41 * HOUR_MS / 2, pace.nextMs(4 * HOUR_MS, Reason.PERIOD));
+    assertEquals("22:30-6", ScrubHours.parse("22:30-6", ZoneOffset.UTC).text());
+    assertEquals("0-24", ScrubHours.ALWAYS.text());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "night", "22", "6-6", "22-25", "1:60-3", "1-24:30", "1-2,3-4"})
+  void badHoursAreRefused(String text) {
+    assertThrows(IllegalArgumentException.class, () -> ScrubHours.parse(text, ZoneOffset.UTC));
   }
 }

@@ -70,7 +70,14 @@ class DiskMonitorTest {
   }
 
   private static DiskMonitor monitor(ServedDisk disk, Timing timing, World world) {
-    return new DiskMonitor("test", disk, timing, new HeartbeatOutbox(() -> {}), () -> {}, world);
+    return new DiskMonitor(
+        "test",
+        disk,
+        timing,
+        timing.scrub(world, () -> false),
+        new HeartbeatOutbox(() -> {}),
+        () -> {},
+        world);
   }
 
   private ServedDisk served(BlockStore store) {

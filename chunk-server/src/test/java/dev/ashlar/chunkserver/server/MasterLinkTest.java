@@ -371,16 +371,19 @@ class MasterLinkTest {
   }
 
   @Test
-  void damageInOneBlockStartsAFullScrub() throws Exception {
+  void damageInTwoBlocksStartsAFullScrub() throws Exception {
     ChunkServer server = fixture.start("s1");
     long disk = ServerFixture.disk(server);
     for (int chunk = 1; chunk <= 6; chunk++) {
       put(server, 0, new BlockKey(chunk, 1, 0));
     }
     damage(fixture.disk("s1", 0), server, disk, new BlockKey(3, 1, 0));
+    damage(fixture.disk("s1", 0), server, disk, new BlockKey(4, 1, 0));
     damage(fixture.disk("s1", 0), server, disk, new BlockKey(6, 1, 0));
     fixture.master.order(
-        "s1", new Task.Verify(fixture.master.taskId(), disk, List.of(new BlockKey(3, 1, 0))));
+        "s1",
+        new Task.Verify(
+            fixture.master.taskId(), disk, List.of(new BlockKey(3, 1, 0), new BlockKey(4, 1, 0))));
     assertEquals(disk, fixture.master.bad(new BlockKey(6, 1, 0)).disk());
   }
 

@@ -27,7 +27,7 @@ public final class ScrubCommand extends CompoundCommand {
         "scrub",
         "verify checksums and parity on all disks, or show the progress",
         """
-        Chunk servers scrub every block in the background within --scrub-period, and damaged blocks are rebuilt.
+        Chunk servers scrub every block in the background once in each --scrub-period, and damaged blocks are rebuilt.
         'status' and --wait exit with 1 if parity does not match data, which needs an operator.
         """,
         "ashlar scrub start --wait",
@@ -43,7 +43,7 @@ public final class ScrubCommand extends CompoundCommand {
     return List.of(
         Action.withExitCode(
             "start",
-            "begin a new pass on every disk now, at --scrub-rate",
+            "begin a new pass on every disk now, also outside --scrub-hours",
             in -> run(in, true),
             wait,
             json),

@@ -9,6 +9,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -56,11 +57,9 @@ record ScrubView(
 
     String text() {
       String progress =
-          switch (state) {
-            case "running", "background" -> state + " " + percent + "%";
-            case "idle" -> completed == null ? state : "done " + completed;
-            default -> state;
-          };
+          state.equals("running") || state.equals("background")
+              ? state + " " + percent + "%"
+              : state;
       return overdue ? progress + ", overdue" : progress;
     }
   }
@@ -96,14 +95,24 @@ record ScrubView(
   }
 
   void print(PrintStream out) {
-    String row = "%-16s  %-25s  %-25s  %7s  %s%n";
-    out.printf(row, "disk", "checksums", "parity", "damaged", "location");
+    String row = "%-16s  %-23s  %-20s  %-23s  %-20s  %7s  %s%n";
+    out.printf(
+        row,
+        "disk",
+        "checksums",
+        "last complete",
+        "parity",
+        "last complete",
+        "damaged",
+        "location");
     for (Disk d : disks) {
       out.printf(
           row,
           d.id,
           d.checksums.text(),
+          Objects.requireNonNullElse(d.checksums.completed, "-"),
           d.parity.text(),
+          Objects.requireNonNullElse(d.parity.completed, "-"),
           d.damagedBlocks,
           Terminal.harmless(d.server + ":" + d.path));
     }

@@ -1,5 +1,6 @@
 package dev.ashlar.host.server;
 
+import dev.ashlar.chunkserver.scrub.ScrubHours;
 import dev.ashlar.chunkserver.server.ChunkServer;
 import dev.ashlar.chunkserver.server.ChunkServerConfig;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
@@ -23,6 +24,7 @@ import dev.ashlar.protocol.security.IdentityRole;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -88,7 +90,11 @@ public final class ChunkServerCommand extends DescribedCommand {
         CommandOptions.value(
             "scrub-period",
             "TIME",
-            "verify every block, and new parity, within this period (default 14d)"),
+            "verify every block, and new parity, once in this period (default 30d)"),
+        CommandOptions.value(
+            "scrub-hours",
+            "FROM-TO",
+            "scrub only in these hours of the host's local time, such as 22-6 (default 0-24)"),
         CommandOptions.value(
             "scrub-rate",
             "SIZE",
@@ -207,7 +213,12 @@ public final class ChunkServerCommand extends DescribedCommand {
               a.duration("disk-check", t.diskCheck()),
               a.duration("disk-hang", t.diskHang()),
               a.duration("scrub-period", t.scrubPeriod()),
-              a.size("scrub-rate", t.scrubBytesPerSecond())),
+              a.size("scrub-rate", t.scrubBytesPerSecond()),
+              a.value(
+                  "scrub-hours",
+                  t.scrubHours(),
+                  text -> ScrubHours.parse(text, ZoneId.systemDefault()),
+                  ScrubHours::text)),
           new RebuildLimits(
               a.integer("rebuild-slots", r.slots(), 1, MAX_SLOTS),
               a.size("rebuild-rate", r.bytesPerSecond()),

@@ -1,5 +1,6 @@
 package dev.ashlar.launcher.local;
 
+import dev.ashlar.chunkserver.scrub.ScrubHours;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
 import dev.ashlar.cli.Durations;
 import dev.ashlar.cli.FailedException;
@@ -14,6 +15,7 @@ import dev.ashlar.host.server.MasterCommand;
 import dev.ashlar.volume.internal.used.UsedData;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -40,6 +42,7 @@ public record ServerSettings(SortedMap<String, String> values) {
     DIRECTORY,
     TIME,
     INTERVAL,
+    HOURS,
     SWITCH
   }
 
@@ -54,6 +57,8 @@ public record ServerSettings(SortedMap<String, String> values) {
           Kind.TIME,
           "scrub-rate",
           Kind.SIZE,
+          "scrub-hours",
+          Kind.HOURS,
           "rebuild-rate",
           Kind.SIZE,
           MasterCommand.BACKUP_EVERY,
@@ -75,6 +80,7 @@ public record ServerSettings(SortedMap<String, String> values) {
           case DIRECTORY -> Sizes.parse(value.substring(value.lastIndexOf('=') + 1)) >= 0;
           case TIME -> Durations.parse(value).compareTo(Duration.ZERO) > 0;
           case INTERVAL -> value.equalsIgnoreCase("off") || Durations.parse(value).toSeconds() > 0;
+          case HOURS -> ScrubHours.parse(value, ZoneOffset.UTC).minutes() > 0;
           case SWITCH -> true;
           case null -> throw new IllegalArgumentException("there is no setting '" + flag + "'");
         };
@@ -95,7 +101,11 @@ public record ServerSettings(SortedMap<String, String> values) {
         CommandOptions.value(
             "scrub-period",
             "TIME",
-            "verify every block, and new parity, within this period (default 14d)"),
+            "verify every block, and new parity, once in this period (default 30d)"),
+        CommandOptions.value(
+            "scrub-hours",
+            "FROM-TO",
+            "scrub only in these hours of the local time, such as 22-6 (default 0-24)"),
         CommandOptions.value(
             "scrub-rate", "SIZE", "scrub read limit per disk in bytes per second (default 64m)"),
         CommandOptions.value(

@@ -14,6 +14,7 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.DiskReport;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import dev.ashlar.protocol.message.ScrubReply;
@@ -35,10 +36,14 @@ import org.jspecify.annotations.Nullable;
  * that was away catches up. Thread-safe.
  */
 public final class ScrubCoordinator {
+  /** Longer than the pauses between the tasks of a rebuild. */
+  private static final long YIELD_MS = 10_000;
+
   private final ClusterView view;
   private final LongFunction<@Nullable DiskReport> reports;
   private final LongSupplier wallMs;
   private final AtomicLong request = new AtomicLong();
+  private volatile long rebuildOrderedMs;
 
   public ScrubCoordinator(
       ClusterView view, LongFunction<@Nullable DiskReport> reports, LongSupplier wallMs) {
@@ -56,6 +61,15 @@ public final class ScrubCoordinator {
       }
     }
     return request.get();
+  }
+
+  /** Notes the tasks that a server is given, and returns whether any was given a rebuild lately. */
+  public boolean mustYield(List<Task> tasks) {
+    long now = wallMs.getAsLong();
+    if (tasks.stream().anyMatch(Task.Rebuild.class::isInstance)) {
+      rebuildOrderedMs = now;
+    }
+    return rebuildOrderedMs != 0 && Math.abs(now - rebuildOrderedMs) < YIELD_MS;
   }
 
   /** To be called after a read barrier. */
@@ -154,7 +168,7 @@ public final class ScrubCoordinator {
             Problem.warn(
                     "SCRUB_OVERDUE",
                     subject + " is overdue",
-                    "Raise --scrub-rate or --scrub-period on that server")
+                    "Raise --scrub-rate or --scrub-period on that server, or widen its --scrub-hours")
                 .about(DiskName.id(disk.disk())));
       }
     }

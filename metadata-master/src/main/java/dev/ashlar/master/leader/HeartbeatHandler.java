@@ -11,6 +11,7 @@ import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.Release;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.Heartbeat;
 import java.util.HashMap;
 import java.util.List;
@@ -76,10 +77,12 @@ public final class HeartbeatHandler {
     dispatcher.failUnlisted(h.server(), h.beat(), h.tasks());
     leader.healing().onHeartbeat(h);
     leader.reports().recordBadBlocks(h.server(), h.bad());
+    List<Task> tasks =
+        leader.rollback().permitted(dispatcher.take(h.server(), h.freeSlots(), h.beat()));
     return new MasterReply.Orders(
             topology.cluster().cluster(),
             tokenIssuer.keys(),
-            leader.rollback().permitted(dispatcher.take(h.server(), h.freeSlots(), h.beat())),
+            tasks,
             leader.liveness().requestDigests(h.server()),
             masters,
             metadata.world().wallMs())
@@ -88,6 +91,7 @@ public final class HeartbeatHandler {
         .withProbes(leader.liveness().probes(h.server(), h.probed()))
         .withHung(leader.liveness().hungDisks(h))
         .withScrubRequest(leader.scrubs().requestFor(h))
+        .withRebuilding(leader.scrubs().mustYield(tasks))
         .withHeld(leader.admission().review(h, topology));
   }
 

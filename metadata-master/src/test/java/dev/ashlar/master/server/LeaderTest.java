@@ -362,6 +362,7 @@ final class LeaderTest {
         "a rebuild on the third server",
         () -> tasks(spare, Task.Rebuild.class).anyMatch(t -> t.block().equals(block)));
     Task.Rebuild task = tasks(spare, Task.Rebuild.class).findFirst().orElseThrow();
+    assertTrue(servers.getFirst().beat(c).rebuilding(), "The scrubs of all servers yield");
     assertFalse(task.sources().getFirst().exists());
     assertEquals(p.blocks().get(1).disk(), task.sources().get(1).disk());
     assertEquals(1, status().redundancy().degraded());

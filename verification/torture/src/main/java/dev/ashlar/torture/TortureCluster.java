@@ -149,7 +149,7 @@ final class TortureCluster implements AutoCloseable {
                 "--disk-hang",
                 plan.ailments() ? "2m" : "8s",
                 "--scrub-period", // damage in unread data must be found within the round
-                "30s"));
+                "15s"));
     for (Disk disk : disks) {
       String capacity =
           capacityLimits

@@ -308,6 +308,7 @@ public sealed interface MasterReply extends Message {
    * @param probes other chunk servers whose advertised address is to be tested
    * @param featureLevel that of the cluster; 0 from masters before release 0.5.0
    * @param hung the server's disks that hang, whose writers are to be sent elsewhere
+   * @param rebuilding whether blocks are being rebuilt or moved on any server, so that scrubs yield
    */
   @Tag(350)
   record Orders(
@@ -322,7 +323,8 @@ public sealed interface MasterReply extends Message {
       long scrubRequest,
       List<Probe> probes,
       int featureLevel,
-      long[] hung)
+      long[] hung,
+      boolean rebuilding)
       implements MasterReply {
     /** The form that a master of feature level 5 sends. */
     public Orders(
@@ -349,7 +351,8 @@ public sealed interface MasterReply extends Message {
           scrubRequest,
           probes,
           featureLevel,
-          new long[0]);
+          new long[0],
+          false);
     }
 
     /** The form that a master of feature level 4 sends. */
@@ -378,6 +381,23 @@ public sealed interface MasterReply extends Message {
       this(cluster, keys, tasks, wanted, masters, clockMs, new byte[0], List.of(), 0, List.of());
     }
 
+    public Orders withRebuilding(boolean any) {
+      return new Orders(
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          stamp,
+          held,
+          scrubRequest,
+          probes,
+          featureLevel,
+          hung,
+          any);
+    }
+
     public Orders withHung(long[] disks) {
       return new Orders(
           cluster,
@@ -391,7 +411,8 @@ public sealed interface MasterReply extends Message {
           scrubRequest,
           probes,
           featureLevel,
-          disks);
+          disks,
+          rebuilding);
     }
 
     public Orders withFeatureLevel(int level) {
@@ -407,7 +428,8 @@ public sealed interface MasterReply extends Message {
           scrubRequest,
           probes,
           level,
-          hung);
+          hung,
+          rebuilding);
     }
 
     public Orders withStamp(byte[] next) {
@@ -423,7 +445,8 @@ public sealed interface MasterReply extends Message {
           scrubRequest,
           probes,
           featureLevel,
-          hung);
+          hung,
+          rebuilding);
     }
 
     public Orders withProbes(List<Probe> peers) {
@@ -439,7 +462,8 @@ public sealed interface MasterReply extends Message {
           scrubRequest,
           peers,
           featureLevel,
-          hung);
+          hung,
+          rebuilding);
     }
 
     public Orders withHeld(List<DiskHold> holds) {
@@ -455,7 +479,8 @@ public sealed interface MasterReply extends Message {
           scrubRequest,
           probes,
           featureLevel,
-          hung);
+          hung,
+          rebuilding);
     }
 
     public Orders withScrubRequest(long request) {
@@ -471,7 +496,8 @@ public sealed interface MasterReply extends Message {
           request,
           probes,
           featureLevel,
-          hung);
+          hung,
+          rebuilding);
     }
   }
 

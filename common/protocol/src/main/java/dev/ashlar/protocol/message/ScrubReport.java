@@ -32,7 +32,7 @@ public record ScrubReport(
   public enum Activity {
     /** The next pass is not due yet. */
     IDLE,
-    /** Spread over the scrub period. */
+    /** The regular pass, which yields to all other work. */
     BACKGROUND,
     /** At the full scrub rate, on request or after damage was found. */
     FULL_SPEED

@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.MonitorReply.ServerActivity;
 import dev.ashlar.protocol.message.RecoveryReply;
 import dev.ashlar.protocol.message.ScrubReply;
+import dev.ashlar.protocol.message.ScrubReport;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -95,6 +96,7 @@ record StatusView(
       long freeBytes,
       long blocks,
       long scrubbedMs,
+      @Nullable Integer scrubPercent,
       boolean ssd,
       @Nullable DiskDetails details) {}
 
@@ -209,9 +211,16 @@ record StatusView(
             .collect(
                 Collectors.toMap(disk -> DiskName.id(disk.id()), ClusterStatus.Disk::freeBytes));
     Map<String, Long> scrubbed = new HashMap<>();
+    Map<String, Integer> scrubbing = new HashMap<>();
     for (ScrubReply.Disk disk : now.scrub().disks()) {
       if (disk.report() != null) {
-        scrubbed.put(DiskName.id(disk.disk()), disk.report().checksums().completedMs());
+        ScrubReport.Pass pass = disk.report().checksums();
+        scrubbed.put(DiskName.id(disk.disk()), pass.completedMs());
+        if (pass.activity() != ScrubReport.Activity.IDLE) {
+          scrubbing.put(
+              DiskName.id(disk.disk()),
+              Math.clamp(100 * pass.doneBytes() / Math.max(1, disk.usedBytes()), 0, 99));
+        }
       }
     }
     return now.inventory().disks().stream()
@@ -227,6 +236,7 @@ record StatusView(
                 free.getOrDefault(disk.id(), 0L),
                 disk.blocks(),
                 scrubbed.getOrDefault(disk.id(), 0L),
+                scrubbing.get(disk.id()),
                 now.ssds().contains(disk.id()),
                 now.diskDetails().get(disk.id())))
         .collect(Collectors.groupingBy(Disk::server));

@@ -259,11 +259,17 @@ public final class ClusterMetrics {
     }
     Samples each = disk(disk.disk(), disk.server(), disk.path());
     each.gauge("scrub_damaged_blocks", "Damaged blocks that await repair.", report.damagedBlocks());
-    scrubPass(each.with("pass", "checksums"), report.checksums());
-    scrubPass(each.with("pass", "parity"), report.parity());
+    scrubPass(each.with("pass", "checksums"), report.checksums(), disk.usedBytes());
+    scrubPass(each.with("pass", "parity"), report.parity(), disk.usedBytes());
   }
 
-  private static void scrubPass(Samples out, ScrubReport.Pass pass) {
+  private static void scrubPass(Samples out, ScrubReport.Pass pass, long usedBytes) {
+    out.gauge(
+        "scrub_progress_ratio",
+        "The part of the disk that the current pass has covered; 1 between passes.",
+        pass.activity() == ScrubReport.Activity.IDLE
+            ? 1
+            : Math.min(0.99, (double) pass.doneBytes() / Math.max(1, usedBytes)));
     out.gauge("scrub_overdue", "1 if the pass missed its period.", pass.overdue());
     out.gauge(
         "scrub_completed_timestamp_seconds",

@@ -82,7 +82,10 @@ function diskTable(disks) {
     ['Used', disk => bytes(disk.usedBytes), 'number'],
     ['Free', disk => bytes(disk.freeBytes), 'number'],
     ['Blocks', disk => number(disk.blocks), 'number'],
-    ['Last scrub', disk => disk.scrubbedMs > 0 ? date(disk.scrubbedMs) : '–'],
+    ['Last scrub', disk => [
+      disk.scrubbedMs > 0 ? date(disk.scrubbedMs) : '–',
+      Number.isInteger(disk.scrubPercent) && html('p.muted', `Current pass: ${disk.scrubPercent} %`),
+    ]],
   ]);
 }
 
