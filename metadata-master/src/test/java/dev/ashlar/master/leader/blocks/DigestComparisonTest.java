@@ -31,6 +31,7 @@ import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
@@ -46,12 +47,23 @@ final class DigestComparisonTest {
 
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
-      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
+      new Metadata(
+          new LocalReplicator(store, 1) {
+            @Override
+            public CompletableFuture<byte[]> propose(byte[] command) {
+              proposals++;
+              return super.propose(command);
+            }
+          },
+          store,
+          RealWorld.INSTANCE,
+          null);
   private final DigestComparison comparison = new DigestComparison();
   private long sum;
   private long nowNs;
   private long generation;
   private int rowsRead;
+  private long proposals;
 
   @BeforeEach
   void fill() throws AshlarException {
@@ -88,11 +100,11 @@ final class DigestComparisonTest {
   /** Runs the audit with a new leader at every step; returns the number of its commands. */
   private long audit() {
     change(_ -> {}); // advances the log's time
-    long before = metadata.changes();
+    long before = proposals;
     for (int i = 0; i < 10; i++) {
       new DigestAudit(metadata).run(metadata.reload());
     }
-    return metadata.changes() - before;
+    return proposals - before;
   }
 
   private List<Long> compare(long blocks, long digest) {
