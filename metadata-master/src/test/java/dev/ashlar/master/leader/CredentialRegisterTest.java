@@ -18,13 +18,25 @@ import dev.ashlar.protocol.security.PeerIdentity;
 import java.math.BigInteger;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class CredentialRegisterTest {
   private final MemoryStore store = new MemoryStore();
   private final Metadata metadata =
-      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
+      new Metadata(
+          new LocalReplicator(store, 1) {
+            @Override
+            public CompletableFuture<byte[]> propose(byte[] command) {
+              proposals++;
+              return super.propose(command);
+            }
+          },
+          store,
+          RealWorld.INSTANCE,
+          null);
+  private long proposals;
 
   private CredentialRegister start(int level) throws AshlarException {
     metadata.proposeAndWait(
@@ -52,10 +64,10 @@ class CredentialRegisterTest {
     assertEquals(CredentialRegister.MAX_NAMES, names.size());
     assertTrue(names.contains("new") && !names.contains("n7"));
 
-    long changes = metadata.changes();
+    long before = proposals;
     register.note(PeerIdentity.of("new", IdentityRole.CLIENT));
     register.run();
-    assertEquals(changes, metadata.changes());
+    assertEquals(before, proposals);
   }
 
   private static PeerIdentity issuedAt(long ms) {
