@@ -11,6 +11,7 @@ import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -32,6 +33,8 @@ final class BlockOutput implements AutoCloseable {
   /** The number of ranges that the disk has accepted. */
   private int written;
 
+  private boolean salvaged;
+
   /** Completes when the disk no longer reads the ranges. */
   private CompletableFuture<?> operations = CompletableFuture.completedFuture(null);
 
@@ -51,7 +54,17 @@ final class BlockOutput implements AutoCloseable {
 
   /** Appends a range, and takes ownership of it. */
   void add(ByteBuf bytes) {
-    Range range = new Range(length(), bytes, Checksums.slices(bytes.nioBuffer()));
+    add(bytes, Checksums.slices(bytes.nioBuffer()));
+  }
+
+  /** Like {@link #add}, for a range whose lost slices fail their checksums. */
+  void addSalvaged(ByteBuf bytes, int[] slices) {
+    salvaged |= !Arrays.equals(slices, Checksums.slices(bytes.nioBuffer()));
+    add(bytes, slices);
+  }
+
+  private void add(ByteBuf bytes, int[] slices) {
+    Range range = new Range(length(), bytes, slices);
     ranges.add(range);
     System.arraycopy(range.crcs, 0, crcs, BlockLayout.slices(range.offset), range.crcs.length);
   }
@@ -101,7 +114,8 @@ final class BlockOutput implements AutoCloseable {
   private BlockWrite writeAt(long offset, int[] slices) {
     // A rebuild holds no lease and uses epoch 0. Any other epoch could fence out a live writer of
     // the next version.
-    return new BlockWrite(plan.task().block(), plan.task().group(), 0, 0, 0, offset, slices);
+    return new BlockWrite(
+        plan.task().block(), plan.task().group(), 0, 0, 0, offset, slices, false, salvaged);
   }
 
   private CompletableFuture<?> track(CompletableFuture<?> operation) {

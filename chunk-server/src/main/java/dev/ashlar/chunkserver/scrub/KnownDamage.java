@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.scrub;
 
 import dev.ashlar.protocol.BlockKey;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -20,7 +21,9 @@ final class KnownDamage {
   static final int LIMIT = 10_000;
 
   static final long FIRST_BACKOFF_MS = 60_000;
-  static final long MAX_BACKOFF_MS = 3_600_000;
+
+  /** A salvaged block may stay damaged for good, and must not keep its disk awake. */
+  static final long MAX_BACKOFF_MS = Duration.ofDays(7).toMillis();
 
   /**
    * @param atMs when to recheck the block

@@ -1,5 +1,6 @@
 package dev.ashlar.chunkserver.server;
 
+import dev.ashlar.chunkserver.rebuild.BlockSalvage;
 import dev.ashlar.chunkserver.rebuild.PartialSums;
 import dev.ashlar.chunkserver.rebuild.Peers;
 import dev.ashlar.protocol.AshlarException;
@@ -45,6 +46,7 @@ final class ChunkHandler implements RpcHandler {
   private final BlockWrites writes;
   private final BlockReads reads;
   private final PartialSums sums;
+  private final LocalTaskExecutor rebuilds;
   private final RpcSender servers;
   private final RpcSender masters;
   private final World world;
@@ -62,7 +64,9 @@ final class ChunkHandler implements RpcHandler {
       RpcSender servers,
       RpcSender masters,
       Peers peers,
+      LocalTaskExecutor rebuilds,
       World world) {
+    this.rebuilds = rebuilds;
     this.server = server;
     this.gate = gate;
     this.disks = disks;
@@ -97,6 +101,7 @@ final class ChunkHandler implements RpcHandler {
     }
     byte[] appended =
         request.message() instanceof ArchiveRequest.AppendArchive
+                || request.message() instanceof ChunkRequest.RepairBlock
             ? ByteBufUtil.getBytes(payload)
             : NO_BYTES;
     payload.release();
@@ -147,6 +152,8 @@ final class ChunkHandler implements RpcHandler {
         new JournalRequests(gate, disks).checkToken(f.token(), true);
         runner.run(request, PerDiskExecutor.NO_DISK, () -> fold(request, f));
       }
+      case ChunkRequest.RepairBlock r ->
+          runner.run(request, PerDiskExecutor.NO_DISK, () -> repair(request, r, appended));
       case ChunkRequest.SumBlocks s -> {
         gate.checkReadAll(s.task().token());
         sums.serve(request, s);
@@ -175,6 +182,12 @@ final class ChunkHandler implements RpcHandler {
               ErrorCode.INVALID,
               "A chunk server does not support " + request.message().getClass().getSimpleName());
     }
+  }
+
+  private void repair(RpcRequest request, ChunkRequest.RepairBlock r, byte[] payload)
+      throws AshlarException {
+    BlockSalvage.Offer offer = BlockSalvage.Offer.of(r, payload);
+    request.reply(new ChunkReply.Repaired(rebuilds.salvage(r.group(), r.block(), offer)));
   }
 
   private void fold(RpcRequest request, ChunkRequest.FoldJournal f) throws AshlarException {

@@ -217,6 +217,7 @@ public final class ChunkServer implements AutoCloseable {
               others,
               masters,
               peers,
+              work,
               world);
       MasterLink l =
           new MasterLink(world, config, masters, outbox, this::heartbeat, this::handleOrders);
@@ -515,7 +516,7 @@ public final class ChunkServer implements AutoCloseable {
     boolean unreadable =
         disks.all().stream()
             .anyMatch(d -> d.id() == bad.disk() && d.store().meter().couldNotRead(bad.block()));
-    return new BadBlock(bad.block(), bad.disk(), bad.reason(), unreadable);
+    return new BadBlock(bad.block(), bad.disk(), bad.reason(), unreadable, bad.wrongSlices());
   }
 
   /**

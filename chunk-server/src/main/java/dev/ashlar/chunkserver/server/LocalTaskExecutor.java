@@ -1,6 +1,7 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.rebuild.BatchSize;
+import dev.ashlar.chunkserver.rebuild.BlockSalvage;
 import dev.ashlar.chunkserver.rebuild.BoundedWait;
 import dev.ashlar.chunkserver.rebuild.Peers;
 import dev.ashlar.chunkserver.rebuild.Rebuild;
@@ -15,9 +16,13 @@ import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
+import dev.ashlar.protocol.message.LossReply;
+import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -45,6 +50,7 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
   private final ParityRepair parity;
   private final World world;
   private final World.Signal stop;
+  private final Set<BlockKey> active = ConcurrentHashMap.newKeySet();
   private volatile boolean stopping;
 
   /**
@@ -79,6 +85,49 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   @Override
   public long rebuild(Task.Rebuild task) throws AshlarException {
+    if (task.salvage()) {
+      var _ = salvage(task.group(), task.block(), BlockSalvage.Offer.NONE);
+      return 0;
+    }
+    return alone(task.block(), () -> rebuildWhole(task));
+  }
+
+  /**
+   * Stores all that is left of a block, and has the leader record that. The leader supplies the
+   * committed roots, so an offer brings nothing but its bytes.
+   *
+   * @return the number of slices that remain lost
+   */
+  int salvage(long group, BlockKey block, BlockSalvage.Offer offer) throws AshlarException {
+    return alone(
+        block,
+        () -> {
+          ParityRepair.Leader leader = parity.leader();
+          var order =
+              leader.call(new LossRequest.PlanSalvage(group, block), LossReply.SalvagePlan.class);
+          RebuildPlan plan = RebuildPlan.of(order.task());
+          long disk = order.task().disk();
+          int lost =
+              new BlockSalvage(plan, disks.serving(disk), ErasureCodes.of(plan.policy()), server())
+                  .run(order.copies(), offer);
+          var _ = leader.call(new LossRequest.Salvaged(group, block, disk, lost));
+          return lost;
+        });
+  }
+
+  /** Keeps a salvage from replacing a better copy that was stored meanwhile. */
+  private <T> T alone(BlockKey block, Calls.Call<T, AshlarException> work) throws AshlarException {
+    if (!active.add(block)) {
+      throw new AshlarException(ErrorCode.RETRY, block + " is being rebuilt already");
+    }
+    try {
+      return work.run();
+    } finally {
+      active.remove(block);
+    }
+  }
+
+  private long rebuildWhole(Task.Rebuild task) throws AshlarException {
     RebuildPlan plan = RebuildPlan.of(task).nearestFirst(ownAddress.get());
     try {
       return run(plan);
@@ -111,17 +160,19 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
 
   private long run(RebuildPlan plan) throws AshlarException {
     BlockStore disk = disks.serving(plan.task().disk());
-    var server =
-        new Rebuild.Server(
-            ownAddress.get(),
-            peers,
-            disks.featureLevel() >= FeatureLevel.PARTIAL_SUMS,
-            limits.rangeBytes(),
-            batchSize,
-            hints,
-            this::pause,
-            world);
-    return new Rebuild(plan, disk, ErasureCodes.of(plan.policy()), server).run();
+    return new Rebuild(plan, disk, ErasureCodes.of(plan.policy()), server()).run();
+  }
+
+  private Rebuild.Server server() {
+    return new Rebuild.Server(
+        ownAddress.get(),
+        peers,
+        disks.featureLevel() >= FeatureLevel.PARTIAL_SUMS,
+        limits.rangeBytes(),
+        batchSize,
+        hints,
+        this::pause,
+        world);
   }
 
   private void damaged(BadBlock block) {

@@ -37,6 +37,9 @@ final class RequestRunner {
   /** A fold waits for reads, also for those of this server, so it must not occupy their threads. */
   private final PerDiskExecutor folds;
 
+  /** Like {@link #folds}. Few may wait, because each holds up to 4 MiB. */
+  private final PerDiskExecutor repairs;
+
   private final BackgroundReads backgroundReads;
   private final RateLimitedLog refusalLog;
   private final AuditLog audit;
@@ -50,6 +53,7 @@ final class RequestRunner {
     refusalLog = new RateLimitedLog(LOG, 1, world::nanoTime);
     lookups = new PerDiskExecutor(world, server + "-lookup", LOOKUP_THREADS, LOOKUP_QUEUE);
     folds = new PerDiskExecutor(world, server + "-fold", FOLD_THREADS, FOLD_QUEUE);
+    repairs = new PerDiskExecutor(world, server + "-repair", 1, 2);
     backgroundReads = new BackgroundReads(server, window, world);
   }
 
@@ -95,6 +99,7 @@ final class RequestRunner {
               backgroundReads.offer(disk, task);
           case ChunkRequest.ReadBlock _, ChunkRequest.ReadBlocks _ -> offerClientRead(disk, task);
           case ChunkRequest.FoldJournal _ -> folds.offer(disk, task);
+          case ChunkRequest.RepairBlock _ -> repairs.offer(disk, task);
           default -> lookups.offer(disk, task);
         };
     if (!queued) {
@@ -155,6 +160,7 @@ final class RequestRunner {
   boolean stop() {
     boolean backgroundEnded = backgroundReads.stop();
     boolean foldsEnded = folds.stop();
-    return lookups.finish() && backgroundEnded && foldsEnded;
+    boolean repairsEnded = repairs.stop();
+    return lookups.finish() && backgroundEnded && foldsEnded && repairsEnded;
   }
 }

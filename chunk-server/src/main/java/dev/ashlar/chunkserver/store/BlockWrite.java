@@ -14,6 +14,7 @@ import dev.ashlar.protocol.BlockKey;
  * @param crcs CRC32C of each slice of the payload, as the writer computed them; must not be
  *     modified afterwards
  * @param leaveHeadroom whether to leave the last free bytes to writes that free space
+ * @param salvaged whether slices that were lost elsewhere may fail their checksums
  */
 public record BlockWrite(
     BlockKey block,
@@ -23,7 +24,21 @@ public record BlockWrite(
     long keep,
     long offset,
     int[] crcs,
-    boolean leaveHeadroom) {
+    boolean leaveHeadroom,
+    boolean salvaged) {
+  /** A write whose bytes must match their checksums. */
+  public BlockWrite(
+      BlockKey block,
+      long group,
+      long epoch,
+      long base,
+      long keep,
+      long offset,
+      int[] crcs,
+      boolean leaveHeadroom) {
+    this(block, group, epoch, base, keep, offset, crcs, leaveHeadroom, false);
+  }
+
   /** A write that may fill the disk. */
   public BlockWrite(
       BlockKey block, long group, long epoch, long base, long keep, long offset, int[] crcs) {

@@ -180,6 +180,9 @@ public final class FeatureLevel {
   /** The masters count each disk's errors by kind, and keep acknowledged SMART warnings. */
   public static final int DISK_RECORDS = 7;
 
+  /** Blocks of undecodable chunks are stored incompletely, and can be repaired or given up. */
+  public static final int SALVAGE = 7;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 7;
 

@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.query.ChunkLocator;
 import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.DiskRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -95,7 +96,9 @@ public final class ScrubCoordinator {
     return group == null || row == null
         ? new ScrubReply.Located("", null)
         : new ScrubReply.Located(
-            group.policy(), ChunkLocator.forReading(0, row, group, view, background, false));
+            group.policy(),
+            ChunkLocator.forReading(
+                0, row, LossRow.of(tables, row), group, view, background, false));
   }
 
   /** The scrub's status as a job, built from the heartbeats of the chunk servers that run it. */

@@ -3,6 +3,7 @@ package dev.ashlar.master.healing;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.state.table.Chunks;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.protocol.BlockKey;
@@ -21,9 +22,11 @@ import dev.ashlar.protocol.BlockLayout;
  * @param urgent blocks on unavailable disks that must be replaced at once, because the chunk has no
  *     redundancy left
  * @param kept blocks whose replacement disk must not be dropped, because the chunk may depend on it
+ * @param salvageable blocks whose rebuild stores only what is left of them
  */
 public record ChunkHealth(
     ChunkRow row,
+    LossRow loss,
     long stored,
     long available,
     int left,
@@ -31,21 +34,25 @@ public record ChunkHealth(
     long rebuildable,
     long deferred,
     long urgent,
-    long kept) {
+    long kept,
+    long salvageable) {
 
-  public static ChunkHealth of(ChunkRow row, GroupHealth g) {
+  public static ChunkHealth of(ChunkRow row, LossRow loss, GroupHealth g) {
     long stored = Chunks.stored(row, g.policy);
     long absent = Chunks.all(g.policy) & ~stored;
     long available = 0;
     for (int i = 0; i < g.policy.width(); i++) {
       available |=
-          Chunks.has(stored, i) && (onMember(row, g, i) || onReplacement(row, g, i))
+          Chunks.has(stored & ~loss.incomplete(), i)
+                  && (onMember(row, g, i) || onReplacement(row, g, i))
               ? Chunks.bit(i)
               : 0;
     }
     int left = Long.bitCount(available | absent);
     long partlyReadable = left < g.policy.k() ? partlyReadable(row, g, stored & ~available) : 0;
     boolean last = left == g.policy.k() && g.policy.m() > 0;
+    boolean forGood = g.salvages() && left < g.policy.k() && g.silentDisk(stored) == 0;
+    long salvageable = 0;
     long needed = 0;
     long possible = 0;
     long urgent = 0;
@@ -59,7 +66,13 @@ public record ChunkHealth(
       int sources = usableOthers(left, available, i) + Long.bitCount(partlyReadable & ~bit);
       // A readable block on the wrong disk is copied if it cannot be decoded from the others.
       boolean hasSources = Chunks.has(available, i) || sources >= g.policy.k();
-      possible |= hasSources && canRebuild(row, g, i, last) ? bit : 0;
+      // If nothing can be saved, a failed member keeps its slot until the loss is accepted.
+      boolean salvage =
+          forGood
+              && !Chunks.has(available, i)
+              && (hasSources || g.member(i).readable() || loss.lostSlices(i) != 0);
+      salvageable |= salvage ? bit : 0;
+      possible |= (hasSources || salvage) && canRebuild(row, g, i, last) ? bit : 0;
       urgent |=
           last && !Chunks.has(available, i) && !g.absentForMaintenance(g.group.target(i)) ? bit : 0;
       // Keeping a lost disk preserves nothing. If it returns, see ReportDiff#misplaced.
@@ -71,7 +84,17 @@ public record ChunkHealth(
     }
     long deferred = g.limits().deferred(possible & ~available, left - g.policy.k());
     return new ChunkHealth(
-        row, stored, available, left, needed, possible & ~deferred, deferred, urgent, kept);
+        row,
+        loss,
+        stored,
+        available,
+        left,
+        needed,
+        possible & ~deferred,
+        deferred,
+        urgent,
+        kept,
+        salvageable);
   }
 
   /** The spare blocks that the chunk has once the rebuilds of its earlier blocks are done. */
@@ -152,7 +175,7 @@ public record ChunkHealth(
       boolean mayExist =
           !Chunks.has(row.missing(), i) && g.member(i) != Health.LOST
               || Chunks.has(row.onReplacement(), i) && g.replacement(i) != Health.LOST;
-      silent += mayExist && Chunks.has(stored & ~available, i) ? 1 : 0;
+      silent += mayExist && Chunks.has(stored & ~available & ~loss.incomplete(), i) ? 1 : 0;
     }
     return left + silent < g.policy.k();
   }
@@ -187,7 +210,8 @@ public record ChunkHealth(
         row.roots(),
         left,
         BlockLayout.blockLength(g.policy, row.storedLength(), index),
-        purpose(index, slotPurpose));
+        purpose(index, slotPurpose),
+        Chunks.has(salvageable, index));
   }
 
   /** An unavailable block is rebuilt, whatever the reason for moving its slot. */

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -27,6 +28,7 @@ public final class GroupHealth {
   private final ClusterView view;
   private final LongPredicate inMaintenance;
   private SlotLimits limits = SlotLimits.NONE;
+  private boolean salvages;
 
   /** The state whose change invalidates earlier scan results for the group. */
   record Signature(
@@ -179,14 +181,43 @@ public final class GroupHealth {
    * @param rotation selects the candidate, so that retries rotate through them
    */
   long oldCopy(ChunkRow row, int index, long rotation) {
-    long[] disks =
-        LongStream.of(
-                misplacedCopy(row, index),
-                member(index).readable() ? group.members()[index] : 0,
-                replacement(index).readable() ? group.replacements()[index] : 0)
-            .filter(d -> d != 0)
-            .toArray();
+    long[] disks = possibleHolders(row, index);
     return disks.length == 0 ? 0 : disks[Math.floorMod(rotation, disks.length)];
+  }
+
+  /** The readable disks that may have a part of a block. */
+  long[] possibleHolders(ChunkRow row, int index) {
+    return LongStream.of(
+            misplacedCopy(row, index),
+            member(index).readable() ? group.members()[index] : 0,
+            replacement(index).readable() ? group.replacements()[index] : 0)
+        .filter(d -> d != 0)
+        .toArray();
+  }
+
+  /**
+   * Returns a disk in one of these slots that may return with its blocks, or 0 if there is none.
+   */
+  long silentDisk(long slots) {
+    for (int i = 0; i < members.size(); i++) {
+      if (Chunks.has(slots, i) && member(i).isSilent()) {
+        return group.members()[i];
+      }
+      if (Chunks.has(slots, i) && replacement(i).isSilent()) {
+        return group.replacements()[i];
+      }
+    }
+    return 0;
+  }
+
+  /** Lets the blocks of undecodable chunks be salvaged, if the cluster's level allows that. */
+  GroupHealth atLevel(int level) {
+    salvages = level >= FeatureLevel.SALVAGE;
+    return this;
+  }
+
+  boolean salvages() {
+    return salvages;
   }
 
   /** Returns the number of slots whose member or replacement is readable. */

@@ -3,6 +3,7 @@ package dev.ashlar.master.healing;
 import dev.ashlar.master.healing.GroupHealth.Signature;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.state.table.Chunks;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.Retention;
@@ -152,7 +153,7 @@ final class GroupScan {
       scanned = Inputs.of(g);
     }
     List<ChunkRow> page = t.chunksOfGroup(g.group.id(), from, rows);
-    page.forEach(row -> examine(t, ChunkHealth.of(row, g), g, found));
+    page.forEach(row -> examine(t, ChunkHealth.of(row, LossRow.of(t, row), g), g, found));
     if (page.size() < rows) {
       from = 0;
       last = current;

@@ -9,12 +9,14 @@ import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.ReplacementState;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
+import dev.ashlar.protocol.FeatureLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -33,6 +35,7 @@ import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,6 +73,7 @@ public final class HealingPlanner {
    *     location of the block itself
    * @param left the number of the chunk's blocks that are readable or empty
    * @param bytes the length of the block
+   * @param salvage whether only a part of the block can be saved
    */
   public record RebuildTask(
       long group,
@@ -82,7 +86,8 @@ public final class HealingPlanner {
       int[] roots,
       int left,
       long bytes,
-      Purpose purpose) {
+      Purpose purpose,
+      boolean salvage) {
     /** The sources without the disks that are read last, if the others suffice. */
     public long[] healthySources(ClusterView view) {
       long[] healthy =
@@ -186,6 +191,7 @@ public final class HealingPlanner {
     boolean settled = nowNs - firstNs >= GRACE_NS;
     Placement placement = new Placement(topology, view);
     List<GroupHealth> degraded = groupsNeedingHealing(topology, view, placement, nowNs);
+    degraded.forEach(g -> g.atLevel(t.level()));
     Map<Boolean, RebuildSpace> spaces = ration(placement, degraded);
     Function<RebuildTask, RebuildSpace> spaceOf =
         task -> Objects.requireNonNull(spaces.get(topology.isSsd(task.disk())));
@@ -244,7 +250,13 @@ public final class HealingPlanner {
       }
       commands.addAll(moves.commands());
     }
-    return new Plan(commands, tasks, totals(topology), stalls.found(), movement(), settled);
+    return new Plan(
+        commands,
+        tasks,
+        totals(topology, OpenLosses.read(t)),
+        stalls.found(),
+        movement(degraded, topology),
+        settled);
   }
 
   /** Sets the limits of the groups, and returns the space of the hard disks and of the SSDs. */
@@ -410,53 +422,77 @@ public final class HealingPlanner {
     GroupHealth g =
         new GroupHealth(group, Counts.none(group.members().length), view, topology::inMaintenance);
     g.limit(limits.getOrDefault(group.id(), SlotLimits.NONE));
-    ChunkHealth h = ChunkHealth.of(row, g);
+    ChunkHealth h = ChunkHealth.of(row, LossRow.of(t, row), g.atLevel(t.level()));
     return Chunks.has(h.rebuildable(), found.block().index())
         ? h.task(g, found.block().index(), rotation, found.purpose())
         : null;
   }
 
-  private Totals totals(Topology topology) {
+  private Totals totals(Topology topology, OpenLosses open) {
     long chunks = topology.cluster().chunks();
     long unexamined = scans.values().stream().mapToLong(GroupScan::unexamined).sum();
     return new Totals(
         chunks,
-        Math.max(0, chunks - sum(ScanTotals::notWhole) - unexamined),
+        Math.max(0, chunks - sum(ScanTotals::notWhole) - unexamined - open.chunks()),
         sum(y -> y.degraded),
         sum(y -> y.critical),
-        sum(y -> y.lost),
+        sum(y -> y.lost) + open.chunks(),
         sum(y -> y.missingBlocks),
         sum(y -> y.unusedBlocks),
         sum(y -> y.pendingBlocks(Purpose.REBUILD)) + unevenBlocks(),
         sum(y -> y.pendingBytes(Purpose.REBUILD) + y.pendingBytes(Purpose.SPREAD)),
-        scans.values().stream()
-            .flatMap(s -> s.tally().lostInodes.stream())
+        Stream.concat(
+                open.files().stream(),
+                scans.values().stream().flatMap(s -> s.tally().lostInodes.stream()))
             .distinct()
             .limit(ScanTotals.MAX_LOST_INODES)
             .toList(),
         sum(y -> y.away),
-        unreadable());
+        unreadable(open));
   }
 
   /** Lost data comes first, and acknowledged data last. */
-  private List<UnreadableData> unreadable() {
+  private List<UnreadableData> unreadable(OpenLosses open) {
     Map<UnreadableData.Kind, UnreadableData> all =
         new TreeMap<>(
             Comparator.comparing(UnreadableData.Kind::acknowledged)
                 .thenComparing(kind -> !kind.lost()));
+    if (open.chunks() > 0) {
+      var kind = new UnreadableData.Kind(true, false);
+      all.put(kind, new UnreadableData(kind, open.chunks(), List.of()));
+    }
     for (GroupScan scan : scans.values()) {
       scan.tally().unreadable.forEach((kind, data) -> all.merge(kind, data, UnreadableData::plus));
     }
     return List.copyOf(all.values());
   }
 
-  private Movement movement() {
+  private Movement movement(List<GroupHealth> degraded, Topology topology) {
+    Map<Long, String> blocked = new TreeMap<>(moves.blockedDrains());
+    for (GroupHealth g : degraded) {
+      long silent = g.silentDisk(Chunks.all(g.policy));
+      for (int i = 0; i < g.policy.width(); i++) {
+        if (scanOf(g).purpose(i) == Purpose.DRAIN
+            && Chunks.has(scanOf(g).tally().undecodable, i)
+            && (silent != 0 || !g.salvages())) {
+          blocked.putIfAbsent(
+              g.group.members()[i],
+              silent != 0
+                  ? "a damaged block needs disk "
+                      + topology.diskName(silent)
+                      + ", which does not answer: bring it back, or give it up with 'ashlar disk fail'"
+                  : "a chunk has lost bytes, and moving the rest of it needs feature level "
+                      + FeatureLevel.SALVAGE
+                      + ": run 'ashlar upgrade'");
+        }
+      }
+    }
     return new Movement(
         unevenBlocks(),
         moves.unevenWithoutSpace(),
         sum(y -> y.pendingBlocks(Purpose.DRAIN) + y.pendingBlocks(Purpose.BALANCE)),
         sum(y -> y.pendingBytes(Purpose.DRAIN) + y.pendingBytes(Purpose.BALANCE)),
-        moves.blockedDrains());
+        blocked);
   }
 
   private long unevenBlocks() {

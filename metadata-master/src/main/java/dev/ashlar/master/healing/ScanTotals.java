@@ -41,6 +41,9 @@ final class ScanTotals {
   /** Union of {@link ChunkHealth#needed} over the chunks that can be decoded. */
   long repairable;
 
+  /** The needed blocks that are not intact, over the chunks that cannot be decoded. */
+  long undecodable;
+
   /** Some blocks and their size. */
   record Blocks(long count, long bytes) {
     Blocks plus(Blocks other) {
@@ -63,12 +66,17 @@ final class ScanTotals {
     urgent |= chunk.urgent();
     kept |= chunk.kept();
     rebuildable |= chunk.rebuildable();
-    repairable |= chunk.decodable(group) ? chunk.needed() : 0;
-    missingBlocks += Long.bitCount(chunk.stored() & ~chunk.available());
+    repairable |= chunk.needed() & (chunk.decodable(group) ? -1 : chunk.loss().incomplete());
+    undecodable |= chunk.decodable(group) ? 0 : chunk.needed() & ~chunk.available();
+    boolean recorded = chunk.loss().isBeyond(group.policy); // see OpenLosses
+    missingBlocks += recorded ? 0 : Long.bitCount(chunk.stored() & ~chunk.available());
     for (int i = 0; i < group.policy.width(); i++) {
       if (Chunks.has(chunk.needed(), i)) {
         addPending(chunk, group, i, chunk.purpose(i, purposes.get(i)));
       }
+    }
+    if (recorded) {
+      return;
     }
     if (!chunk.decodable(group)) {
       addUnreadable(tables, chunk, group);
@@ -117,7 +125,7 @@ final class ScanTotals {
     if (!purpose.background() && !Chunks.has(chunk.rebuildable(), index)) {
       if (Chunks.has(chunk.deferred(), index)) {
         deferred.merge(index, new Blocks(1, length), Blocks::plus);
-      } else if (chunk.decodable(group)) {
+      } else if (chunk.decodable(group) || Chunks.has(chunk.salvageable(), index)) {
         withoutTarget.merge(index, new Blocks(1, length), Blocks::plus);
       } else {
         withoutSources++;

@@ -42,16 +42,18 @@ public record UnreadableData(Kind kind, long chunks, List<Long> files) {
         files.stream()
             .flatMap(inode -> new NamespaceQueries(t).paths(inode, EXAMPLE_FILES).stream())
             .limit(EXAMPLE_FILES)
-            .collect(Collectors.joining(", ", ", for example in ", ""));
+            .collect(Collectors.joining(", "));
     Problem problem =
         kind.lost
             ? Problem.error(
                 "DATA_LOST",
-                "Too few blocks are left to decode " + count + examples,
-                "Reattach failed or missing disks if possible, and let running rebuilds finish, which may repair damaged blocks. Otherwise restore or delete the files that 'ashlar fsck' lists. Never delete a file in /.volumes: run 'ashlar volume salvage' for the volumes that fsck names, and 'ashlar volume rm' for the snapshots")
+                "Too few blocks are left to decode " + count + ", so some bytes cannot be read",
+                "Reattach failed or missing disks if you can, and delete nothing. Run 'ashlar fsck' for the exact list of damaged files and volumes. Heal them from good copies with 'ashlar repair', and give up the rest with 'ashlar repair --accept-loss'")
             : Problem.error(
                 "DATA_UNAVAILABLE",
-                count + " cannot be read until servers or disks return" + examples,
+                count
+                    + " cannot be read until servers or disks return"
+                    + (examples.isEmpty() ? "" : ", for example in " + examples),
                 "Bring the missing servers or disks back, and do not erase any disk");
     return problem.about(kind.acknowledged ? "acknowledged" : "").counting(chunks);
   }

@@ -1,8 +1,10 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupCounts;
 import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockLayout;
 import dev.ashlar.protocol.Policy;
 import java.util.ArrayList;
@@ -18,6 +20,12 @@ import java.util.function.LongPredicate;
  * @param onReplacement blocks on that member's replacement
  */
 record BlockCopies(Policy policy, long stored, long onMember, long onReplacement) {
+  /** Returns the copies that are intact. */
+  static BlockCopies intact(Tables t, ChunkRow chunk, GroupRow group, Policy policy) {
+    return of(LossRow.of(t, chunk).intact(chunk, group), policy);
+  }
+
+  /** Incomplete blocks count too. */
   static BlockCopies of(ChunkRow chunk, Policy policy) {
     long stored = BlockLayout.storedMask(policy, chunk.storedLength());
     return new BlockCopies(

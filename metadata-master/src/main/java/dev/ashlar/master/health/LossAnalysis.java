@@ -5,7 +5,9 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.content.Journals.JournalRow;
+import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -22,6 +24,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.LongPredicate;
+import java.util.stream.LongStream;
 
 /**
  * Finds the data that the loss of some disks would make unreadable. Reads chunk rows only in groups
@@ -70,17 +73,22 @@ public final class LossAnalysis {
   /**
    * Counts the chunks that depend on these disks: chunks that are readable now but not without
    * them, and chunks that wait for silent servers and could never be recovered without them.
+   *
+   * @param givenUp those of the disks that will not return. Chunks that have lost bytes already
+   *     count if they would lose more with these
    */
-  public Impact impact(Set<Long> disks) {
+  public Impact impact(Set<Long> disks, Set<Long> givenUp) {
     LongPredicate kept = disk -> !disks.contains(disk);
     long chunks = 0;
     SortedSet<String> files = new TreeSet<>();
     for (GroupRow group : groupsAtRisk(kept, 0)) {
       Policy policy = Policies.of(group.policy());
       for (ChunkRow chunk : t.chunksOfGroup(group.id(), 0)) {
-        BlockCopies copies = BlockCopies.of(chunk, policy);
+        BlockCopies copies = BlockCopies.intact(t, chunk, group, policy);
         LongPredicate usable = copies.decodable(group, readable) ? readable : recoverable;
-        if (copies.decodable(group, usable) && !copies.decodable(group, usable.and(kept))) {
+        if (copies.decodable(group, usable)
+            ? !copies.decodable(group, usable.and(kept))
+            : losesRemains(chunk, group, policy, givenUp)) {
           chunks++;
           if (files.size() < EXAMPLE_FILES) {
             files(chunk, 0, EXAMPLE_FILES - files.size())
@@ -100,6 +108,39 @@ public final class LossAnalysis {
       }
     }
     return new Impact(chunks, List.copyOf(files));
+  }
+
+  /**
+   * Whether these disks may have bytes of an undecodable chunk that no other disk can supply. Where
+   * too many blocks lack a slice, each other data block has the only copy of its own.
+   */
+  private boolean losesRemains(ChunkRow chunk, GroupRow group, Policy policy, Set<Long> disks) {
+    BlockCopies remains = BlockCopies.of(chunk, policy);
+    LossRow loss = LossRow.of(t, chunk);
+    LongPredicate kept = recoverable.and(disk -> !disks.contains(disk));
+    boolean salvaged =
+        remains.sources(group, recoverable).size() == Long.bitCount(remains.stored());
+    boolean redundant = salvaged && remains.decodable(group, kept);
+    for (int i = 0; i < policy.width(); i++) {
+      long[] holders =
+          LongStream.of(
+                  Chunks.has(remains.onMember(), i) ? group.members()[i] : 0,
+                  Chunks.has(remains.onReplacement(), i) ? group.replacements()[i] : 0)
+              .filter(disk -> disk != 0 && recoverable.test(disk))
+              .toArray();
+      boolean losesBlock =
+          holders.length > 0
+              ? Arrays.stream(holders).noneMatch(kept)
+              : LongStream.of(group.members()[i], group.replacements()[i])
+                  .anyMatch(disk -> disks.contains(disk) && recoverable.test(disk));
+
+      if (losesBlock
+          && !loss.isEmpty(chunk, policy, i)
+          && (!redundant || (policy.k() > 1 && i < policy.k()))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /**
@@ -136,7 +177,7 @@ public final class LossAnalysis {
           return new RiskPage(
               List.copyOf(files), affected, new Cursor(group.id(), chunk.chunk(), 0));
         }
-        BlockCopies copies = BlockCopies.of(chunk, policy);
+        BlockCopies copies = BlockCopies.intact(t, chunk, group, policy);
         if (copies.decodable(group, readable.and(kept))) {
           continue;
         }
@@ -178,8 +219,9 @@ public final class LossAnalysis {
   private List<GroupRow> groupsAtRisk(LongPredicate kept, long firstGroup) {
     return topology.groups().tailMap(firstGroup).values().stream()
         .filter(group ->
-            !BlockCopies.worstCase(topology.countsOf(group), Policies.of(group.policy()))
-                .decodable(group, readable.and(kept)))
+            LossRow.existsIn(t, group.id())
+                || !BlockCopies.worstCase(topology.countsOf(group), Policies.of(group.policy()))
+                    .decodable(group, readable.and(kept)))
         .toList();
   }
 }

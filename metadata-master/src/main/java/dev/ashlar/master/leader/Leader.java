@@ -16,6 +16,7 @@ import dev.ashlar.master.leader.blocks.BlockDeleter;
 import dev.ashlar.master.leader.blocks.BlockReportProcessor;
 import dev.ashlar.master.leader.blocks.DigestAudit;
 import dev.ashlar.master.leader.blocks.HealingService;
+import dev.ashlar.master.leader.blocks.LossService;
 import dev.ashlar.master.leader.blocks.MisplacedBlocks;
 import dev.ashlar.master.leader.blocks.TaskDispatcher;
 import dev.ashlar.master.leader.content.ContentMaintenance;
@@ -89,6 +90,7 @@ public final class Leader {
   private final JournalGate journalGate;
   private final BlockReportProcessor reports;
   private final HealingService healing;
+  private final LossService losses;
   private final Allocator allocator;
   private final LifecycleService lifecycle;
   private final Housekeeping housekeeping;
@@ -275,6 +277,7 @@ public final class Leader {
             rollback::mayDelete,
             archive::beforeDeletion,
             term << 36);
+    losses = new LossService(metadata, liveness, misplaced);
     healing =
         new HealingService(
             metadata,
@@ -395,6 +398,10 @@ public final class Leader {
 
   public DiskAdmission admission() {
     return admission;
+  }
+
+  public LossService losses() {
+    return losses;
   }
 
   public BlockReportProcessor reports() {

@@ -92,7 +92,7 @@ public final class LifecycleActions {
           "Maintenance must last longer than 0 and at most " + MAX_MAINTENANCE.toDays() + " days");
     }
     Set<Long> disks = topology.disksOf(name);
-    checkLoss("put server " + name + " into maintenance", disks);
+    checkLoss("put server " + name + " into maintenance", disks, Set.of());
     long untilMs = nowMs + duration.toMillis();
     return decision(
         mode.withMaintenanceUntil(untilMs),
@@ -180,7 +180,7 @@ public final class LifecycleActions {
     if (lifecycle.removed(disk.id())) {
       return removeDisk(text);
     }
-    checkLoss("fail disk " + name(disk), Set.of(disk.id()));
+    checkLoss("fail disk " + name(disk), Set.of(disk.id()), Set.of(disk.id()));
     return decision(
         new DiskModeRow(disk.id(), DiskMode.FAILED, 0),
         "Disk " + name(disk) + " is marked as failed" + lossNotes(Set.of(disk.id())));
@@ -224,7 +224,8 @@ public final class LifecycleActions {
                 new AshlarException(
                     ErrorCode.NOT_FOUND,
                     "'" + text + "' is not held back: see 'ashlar disk list'"));
-    LossAnalysis.Impact impact = new LossAnalysis(t, topology, view).impact(Set.of(hold.disk()));
+    LossAnalysis.Impact impact =
+        new LossAnalysis(t, topology, view).impact(Set.of(hold.disk()), Set.of(hold.disk()));
     if (!impact.safe()) {
       refuse(
           "accept " + location + " as a new disk",
@@ -340,7 +341,7 @@ public final class LifecycleActions {
 
   private void checkRemoval(String kind, String name, Set<Long> disks) throws AshlarException {
     String action = "remove " + kind + " " + name;
-    checkLoss(action, disks);
+    checkLoss(action, disks, disks);
     List<Long> serving =
         disks.stream()
             .filter(d -> !lifecycle.excluded(d) && view.disk(d).health().readable())
@@ -354,14 +355,14 @@ public final class LifecycleActions {
   }
 
   /** Servers in maintenance may stop at any moment, so the data must not depend on them either. */
-  private void checkLoss(String action, Set<Long> disks) throws AshlarException {
+  private void checkLoss(String action, Set<Long> disks, Set<Long> givenUp) throws AshlarException {
     if (force || disks.stream().allMatch(lifecycle::excluded)) {
       return;
     }
     Set<Long> absent = new HashSet<>(disks);
     boolean others =
         absent.addAll(topology.disks().keySet().stream().filter(topology::inMaintenance).toList());
-    LossAnalysis.Impact impact = new LossAnalysis(t, topology, view).impact(absent);
+    LossAnalysis.Impact impact = new LossAnalysis(t, topology, view).impact(absent, givenUp);
     if (!impact.safe() && disks.stream().anyMatch(progress::inUse)) {
       refuse(
           action,

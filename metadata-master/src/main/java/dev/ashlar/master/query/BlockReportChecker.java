@@ -7,6 +7,7 @@ import dev.ashlar.master.query.BlockQueries.ReportDiff;
 import dev.ashlar.master.state.content.Journals;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Counts;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -105,14 +106,15 @@ public record BlockReportChecker(Tables t) {
     boolean good = b.sealed() && b.root() == row.roots()[key.index()];
     if (group.slotOf(disk) != key.index()) {
       GroupHealth health = new GroupHealth(group, Counts.none(policy.width()), view);
-      boolean wanted = good && ChunkHealth.of(row, health).wants(health, key.index());
+      boolean wanted =
+          good && ChunkHealth.of(row, LossRow.of(t, row), health).wants(health, key.index());
       (wanted ? j.misplaced() : j.delete()).add(key);
       return;
     }
     if (!b.sealed()) {
       return; // left by a writer or a rebuild; the next rebuild replaces it
     }
-    boolean expected = ChunkLocator.expected(row, group, policy, key.index(), disk);
+    boolean expected = isExpected(row, group, policy, key.index(), disk);
     if (good && !expected) {
       j.found().add(key);
     } else if (!good) {
@@ -147,6 +149,11 @@ public record BlockReportChecker(Tables t) {
     return !place ? BlockFate.GARBAGE : b.sealed() ? BlockFate.NEEDED : BlockFate.STAGED;
   }
 
+  /** An incomplete block may be absent, if nothing was left of it. */
+  private boolean isExpected(ChunkRow row, GroupRow group, Policy policy, int index, long disk) {
+    return ChunkLocator.expected(LossRow.of(t, row).intact(row, group), group, policy, index, disk);
+  }
+
   private boolean isStaged(ChunkOwner owner, long disk, BlockKey key) {
     StagedRow row = t.staged(owner.inode(), owner.index());
     return row != null
@@ -174,7 +181,7 @@ public record BlockReportChecker(Tables t) {
       if (to != 0 && row.chunk() >= to) {
         return;
       }
-      if (ChunkLocator.expected(row, group, policy, index, disk)) {
+      if (isExpected(row, group, policy, index, disk)) {
         each.accept(new BlockKey(row.chunk(), row.version(), index), row.roots()[index]);
       }
     }

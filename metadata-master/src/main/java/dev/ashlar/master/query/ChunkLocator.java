@@ -6,6 +6,7 @@ import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.SpaceReserve;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.table.Chunks;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -38,11 +39,13 @@ public final class ChunkLocator {
    */
   public static ChunkPlace forReading(
       int index,
-      ChunkRow row,
+      ChunkRow stored,
+      LossRow loss,
       GroupRow group,
       ClusterView view,
       Tokens tokens,
       boolean includeMissing) {
+    ChunkRow row = loss.intact(stored, group);
     Policy policy = Policies.of(group.policy());
     List<BlockPlace> blocks = places(row, group, policy, view, v -> v.health().readable());
     long absent = Chunks.all(policy) & ~Chunks.stored(row, policy);
@@ -53,7 +56,7 @@ public final class ChunkLocator {
       blocks = places(row, group, policy, view, _ -> true); // try unresponsive servers too
       if (includeMissing) {
         lost = lostBlocks(blocks, policy, absent);
-        addDoubtful(blocks, row, group, policy, view, token.expiresMs() >> 10 & 1);
+        addDoubtful(blocks, stored, group, policy, view);
         addSilent(blocks, lost, group, view);
       }
     }
@@ -116,21 +119,18 @@ public final class ChunkLocator {
   }
 
   /**
-   * @param turn 0 or 1, selecting the member or its replacement. It is unknown which of them has
-   *     the block, and a reader that does not find it asks again
+   * Adds what may be left of the blocks that are not intact. The remains are on the member, unless
+   * it is unavailable or they have been salvaged onto its replacement.
    */
   private static void addDoubtful(
-      List<BlockPlace> blocks,
-      ChunkRow row,
-      GroupRow group,
-      Policy policy,
-      ClusterView view,
-      long turn) {
+      List<BlockPlace> blocks, ChunkRow row, GroupRow group, Policy policy, ClusterView view) {
     for (int i = 0; i < policy.width(); i++) {
       long member = group.members()[i];
       long replacement = group.replacements()[i];
       for (long disk :
-          new long[] {turn == 0 ? member : replacement, turn == 0 ? replacement : member}) {
+          Chunks.has(row.onReplacement(), i)
+              ? new long[] {replacement, member}
+              : new long[] {member, replacement}) {
         DiskView v = view.disk(disk);
         if (!blocks.get(i).exists()
             && Chunks.has(Chunks.stored(row, policy), i)

@@ -10,6 +10,7 @@ import dev.ashlar.master.state.table.ExtentRows.ExtentRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -139,6 +140,7 @@ public final class ExtentQueries {
         ChunkLocator.forReading(
             index,
             Chunks.withValidLength(row, row.storedLength()),
+            LossRow.of(t, row),
             group,
             view,
             tokens,

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.level1.Level1;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Policies;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
@@ -120,6 +121,7 @@ public record FixedChunkQueries(Tables t) {
 
   private Level1.Locator locator(ClusterView view, Tokens tokens) {
     return (index, row, includeMissing) ->
-        ChunkLocator.forReading(index, row, t.groupOf(row), view, tokens, includeMissing);
+        ChunkLocator.forReading(
+            index, row, LossRow.of(t, row), t.groupOf(row), view, tokens, includeMissing);
   }
 }

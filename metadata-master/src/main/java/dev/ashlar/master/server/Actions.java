@@ -14,6 +14,7 @@ import dev.ashlar.protocol.message.CommitFiles;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.MonitorRequest;
@@ -46,6 +47,12 @@ record Actions(Metadata metadata) {
       case FeatureRequest.Upgrade _ -> "ran 'upgrade'";
       case ScrubRequest.Start _ -> "started a scrub";
       case JournalRequest.SalvageJournal m -> "salvaged the journal of " + path(m.inode());
+      case LossRequest.NoteOutcome m ->
+          (m.accepted() ? "accepted the loss of " : "repaired ")
+              + Plural.of(m.bytes(), "byte")
+              + " in "
+              + Plural.of(m.files(), "file")
+              + (m.files() == 0 ? "" : (m.files() == 1 ? ": " : ", among them ") + m.firstPath());
       case RecoveryRequest.Accept _ -> "accepted metadata that is older than the disks";
       case RecoveryRequest.Purge _ -> "purged the blocks that the metadata does not know";
       case SecurityRequest.RotateKeys _ -> "replaced the keys that sign block tokens";

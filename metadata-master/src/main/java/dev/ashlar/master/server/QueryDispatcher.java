@@ -20,6 +20,7 @@ import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.message.AlertRequest;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -87,6 +88,7 @@ record QueryDispatcher(IdentityService identities) {
       case ObjectRequest.GetEncryption _ ->
           new ObjectReply.Encryption(leader.storage().allEncrypted());
       case ObjectRequest m -> node.metadata().read(t -> new ObjectQueries(t).answer(m));
+      case LossRequest m -> leader.losses().answer(m, leader.tokens());
       case ScrubRequest.CorrectParity c ->
           node.metadata().proposeAndWait(new ContentLogCommand.CorrectParity(c));
       case ScrubRequest s ->

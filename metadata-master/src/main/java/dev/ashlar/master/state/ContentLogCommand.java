@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Continuation;
 import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.protocol.message.ClockReading;
+import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import dev.ashlar.protocol.message.Tag;
 import java.util.List;
@@ -38,6 +39,19 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   /** Replaces the roots of wrong parity blocks, and marks those blocks as missing. */
   @Tag(3001)
   record CorrectParity(ScrubRequest.CorrectParity correction) implements ContentLogCommand {}
+
+  /** Records that a disk has all that is left of a block. */
+  @Tag(7020)
+  record BlockSalvaged(LossRequest.Salvaged result) implements ContentLogCommand {}
+
+  /**
+   * @param blocks a bit mask of the blocks that are not intact
+   */
+  record LostBlocks(long group, long chunk, long version, long blocks) {}
+
+  /** Records that an admin has accepted the loss in these chunks. */
+  @Tag(7021)
+  record AcceptLosses(List<LostBlocks> chunks) implements ContentLogCommand {}
 
   /** Adds the next inodes to the totals of their directories. */
   @Tag(3100)

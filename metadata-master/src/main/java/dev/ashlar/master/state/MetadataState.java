@@ -8,6 +8,7 @@ import dev.ashlar.master.state.content.ExtentCommands;
 import dev.ashlar.master.state.content.FileCommits;
 import dev.ashlar.master.state.content.Freezing;
 import dev.ashlar.master.state.content.JournalCommands;
+import dev.ashlar.master.state.content.LossCommands;
 import dev.ashlar.master.state.content.Parts;
 import dev.ashlar.master.state.content.WriterCommands;
 import dev.ashlar.master.state.extent.Reclamation;
@@ -282,6 +283,8 @@ public final class MetadataState {
       case LogCommand.BlocksRebuilt m -> new BlockCommands(c).rebuilt(m);
       case LogCommand.BlocksMissing m -> new BlockCommands(c).missing(m);
       case ContentLogCommand.CorrectParity m -> new BlockCommands(c).correctParity(m.correction());
+      case ContentLogCommand.BlockSalvaged m -> new LossCommands(c).salvaged(m.result());
+      case ContentLogCommand.AcceptLosses m -> new LossCommands(c).accept(m);
       case LogCommand.DeletionsDone m -> new BlockCommands(c).deleted(m);
       case LogCommand.CloseLeases m -> Sessions.closeLeases(c, m.epochs());
       case LogCommand.ExpireSessions m -> Sessions.expire(c, m.clients());

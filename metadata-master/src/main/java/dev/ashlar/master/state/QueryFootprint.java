@@ -104,6 +104,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           MasterRequest.BlockReport _,
           MasterRequest.Security _,
           MasterRequest.Scrub _,
+          MasterRequest.Loss _,
           MasterRequest.Monitor _,
           MasterRequest.Recovery _,
           ExtentRequest.Renew _,

@@ -199,7 +199,8 @@ final class JournalFixture {
   }
 
   LossAnalysis.Impact impactOfLosing(long disk) {
-    return metadata.read(t -> new LossAnalysis(t, Topology.load(t), view).impact(Set.of(disk)));
+    return metadata.read(
+        t -> new LossAnalysis(t, Topology.load(t), view).impact(Set.of(disk), Set.of(disk)));
   }
 
   private Health health(long disk) {

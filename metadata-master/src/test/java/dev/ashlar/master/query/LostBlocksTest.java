@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockToken;
@@ -18,6 +19,7 @@ final class LostBlocksTest {
     return ChunkLocator.forReading(
         0,
         new ChunkRow(7, 1, 1, 1, 1, 100, 100, missing, 0, new int[2]),
+        LossRow.NONE,
         new GroupRow(
             1, "mirror-2", 1, new long[] {1, 2}, new long[2], 0, 0, new long[2], new long[2]),
         disk ->

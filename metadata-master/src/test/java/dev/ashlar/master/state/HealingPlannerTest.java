@@ -827,13 +827,13 @@ final class HealingPlannerTest {
     return plan(w, 0).totals().unreadable().stream()
         .map(data -> w.tables(data::problem))
         .map(p ->
-            "%s %s '%s' %d %s"
+            "%s %s '%s' %d%s"
                 .formatted(
                     p.severity(),
                     p.code(),
                     p.subject(),
                     p.count(),
-                    p.message().replaceFirst(".* in /", "/")))
+                    p.message().replaceFirst(".* in(?= /)|.*", "")))
         .toList();
   }
 
@@ -848,10 +848,10 @@ final class HealingPlannerTest {
     assertEquals(List.of("ERROR DATA_UNAVAILABLE 'acknowledged' 5 /scratch/tmp"), problems(w));
     view.set(Health.LOST, 100);
     view.set(Health.DOWN, 101);
-    String accepted = "ERROR DATA_LOST 'acknowledged' 5 /scratch/tmp";
+    String accepted = "ERROR DATA_LOST 'acknowledged' 5";
     assertEquals(List.of("ERROR DATA_UNAVAILABLE '' 1 /single", accepted), problems(w));
     view.set(Health.LOST, 101);
-    assertEquals(List.of("ERROR DATA_LOST '' 1 /single", accepted), problems(w));
+    assertEquals(List.of("ERROR DATA_LOST '' 1", accepted), problems(w));
   }
 
   @Test
@@ -860,7 +860,7 @@ final class HealingPlannerTest {
     w.file(ROOT, "f", 2, w.group(w.firstDisks()));
     w.apply(new AlertCommand.Acknowledge(new Acknowledgement("NO_REDUNDANCY", "/"), false));
     view.set(Health.LOST, 100, 101);
-    assertEquals(List.of("ERROR DATA_LOST '' 2 /f"), problems(w));
+    assertEquals(List.of("ERROR DATA_LOST '' 2"), problems(w));
   }
 
   @Test

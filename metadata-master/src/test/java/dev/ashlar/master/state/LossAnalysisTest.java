@@ -67,7 +67,8 @@ final class LossAnalysisTest {
 
   private LossAnalysis.Impact impact(Set<Long> disks) {
     return world.read(txn ->
-        new LossAnalysis(new Tables(txn), Topology.load(new Tables(txn)), view).impact(disks));
+        new LossAnalysis(new Tables(txn), Topology.load(new Tables(txn)), view)
+            .impact(disks, disks));
   }
 
   private RiskPage page(Set<Long> disks, RiskPage.Cursor from, int chunks, int files) {

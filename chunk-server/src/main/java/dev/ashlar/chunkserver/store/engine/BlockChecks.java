@@ -70,7 +70,9 @@ final class BlockChecks {
               + w.crcs().length
               + " slice checksums");
     }
-    crcs(w, payload);
+    if (!w.salvaged()) {
+      crcs(w, payload);
+    }
     return (int) bytes;
   }
 

@@ -273,7 +273,7 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public CompletableFuture<Sealed> writeAndSeal(BlockWrite write, ByteBuffer... payload) {
-    return queue.submit(c -> c.writeAndSeal(write, payload), SegmentFile.remaining(payload), true);
+    return store(write, c -> c.writeAndSeal(write, payload), payload);
   }
 
   @Override
@@ -284,7 +284,20 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public CompletableFuture<Sealed> replace(BlockWrite write, ByteBuffer... payload) {
-    return queue.submit(c -> c.replace(write, payload), SegmentFile.remaining(payload), true);
+    return store(write, c -> c.replace(write, payload), payload);
+  }
+
+  /**
+   * Recovery takes a damaged block for a torn write unless a later record says that it was synced.
+   * So a mark follows a salvaged block before it is acknowledged.
+   */
+  private CompletableFuture<Sealed> store(
+      BlockWrite write, DiskQueue.Work<Sealed> operation, ByteBuffer... payload) {
+    CompletableFuture<Sealed> sealed =
+        queue.submit(operation, SegmentFile.remaining(payload), true);
+    return write.salvaged()
+        ? sealed.thenCompose(result -> change(writer::mark, true).thenApply(_ -> result))
+        : sealed;
   }
 
   @Override

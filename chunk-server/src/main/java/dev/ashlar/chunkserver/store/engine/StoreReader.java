@@ -305,9 +305,10 @@ final class StoreReader {
     for (BlockKey key : keys) {
       try (var _ = state.epochs.pinForScrub()) {
         BlockRow row = row(key);
-        String fault = row == null ? null : verifier.fault(row);
-        if (row != null && fault != null) {
-          bad.add(new BadBlock(key, state.log.disk(), fault));
+        BlockVerifier.Damage damage = row == null ? null : verifier.damage(row, 0);
+        if (row != null && damage != null) {
+          bad.add(
+              new BadBlock(key, state.log.disk(), damage.reason(), false, damage.wrongSlices()));
           if (row.group() == JournalFormat.GROUP) {
             state.log.meter().journalDamaged(key);
           }

@@ -6,7 +6,7 @@ import dev.ashlar.protocol.Checksums;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
-import java.util.Arrays;
+import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +18,11 @@ public final class BlockVerifier {
 
   private final BlockLog log;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER);
+
+  /**
+   * @param wrongSlices how many slices fail their checksums; 0 unless all could be read
+   */
+  public record Damage(String reason, int wrongSlices) {}
 
   public BlockVerifier(BlockLog log) {
     this.log = log;
@@ -35,23 +40,35 @@ public final class BlockVerifier {
 
   /** As {@link #fault(BlockRow)}, but skips the extents that end at or before a log address. */
   public @Nullable String fault(BlockRow row, long from) throws IOException {
+    Damage damage = damage(row, from);
+    return damage == null ? null : damage.reason;
+  }
+
+  /** As {@link #fault(BlockRow, long)}, with the extent of the damage. */
+  public @Nullable Damage damage(BlockRow row, long from) throws IOException {
     if (Checksums.root(row.crcs(), row.crcs().length, row.length()) != row.root()) {
-      return "its slice checksums do not match its root";
+      return new Damage("its slice checksums do not match its root", 0);
     }
+    BitSet wrong = new BitSet();
     int offset = 0;
     for (Extent e : row.extents()) {
       if (e.end() > from) {
-        String fault = fault(row, e, offset);
-        if (fault != null) {
-          return fault;
+        String failure = read(row, e, offset, wrong);
+        if (failure != null) {
+          return new Damage(failure, 0);
         }
       }
       offset += e.length();
     }
-    return null;
+    return wrong.isEmpty()
+        ? null
+        : new Damage(
+            "slice " + wrong.nextSetBit(0) + " does not match its checksum", wrong.cardinality());
   }
 
-  private @Nullable String fault(BlockRow row, Extent e, int offset) throws IOException {
+  /** Notes the wrong slices of an extent. Returns why it cannot be read, or null. */
+  private @Nullable String read(BlockRow row, Extent e, int offset, BitSet wrong)
+      throws IOException {
     BlockLog.Segment segment = log.segment(LogAddress.segment(e.address()));
     if (segment == null) {
       return "segment "
@@ -72,16 +89,8 @@ public final class BlockVerifier {
         }
         int[] crcs = Checksums.slices(buffer.flip());
         int first = (offset + done) / BlockLayout.SLICE_BYTES;
-        int different =
-            Arrays.mismatch(
-                row.crcs(),
-                first,
-                Math.min(row.crcs().length, first + crcs.length),
-                crcs,
-                0,
-                crcs.length);
-        if (different >= 0) {
-          return "slice " + (first + different) + " does not match its checksum";
+        for (int i = 0; i < crcs.length; i++) {
+          wrong.set(first + i, first + i >= row.crcs().length || crcs[i] != row.crcs()[first + i]);
         }
       }
       return null;

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.FeatureRequest;
 import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.ManifestRequest;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.Message;
@@ -162,6 +163,7 @@ public final class RoleTable {
     require(
         Privilege.READ_ALL,
         MasterRequest.GetToken.class,
+        LossRequest.ListAccepted.class,
         ObjectRequest.Find.class,
         ObjectRequest.ListObjects.class,
         ObjectRequest.ResolveObject.class,
@@ -237,6 +239,10 @@ public final class RoleTable {
         TreeCommand.SetReplicatedQuota.class,
         ManifestRequest.ReadManifest.class,
         ManifestRequest.ReadBackupBlock.class,
+        LossRequest.Locate.class,
+        LossRequest.AcceptLoss.class,
+        LossRequest.NoteOutcome.class,
+        ChunkRequest.RepairBlock.class,
         SecurityRequest.ListCredentials.class,
         SecurityRequest.RotateKeys.class,
         SecurityRequest.Revoke.class);
@@ -281,6 +287,8 @@ public final class RoleTable {
         MonitorRequest.GetEvictionObstacle.class,
         MasterRequest.BlockReport.class,
         ScrubRequest.Locate.class,
+        LossRequest.PlanSalvage.class,
+        LossRequest.Salvaged.class,
         ScrubRequest.CorrectParity.class);
     require(
         Privilege.SERVER,

@@ -132,4 +132,10 @@ public sealed interface ChunkReply extends Message {
 
   @Tag(6605)
   record ArchiveDone() implements ChunkReply {}
+
+  /**
+   * @param lostSlices the slices that the block still lacks
+   */
+  @Tag(7060)
+  record Repaired(int lostSlices) implements ChunkReply {}
 }

@@ -83,6 +83,17 @@ public sealed interface ChunkRequest extends Message {
       MasterReply.Task.Rebuild task, int[] sources, int[] summed, long offset, int length)
       implements ChunkRequest {}
 
+  /**
+   * Offers bytes for lost slices of a block; the payload has them in order. The server takes those
+   * that have the committed checksums. Admin only. Answered by {@link ChunkReply.Repaired}.
+   *
+   * @param crcs the checksums of all slices of the block if the sender knows them, and else none
+   */
+  @Tag(7010)
+  record RepairBlock(long group, BlockKey block, int[] slices, int[] crcs) implements ChunkRequest {
+    public static final int MAX_SLICES = 256;
+  }
+
   /** Length and checksums of a block. Answered by {@link ChunkReply.BlockInfo}. */
   @Tag(503)
   record StatBlock(BlockKey block, long disk, BlockToken token) implements ChunkRequest {}

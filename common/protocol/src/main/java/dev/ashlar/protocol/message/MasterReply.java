@@ -128,6 +128,9 @@ public sealed interface MasterReply extends Message {
   /** Answers about scrubbing. */
   sealed interface Scrub extends MasterReply permits ScrubReply {}
 
+  /** Answers about chunks that have lost bytes. */
+  sealed interface Loss extends MasterReply permits LossReply {}
+
   /** Replies for the web console. */
   sealed interface Monitor extends MasterReply permits MonitorReply {}
 
@@ -526,6 +529,8 @@ public sealed interface MasterReply extends Message {
      * @param sources one per block of the policy, {@link BlockPlace#NOWHERE} for a missing one
      * @param roots the committed CRC root of every block, which the sources and the result must
      *     match
+     * @param salvage whether the chunk cannot be decoded. The server then follows a {@link
+     *     LossRequest.PlanSalvage}, and reports its result with {@link LossRequest.Salvaged}
      */
     @Tag(1)
     record Rebuild(
@@ -537,8 +542,22 @@ public sealed interface MasterReply extends Message {
         long storedLength,
         List<BlockPlace> sources,
         int[] roots,
-        BlockToken token)
-        implements Task {}
+        BlockToken token,
+        boolean salvage)
+        implements Task {
+      public Rebuild(
+          long id,
+          BlockKey block,
+          long group,
+          long disk,
+          String policy,
+          long storedLength,
+          List<BlockPlace> sources,
+          int[] roots,
+          BlockToken token) {
+        this(id, block, group, disk, policy, storedLength, sources, roots, token, false);
+      }
+    }
 
     /** Drop these blocks from {@code disk}; those that are not there count as dropped. */
     @Tag(2)

@@ -167,6 +167,9 @@ public sealed interface MasterRequest extends Message {
   /** Requests about revoked identities. */
   sealed interface Security extends MasterRequest permits SecurityRequest {}
 
+  /** Requests about chunks that have lost bytes. */
+  sealed interface Loss extends MasterRequest permits LossRequest {}
+
   /** Requests about scrubbing. */
   sealed interface Scrub extends MasterRequest permits ScrubRequest {}
 
@@ -604,10 +607,11 @@ public sealed interface MasterRequest extends Message {
 
   /**
    * @param unreadable whether the disk returned an error for it, and not wrong data or none
+   * @param wrongSlices how many of its slices fail their checksums; 0 unless all could be read
    */
-  record BadBlock(BlockKey block, long disk, String reason, boolean unreadable) {
+  record BadBlock(BlockKey block, long disk, String reason, boolean unreadable, int wrongSlices) {
     public BadBlock(BlockKey block, long disk, String reason) {
-      this(block, disk, reason, false);
+      this(block, disk, reason, false, 0);
     }
   }
 

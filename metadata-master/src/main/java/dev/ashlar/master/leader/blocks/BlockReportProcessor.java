@@ -8,6 +8,9 @@ import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.query.BlockQueries.ReportDiff;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
+import dev.ashlar.master.state.table.LossRow;
+import dev.ashlar.master.state.table.Policies;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.FeatureLevel;
@@ -55,6 +58,7 @@ public final class BlockReportProcessor {
   private final Predicate<BlockKey> mayDelete;
   private final Supplier<CompletableFuture<Boolean>> archived;
   private final FoundBlockVerifier foundBlocks;
+
   private final DigestComparison comparison = new DigestComparison();
   private final DamageReports reported = new DamageReports();
   private final Set<Verifying> verifying = new HashSet<>();
@@ -164,7 +168,7 @@ public final class BlockReportProcessor {
                 .compareReport(
                     r.disk(), r.group(), r.blocks(), r.from(), r.to(), liveness.snapshot()));
     j.delete().removeIf(mayDelete.negate());
-    misplaced.update(r.disk(), r.blocks(), j);
+    salvageAgain(diskBlocks(r, misplaced.update(r.disk(), r.blocks(), j)));
     if (!j.found().isEmpty()) {
       Set<BlockKey> found = new HashSet<>(j.found());
       foundBlocks.add(
@@ -280,8 +284,42 @@ public final class BlockReportProcessor {
     return metadata.read(t ->
         blocks.stream()
             .filter(b -> b.unreadable() == unreadable && liveness.owns(server, b.disk()))
-            .flatMap(b -> committed(t, topology, b).stream())
+            .flatMap(
+                b -> committed(t, topology, b).stream().filter(block -> !isKnownLoss(t, block, b)))
             .toList());
+  }
+
+  /** A copy on a disk that has left its slot may have the slices that a salvaged block lacks. */
+  private void salvageAgain(List<DiskBlock> copies) {
+    List<DiskBlock> targets =
+        metadata.read(t ->
+            copies.stream()
+                .filter(b -> isIncomplete(t, b))
+                .map(b ->
+                    new DiskBlock(
+                        b.group(), b.block(), t.existingGroup(b.group()).target(b.block().index())))
+                .toList());
+    if (!targets.isEmpty()) {
+      var _ = metadata.propose(new LogCommand.BlocksMissing(targets));
+    }
+  }
+
+  /** Each read of a lost slice and each scrub reports a salvaged block again. */
+  private static boolean isKnownLoss(Tables t, DiskBlock b, BadBlock report) {
+    ChunkRow row = t.chunkById(b.group(), b.block().chunk());
+    if (row == null) {
+      return false;
+    }
+    LossRow loss = LossRow.of(t, row);
+    int index = b.block().index();
+    return loss.lostSlices(index) > 0
+        && (loss.lostSlices(index) == report.wrongSlices()
+            || loss.isEmpty(row, Policies.of(t.policyOf(b.group())), index));
+  }
+
+  private static boolean isIncomplete(Tables t, DiskBlock b) {
+    ChunkRow row = t.chunkById(b.group(), b.block().chunk());
+    return row != null && LossRow.of(t, row).lostSlices(b.block().index()) != 0;
   }
 
   private static List<DiskBlock> committed(Tables t, Topology topology, BadBlock b) {

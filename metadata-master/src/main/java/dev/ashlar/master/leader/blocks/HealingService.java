@@ -281,7 +281,8 @@ public final class HealingService {
                     t.storedLength(),
                     sources,
                     t.roots(),
-                    token),
+                    token,
+                    t.salvage()),
             (failure, bytes) -> taskCompleted(t, failure, bytes));
     if (!queued) {
       fail(t, "too many rebuilds wait for its server");
@@ -297,6 +298,10 @@ public final class HealingService {
       movedBlocks.incrementAndGet();
     } else {
       rate.add(Math.max(bytes, t.bytes()));
+    }
+    if (t.salvage()) { // its server has had the result recorded
+      recorded(List.of(new DiskBlock(t.group(), t.block(), t.disk())), false);
+      return;
     }
     synchronized (recording) {
       unrecorded.add(new DiskBlock(t.group(), t.block(), t.disk()));
@@ -329,19 +334,21 @@ public final class HealingService {
         var _ =
             metadata
                 .propose(new LogCommand.BlocksRebuilt(batch))
-                .whenComplete((_, _) -> recorded(batch));
+                .whenComplete((_, _) -> recorded(batch, true));
       }
     }
   }
 
-  private void recorded(List<DiskBlock> batch) {
+  private void recorded(List<DiskBlock> batch, boolean complete) {
     synchronized (this) {
       for (DiskBlock rebuilt : batch) {
         busy.remove(rebuilt.block());
         failed.remove(rebuilt.block());
       }
     }
-    batch.forEach(rebuilt -> liveness.compareSoon(misplaced.remove(rebuilt.block())));
+    if (complete) {
+      batch.forEach(rebuilt -> liveness.compareSoon(misplaced.remove(rebuilt.block())));
+    }
     // A task still runs after its disk has left the group, or its chunk was deleted.
     metadata
         .read(t -> batch.stream().filter(b -> !new BlockQueries(t).isNeeded(b)).toList())

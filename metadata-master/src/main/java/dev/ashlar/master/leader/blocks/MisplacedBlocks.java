@@ -1,11 +1,13 @@
 package dev.ashlar.master.leader.blocks;
 
 import dev.ashlar.master.placement.ClusterView;
+import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.query.BlockQueries.ReportDiff;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -18,14 +20,21 @@ public final class MisplacedBlocks {
 
   private final Map<BlockKey, Long> disks = new ConcurrentHashMap<>();
 
-  /** Updates the entries of a disk from the result of its block report. */
-  void update(long disk, List<BlockEntry> reported, ReportDiff diff) {
+  /**
+   * Updates the entries of a disk from the result of its block report.
+   *
+   * @return the blocks that were not known to be on this disk
+   */
+  List<BlockKey> update(long disk, List<BlockEntry> reported, ReportDiff diff) {
+    List<BlockKey> unknown =
+        diff.misplaced().stream().filter(block -> !Objects.equals(disks.get(block), disk)).toList();
     reported.forEach(b -> disks.remove(b.block(), disk));
     for (BlockKey block : diff.misplaced()) {
       if (disks.size() < MAX_BLOCKS) {
         disks.put(block, disk);
       }
     }
+    return unknown.stream().filter(disks::containsKey).toList();
   }
 
   /**

@@ -8,6 +8,7 @@ import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.DiskLedgerRow;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkOwner;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
@@ -17,6 +18,7 @@ import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.ScrubRequest;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,7 +32,14 @@ import org.jspecify.annotations.Nullable;
  */
 public record BlockCommands(Changes c) {
   public void rebuilt(LogCommand.BlocksRebuilt m) {
-    m.blocks().forEach(b -> change(b, true));
+    for (DiskBlock b : m.blocks()) {
+      ChunkRow row = c.chunkById(b.group(), b.block().chunk());
+      if (row != null && LossRow.of(c, row).incomplete() != 0) {
+        new LossCommands(c).salvaged(new LossRequest.Salvaged(b.group(), b.block(), b.disk(), 0));
+      } else {
+        change(b, true);
+      }
+    }
   }
 
   public void missing(LogCommand.BlocksMissing m) {
@@ -83,7 +92,7 @@ public record BlockCommands(Changes c) {
     }
   }
 
-  /** Returns whether the chunk's row has changed. */
+  /** Returns whether the chunk's row has changed, unless the block was incomplete anyway. */
   private boolean change(DiskBlock b, boolean present) {
     ChunkRow row = c.chunkById(b.group(), b.block().chunk());
     if (row == null) {
@@ -105,7 +114,7 @@ public record BlockCommands(Changes c) {
     if (changed != null
         && (changed.missing() != row.missing() || changed.onReplacement() != row.onReplacement())) {
       c.chunkChanges().updateChunk(row, changed);
-      return true;
+      return LossRow.of(c, row).lostSlices(index) == 0;
     }
     return false;
   }

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.content.Staging;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.master.state.table.Rows.StagedRow;
@@ -72,7 +73,7 @@ final class FixedChunkStaging {
     }
     GroupRow present = t.groupOf(row);
     Policy policy = Inodes.policy(present.policy());
-    long unshared = unshared(row, present, policy);
+    long unshared = unshared(t, row, present, policy);
     boolean enough = policy.width() - Long.bitCount(unshared) >= policy.minimumBlocks();
     return enough
             && (unshared == 0 || group == 0 || row.lastVersion() % DEGRADED_REWRITE_INTERVAL != 0)
@@ -83,7 +84,7 @@ final class FixedChunkStaging {
   /**
    * Returns the blocks whose bytes the next version would share, but which its target disks lack.
    */
-  private static long unshared(ChunkRow row, GroupRow group, Policy policy) {
+  private static long unshared(Tables t, ChunkRow row, GroupRow group, Policy policy) {
     if (!Chunks.isShared(row, policy)) {
       return 0;
     }
@@ -92,7 +93,7 @@ final class FixedChunkStaging {
       boolean onMember = group.target(i) == group.members()[i];
       present |= (onMember ? ~row.missing() : row.onReplacement()) & Chunks.bit(i);
     }
-    return Chunks.all(policy) & ~present;
+    return (Chunks.all(policy) & ~present) | LossRow.of(t, row).incomplete();
   }
 
   private ChunkPlace newVersion(long inode, long epoch, int index, ChunkRow committed) {
@@ -108,7 +109,7 @@ final class FixedChunkStaging {
             group.id(),
             group.epoch(),
             group.targets(),
-            unshared(committed, group, Inodes.policy(group.policy())));
+            unshared(c, committed, group, Inodes.policy(group.policy())));
     Staging.putStaged(c, inode, index, row);
     return staging.place(index, row, group, committed.storedLength(), committed.validLength());
   }

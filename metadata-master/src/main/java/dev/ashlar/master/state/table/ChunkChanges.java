@@ -77,6 +77,7 @@ public final class ChunkChanges {
       c.counters().countDeletions(1);
     }
     c.put(Table.DELETIONS.key(group, chunk, version), new DeletionRow(inode, c.nowNs()));
+    LossRow.forget(c, group, chunk, version);
   }
 
   public Counts countsOf(GroupRow group) {

@@ -31,6 +31,10 @@ public final class Keys {
     GROUP_COUNTS(11),
     /** (group), to its {@link DigestRow}. */
     GROUP_DIGESTS(110),
+    /** (group, chunk), to its {@link LossRow}. */
+    LOSSES(200),
+    /** (group, chunk), for each loss that is beyond the policy's tolerance and not accepted. */
+    OPEN_LOSSES(201),
     DISKS(12),
     /** (hash of server and path). */
     DISK_SITES(75),

@@ -1,0 +1,41 @@
+package dev.ashlar.protocol.message;
+
+import dev.ashlar.protocol.BlockKey;
+import java.util.List;
+
+/** Requests to the leader about chunks that have lost bytes. They need feature level 7. */
+public sealed interface LossRequest extends MasterRequest.Loss {
+  /** From the server that is to salvage a block. Answered by {@link LossReply.SalvagePlan}. */
+  @Tag(7000)
+  record PlanSalvage(long group, BlockKey block) implements LossRequest {}
+
+  /**
+   * From a server that has stored all that is left of a block. Answered by Done.
+   *
+   * @param lostSlices 0 if the block is complete
+   */
+  @Tag(7001)
+  record Salvaged(long group, BlockKey block, long disk, int lostSlices) implements LossRequest {}
+
+  /** Asks for the remains of a chunk. Answered by {@link LossReply.Located}. */
+  @Tag(7002)
+  record Locate(Chunk chunk) implements LossRequest {}
+
+  /** Accepts what these chunks have lost so far. Answered by {@link LossReply.Chunks}. */
+  @Tag(7003)
+  record AcceptLoss(List<Chunk> chunks) implements LossRequest {
+    public static final int MAX_CHUNKS = 200;
+  }
+
+  /** Lists one page of the accepted losses. Answered by {@link LossReply.Chunks}. */
+  @Tag(7004)
+  record ListAccepted(Chunk after) implements LossRequest {}
+
+  /** Adds a finished repair or acceptance to the cluster's events. Answered by Done. */
+  @Tag(7005)
+  record NoteOutcome(boolean accepted, long bytes, long files, String firstPath)
+      implements LossRequest {}
+
+  /** A committed chunk. */
+  record Chunk(long group, long id) {}
+}

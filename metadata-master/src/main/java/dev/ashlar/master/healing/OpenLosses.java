@@ -1,0 +1,35 @@
+package dev.ashlar.master.healing;
+
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.Retention;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * The salvaged chunks whose loss nobody has accepted. Scans do not find them, because their groups
+ * need no healing.
+ *
+ * @param files the inodes of some files that use them
+ */
+record OpenLosses(long chunks, List<Long> files) {
+  private static final int MAX_COUNTED = 10_000;
+
+  /** So many are checked for a file that uses them. The others count without that. */
+  private static final int MAX_EXAMINED = 1_000;
+
+  static OpenLosses read(Tables t) {
+    List<byte[]> keys = t.keys(Table.OPEN_LOSSES.key(), MAX_COUNTED);
+    long unused = 0;
+    Set<Long> files = new LinkedHashSet<>();
+    for (byte[] key : keys.subList(0, Math.min(keys.size(), MAX_EXAMINED))) {
+      int limit = Math.max(1, ScanTotals.MAX_LOST_INODES - files.size());
+      var users = new Retention(t).users(Keys.number(key, 0), Keys.number(key, 1), limit);
+      unused += users.isEmpty() ? 1 : 0;
+      files.addAll(users);
+    }
+    return new OpenLosses(keys.size() - unused, List.copyOf(files));
+  }
+}

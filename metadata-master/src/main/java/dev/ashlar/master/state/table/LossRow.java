@@ -1,0 +1,95 @@
+package dev.ashlar.master.state.table;
+
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
+import dev.ashlar.master.state.table.Rows.GroupRow;
+import dev.ashlar.protocol.BlockLayout;
+import dev.ashlar.protocol.Policy;
+import java.util.Arrays;
+
+/**
+ * The blocks of a chunk that are stored incompletely, from feature level 7 on.
+ *
+ * <p>The masks of the chunk's row say where the remains of such a block are, so a replacement that
+ * holds them can be promoted. Whoever needs intact blocks asks {@link #intact}.
+ *
+ * @param lostSlices by block index: 0 unless the block is incomplete, and {@link #UNKNOWN} if its
+ *     loss was accepted before it was salvaged
+ * @param accepted whether an admin has accepted the loss, and it has not grown since
+ */
+public record LossRow(long version, int[] lostSlices, boolean accepted) {
+  public static final int UNKNOWN = -1;
+  public static final LossRow NONE = new LossRow(0, new int[0], false);
+
+  public static LossRow of(Tables t, ChunkRow chunk) {
+    LossRow row = t.get(LossRow.class, Table.LOSSES.key(chunk.group(), chunk.chunk()));
+    return row == null || row.version != chunk.version() ? NONE : row;
+  }
+
+  /** Whether any chunk of the group has an incomplete block. */
+  public static boolean existsIn(Tables t, long group) {
+    return !t.keys(Table.LOSSES.key(group), 1).isEmpty();
+  }
+
+  public int lostSlices(int index) {
+    return index >= 0 && index < lostSlices.length ? lostSlices[index] : 0;
+  }
+
+  /** Whether no slice of a block is intact. */
+  public boolean isEmpty(ChunkRow chunk, Policy policy, int index) {
+    return lostSlices(index)
+        == BlockLayout.slices(BlockLayout.blockLength(policy, chunk.storedLength(), index));
+  }
+
+  /** A bit mask of the incomplete blocks. */
+  public long incomplete() {
+    long mask = 0;
+    for (int i = 0; i < lostSlices.length; i++) {
+      mask |= lostSlices[i] != 0 ? Chunks.bit(i) : 0;
+    }
+    return mask;
+  }
+
+  /** Whether more blocks are incomplete than the policy tolerates. */
+  public boolean isBeyond(Policy policy) {
+    return Long.bitCount(incomplete()) > policy.m();
+  }
+
+  /** The chunk's row, with the incomplete blocks on no disk. */
+  public ChunkRow intact(ChunkRow chunk, GroupRow group) {
+    long mask = incomplete();
+    return mask == 0
+        ? chunk
+        : Chunks.masks(chunk, group, chunk.missing() | mask, chunk.onReplacement() & ~mask);
+  }
+
+  public LossRow with(ChunkRow chunk, int index, int lost) {
+    int[] changed = Arrays.copyOf(lostSlices, chunk.roots().length);
+    changed[index] = lost;
+    return new LossRow(chunk.version(), changed, accepted);
+  }
+
+  public LossRow withAccepted(boolean value) {
+    return new LossRow(version, lostSlices, value);
+  }
+
+  /** Stores this row, or deletes it if no block is incomplete. */
+  public void store(Changes c, ChunkRow chunk, Policy policy) {
+    byte[] key = Table.LOSSES.key(chunk.group(), chunk.chunk());
+    if (incomplete() == 0) {
+      c.delete(key);
+    } else {
+      c.put(key, this);
+    }
+    c.setMember(Table.OPEN_LOSSES.key(chunk.group(), chunk.chunk()), isBeyond(policy) && !accepted);
+  }
+
+  /** Deletes the row of a version that is being deleted, if it has one. */
+  static void forget(Changes c, long group, long chunk, long version) {
+    LossRow row = c.get(LossRow.class, Table.LOSSES.key(group, chunk));
+    if (row != null && row.version == version) {
+      c.delete(Table.LOSSES.key(group, chunk));
+      c.setMember(Table.OPEN_LOSSES.key(group, chunk), false);
+    }
+  }
+}
