@@ -25,6 +25,7 @@ import dev.ashlar.client.internal.session.Interner;
 import dev.ashlar.client.internal.session.KeepAlive;
 import dev.ashlar.client.internal.session.MasterClient;
 import dev.ashlar.client.internal.session.MasterFeed;
+import dev.ashlar.client.internal.session.ReportedSlices;
 import dev.ashlar.client.internal.session.ServerHealth;
 import dev.ashlar.client.internal.session.SessionChannel;
 import dev.ashlar.protocol.AshlarException;
@@ -189,6 +190,7 @@ public final class AshlarFileSystem implements AutoCloseable {
         readHealth,
         new ServerHealth(world::nanoTime),
         new HedgeBudget(config.hedgeShare()),
+        new ReportedSlices(),
         new KeepAlive(world, masters, KEEP_ALIVE, readHealth),
         new Counters());
   }

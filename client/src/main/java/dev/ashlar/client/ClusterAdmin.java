@@ -23,6 +23,7 @@ import dev.ashlar.protocol.message.Inventory;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.JournalReply;
 import dev.ashlar.protocol.message.JournalRequest;
+import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.MonitorReply;
@@ -159,6 +160,12 @@ public final class ClusterAdmin {
 
   /** Sends a request about background jobs; for maintenance processes and gateways. */
   public <T extends MasterReply> T monitor(MonitorRequest request, Class<T> reply)
+      throws AshlarException {
+    return masters.query(request, reply);
+  }
+
+  /** Sends a request about lost data; for {@code ashlar repair}. */
+  public <T extends MasterReply> T losses(LossRequest request, Class<T> reply)
       throws AshlarException {
     return masters.query(request, reply);
   }

@@ -53,6 +53,7 @@ public final class ClientCommands {
                 new JobsCommand(),
                 new RiskCommand(),
                 new FsckCommand(volumes),
+                new RepairCommand(volumes),
                 new UpgradeCommand(),
                 new ScrubCommand(),
                 new JournalsCommand(),

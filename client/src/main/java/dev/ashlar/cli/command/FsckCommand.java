@@ -100,6 +100,7 @@ public final class FsckCommand extends DescribedCommand {
           printer.print(file, each -> volumes == null || !VolumeLoss.describes(each));
         }
         losses.forEach(printer::print);
+        printer.printAdvice(report, fsck.hasAcceptedLosses());
         print(report, terminal.out());
         RollbackFindings.print(connection.fs(), report, terminal.out());
       }
@@ -149,8 +150,7 @@ public final class FsckCommand extends DescribedCommand {
   }
 
   /** The inodes of the files at and below a path. */
-  private static LongPredicate inodesBelow(Fsck fsck, RemoteFiles files, String path)
-      throws IOException {
+  static LongPredicate inodesBelow(Fsck fsck, RemoteFiles files, String path) throws IOException {
     Attr top = files.resolve(Paths.normalize(path), true).attr();
     return fsck.select(inodes -> collect(files, top, inodes));
   }

@@ -2,6 +2,8 @@ package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.fsck.DamagedFile;
+import dev.ashlar.cli.fsck.FsckReport;
+import dev.ashlar.cli.fsck.Problem;
 import dev.ashlar.cli.fsck.VolumeLoss;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.ExtentReply;
@@ -21,7 +23,15 @@ record LossPrinter(PrintStream out) {
     if (paths.isEmpty()) {
       return;
     }
-    line("lost: " + paths.getFirst() + ": " + file.lostBytes() + " of " + file.size() + " bytes");
+    line(
+        "lost: "
+            + paths.getFirst()
+            + ": "
+            + file.lostBytes()
+            + " of "
+            + file.size()
+            + " bytes"
+            + (file.accepted() ? " (accepted)" : ""));
     DamagedFile.S3Version object = file.object();
     if (object != null) {
       line(
@@ -58,6 +68,18 @@ record LossPrinter(PrintStream out) {
     }
     if (!loss.detail().isEmpty()) {
       line(subject + loss.detail());
+    }
+  }
+
+  void printAdvice(FsckReport report, boolean hasAccepted) {
+    if (report.counts().containsKey(Problem.Kind.LOST)) {
+      out.println(
+          "Heal the lost bytes from good copies with 'ashlar repair', or give them up with 'ashlar repair --accept-loss'.");
+    } else if (report.counts().containsKey(Problem.Kind.UNNEEDED)) {
+      out.println(
+          "No checked file needs the lost bytes. 'ashlar repair --accept-loss' gives them up.");
+    } else if (hasAccepted && !report.damaged().isEmpty()) {
+      out.println("This loss has been accepted.");
     }
   }
 

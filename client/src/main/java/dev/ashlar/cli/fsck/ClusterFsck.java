@@ -19,6 +19,8 @@ import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentRequest;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.JournalReply;
+import dev.ashlar.protocol.message.LossReply;
+import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
@@ -32,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -148,6 +151,18 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
               + reply.message().getClass().getSimpleName()
               + " instead of "
               + type.getSimpleName());
+    }
+  }
+
+  @Override
+  public void visitAcceptedLosses(LongConsumer visitor) throws AshlarException {
+    List<LossRequest.Chunk> page = List.of(new LossRequest.Chunk(0, 0));
+    while (!page.isEmpty() && fs.featureLevel() >= FeatureLevel.SALVAGE) {
+      page =
+          fs.admin()
+              .losses(new LossRequest.ListAccepted(page.getLast()), LossReply.Chunks.class)
+              .chunks();
+      page.forEach(chunk -> visitor.accept(chunk.id()));
     }
   }
 

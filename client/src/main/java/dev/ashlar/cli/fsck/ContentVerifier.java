@@ -92,7 +92,11 @@ final class ContentVerifier {
   private void recordResult(ChunkUse use, ChunkPlace chunk, List<String> errors) {
     long unread =
         use.storedBlocks(chunk).stream().filter(i -> !chunk.blocks().get(i).reachable()).count();
-    boolean beyondPolicy = !errors.isEmpty() && errors.size() + unread > use.policy().m();
+    // The masters may have learnt of the damage since the scan, and then name no disks for it.
+    long unplaced =
+        use.storedBlocks(chunk).stream().filter(i -> !chunk.blocks().get(i).exists()).count();
+    boolean beyondPolicy =
+        errors.size() + (errors.isEmpty() ? unplaced : unread) > use.policy().m();
     if (beyondPolicy) {
       suspect(chunk, "more blocks are damaged than " + use.policy() + " tolerates");
     }

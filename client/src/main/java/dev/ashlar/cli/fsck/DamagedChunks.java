@@ -9,9 +9,11 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentReply.Range;
+import dev.ashlar.protocol.message.LossRequest;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -32,7 +34,7 @@ final class DamagedChunks {
   private record Suspicion(long blocks, String cause) {}
 
   /** The arrays are bit sets of the chunk's slices. */
-  private record Outcome(long storedLength, long[] lost, long[] away) {}
+  private record Outcome(long group, long storedLength, long[] lost, long[] away) {}
 
   private record Id(long chunk) {}
 
@@ -104,7 +106,11 @@ final class DamagedChunks {
                 || (now.version() == place.version() && now.blocks().equals(place.blocks())))) {
           store(
               chunk,
-              new Outcome(place.storedLength(), slices(survey.lost()), slices(survey.away())));
+              new Outcome(
+                  place.group(),
+                  place.storedLength(),
+                  slices(survey.lost()),
+                  slices(survey.away())));
         }
         place = now;
       }
@@ -151,6 +157,22 @@ final class DamagedChunks {
   List<Range> lost(long chunk) {
     Outcome outcome = outcome(chunk);
     return outcome == null ? List.of() : ranges(outcome.lost, outcome.storedLength);
+  }
+
+  void setLost(long chunk, List<Range> ranges) {
+    Outcome before = Objects.requireNonNull(outcome(chunk));
+    store(chunk, new Outcome(before.group, before.storedLength, slices(ranges), before.away));
+  }
+
+  long groupOf(long chunk) {
+    return Objects.requireNonNull(outcome(chunk)).group;
+  }
+
+  /** The surveyed chunks that have lost bytes. */
+  Stream<LossRequest.Chunk> withLoss() {
+    return all.stream()
+        .filter(id -> !lost(id.chunk).isEmpty())
+        .map(id -> new LossRequest.Chunk(groupOf(id.chunk), id.chunk));
   }
 
   /** Like {@link #lost}, for the ranges that need a server that does not answer. */

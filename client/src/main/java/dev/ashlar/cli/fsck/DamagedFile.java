@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param links its number of names, of which {@code path} is one
  * @param snapshots its paths in all other snapshots that have this version, newest first
  * @param object null unless {@code path} is in a bucket
+ * @param accepted whether an admin has accepted all of its loss
  * @param pieces the lost bytes in file order, with their places in the chunks
  */
 public record DamagedFile(
@@ -28,6 +29,7 @@ public record DamagedFile(
     List<String> snapshots,
     @Nullable S3Version object,
     long lostBytes,
+    boolean accepted,
     Iterable<LostPiece> pieces) {
   /** The name of a file in S3. In a bucket without versions, the version id is "null". */
   public record S3Version(String bucket, String key, String versionId) {}

@@ -337,6 +337,7 @@ final class DamagedFiles {
         paths.subList(1, paths.size()),
         version.object,
         entry.lostBytes,
+        hits(version).allMatch(hit -> findings.isAccepted(hit.extent.chunk())),
         () ->
             hits(version)
                 .flatMap(hit -> hit.extent.within(chunks.lost(hit.extent.chunk())).stream())

@@ -18,15 +18,38 @@ final class Findings {
   private final ScratchSpace scratch;
   private final List<Problem> kept;
   private final Consumer<Problem> listener;
+  private final IdSet accepted;
+  private boolean hasAccepted;
   private int others;
 
   Findings(ScratchSpace scratch, Consumer<Problem> listener) {
     this.scratch = scratch;
+    accepted = new IdSet(scratch);
     kept = new ScratchList<>(scratch, Problem.class);
     this.listener = listener;
   }
 
+  /** Notes a chunk whose loss an admin has accepted. Its problems then count no longer. */
+  synchronized void accept(long chunk) {
+    var _ = accepted.add(chunk);
+    hasAccepted = true;
+  }
+
+  synchronized boolean isAccepted(long chunk) {
+    return accepted.contains(chunk);
+  }
+
+  synchronized boolean hasAccepted() {
+    return hasAccepted;
+  }
+
   synchronized void add(Problem p) {
+    if (hasAccepted
+        && p.kind() != Problem.Kind.AWAY
+        && !p.chunk().isEmpty()
+        && isAccepted(Long.parseUnsignedLong(p.chunk(), 16))) {
+      return;
+    }
     counts.merge(p.kind(), 1L, Long::sum);
     if (p.kind().isLoss() || others < KEPT) {
       others += p.kind().isLoss() ? 0 : 1;

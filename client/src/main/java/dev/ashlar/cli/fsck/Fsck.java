@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.ExtentReply.ContentPage;
 import dev.ashlar.protocol.message.ExtentReply.FileContent;
 import dev.ashlar.protocol.message.ExtentRequest.ScanContent;
 import dev.ashlar.protocol.message.JournalReply;
+import dev.ashlar.protocol.message.LossRequest;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -18,6 +19,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -105,6 +107,7 @@ public final class Fsck implements AutoCloseable {
   public FsckReport run(String path, @Nullable LongPredicate selected, boolean verify)
       throws IOException {
     listings.load();
+    cluster.visitAcceptedLosses(findings::accept);
     ContentVerifier verifier = new ContentVerifier(cluster, progress, findings, damagedChunks);
     scan(path, selected, file -> checkFile(file, verify ? verifier : null));
     verifier.join();
@@ -146,6 +149,30 @@ public final class Fsck implements AutoCloseable {
    */
   public List<ExtentReply.Range> lostRanges(long chunk) {
     return damagedChunks.lost(chunk);
+  }
+
+  /** Replaces them after a repair. The pieces of the report's damaged files follow. */
+  public void setLostRanges(long chunk, List<ExtentReply.Range> ranges) {
+    damagedChunks.setLost(chunk, ranges);
+  }
+
+  /** The placement group of a chunk that has lost bytes. */
+  public long groupOf(long chunk) {
+    return damagedChunks.groupOf(chunk);
+  }
+
+  /** The chunks that have lost bytes, unless that was accepted. */
+  public Stream<LossRequest.Chunk> openLosses() {
+    return damagedChunks.withLoss().filter(chunk -> !findings.isAccepted(chunk.id()));
+  }
+
+  public boolean hasAcceptedLosses() {
+    return findings.hasAccepted();
+  }
+
+  /** Returns an empty list in the scratch space, to which elements can be added. */
+  public <T extends Record> List<T> newList(Class<T> type) {
+    return new ScratchList<>(scratch, type);
   }
 
   private void scan(
@@ -198,7 +225,9 @@ public final class Fsck implements AutoCloseable {
       long suspects = 0;
       for (Problem ofBlock : problems.subList(1, problems.size())) {
         suspects |= 1L << ofBlock.block();
-        findings.add(ofBlock.withoutFile());
+        if (!ofBlock.disk().isEmpty()) { // what is left of the others is listed with the loss
+          findings.add(ofBlock.withoutFile());
+        }
       }
       damagedChunks.suspect(chunk.chunk(), suspects, problems.getFirst().detail());
       return;

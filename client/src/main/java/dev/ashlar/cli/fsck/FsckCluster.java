@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The read-only requests that fsck sends to masters and chunk servers. Thread-safe. */
@@ -131,4 +132,7 @@ public interface FsckCluster {
    * @return one message per problem
    */
   List<String> verify(String policy, ChunkPlace chunk) throws AshlarException;
+
+  /** Visits the chunks whose loss an admin has accepted. */
+  default void visitAcceptedLosses(LongConsumer visitor) throws AshlarException {}
 }

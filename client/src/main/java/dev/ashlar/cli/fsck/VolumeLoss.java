@@ -1,7 +1,9 @@
 package dev.ashlar.cli.fsck;
 
+import dev.ashlar.cli.internal.repair.GoodCopy;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.LostPiece;
 import dev.ashlar.protocol.internal.ReservedNames;
@@ -13,7 +15,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -82,11 +83,15 @@ public record VolumeLoss(String name, List<Range> lost, String detail) {
         throws AshlarException {}
 
     /**
-     * The inode of a file that has the same bytes at the same offsets as the one with this path.
-     * Each of the two copies of a store's index has such a twin.
+     * The names of a volume and of its snapshots, from the newest state on; none if it is missing.
      */
-    default OptionalLong twin(AshlarFileSystem fs, String path) throws AshlarException {
-      return OptionalLong.empty();
+    default List<String> history(AshlarFileSystem fs, String volume) throws AshlarException {
+      return List.of();
+    }
+
+    /** Opens a volume or snapshot for reading. */
+    default GoodCopy open(AshlarFileSystem fs, String name) throws AshlarException {
+      throw new AshlarException(ErrorCode.INVALID, "This program cannot read volumes");
     }
 
     /** Describes the loss in a file with a {@linkplain VolumeFiles#isReserved reserved} name. */

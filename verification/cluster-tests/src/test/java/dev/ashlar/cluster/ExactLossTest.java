@@ -503,13 +503,6 @@ class ExactLossTest extends StoreFixture {
           }
         }
       }
-      for (String path : files.keySet()) {
-        if (path.startsWith("/.volumes/v@.index-")) {
-          String twin = path.substring(0, path.length() - 1) + (path.endsWith("0") ? 1 : 0);
-          assertEquals(fs.resolve(twin).attr().inode(), locator.twin(fs, path).orElseThrow());
-          assertArrayEquals(files.get(path), files.get(twin));
-        }
-      }
     }
   }
 

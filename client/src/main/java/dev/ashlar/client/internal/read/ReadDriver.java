@@ -315,9 +315,12 @@ final class ReadDriver implements AutoCloseable {
     return Arrays.equals(Checksums.slices(bytes.nioBuffer()), crcs);
   }
 
-  /** Reports a bad block to the leader in the background, unless the leader knows it. */
+  /** Reports a bad block to the leader in the background. A lost block may have lost more. */
   private void report(BlockRequest request, String reason) {
-    if ((request.range.place().lostBlocks() >>> request.block & 1) != 0) {
+    if ((request.range.place().lostBlocks() >>> request.block & 1) != 0
+        && !services
+            .reported()
+            .add(request.range.key(request), request.place.disk(), request.from)) {
       return;
     }
     MasterRequest.ReportBad bad =

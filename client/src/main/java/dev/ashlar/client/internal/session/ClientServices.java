@@ -34,6 +34,7 @@ public record ClientServices(
     ServerHealth readHealth,
     ServerHealth writeHealth,
     HedgeBudget hedges,
+    ReportedSlices reported,
     KeepAlive keepAlive,
     Counters stats) {
 

@@ -3,13 +3,14 @@ package dev.ashlar.volume.cli;
 import dev.ashlar.cli.fsck.VolumeLoss;
 import dev.ashlar.cli.fsck.VolumeLoss.LostChunks;
 import dev.ashlar.cli.fsck.VolumeLoss.StoreLoss;
+import dev.ashlar.cli.internal.repair.GoodCopy;
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.LostPiece;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.Damage;
@@ -17,13 +18,16 @@ import dev.ashlar.volume.engine.Salvage;
 import dev.ashlar.volume.internal.files.LostExtents;
 import dev.ashlar.volume.internal.files.StoreName;
 import dev.ashlar.volume.internal.files.VolumeDirectory;
+import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.OptionalLong;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 public final class VolumeLossLocator implements VolumeLoss.Locator {
+  private static final long COPY_MEMORY_BYTES = 16 << 20;
   private static final String DATA =
       "Its store has lost chunks. Do not delete the store's files: the cluster frees these chunks"
           + " once the affected volumes are salvaged and the affected snapshots are removed";
@@ -60,8 +65,7 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
   private Salvage.Report map(
       AshlarFileSystem fs, String name, LostChunks chunks, Consumer<LostPiece> pieces)
       throws AshlarException {
-    return new Volumes(fs, RealWorld.INSTANCE, "ashlar fsck", Duration.ZERO)
-        .locateLoss(VolumeName.parse(name), finder(fs, chunks), pieces);
+    return volumes(fs).locateLoss(VolumeName.parse(name), finder(fs, chunks), pieces);
   }
 
   @Override
@@ -72,17 +76,43 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
   }
 
   @Override
-  public OptionalLong twin(AshlarFileSystem fs, String path) throws AshlarException {
-    StoreName name = StoreName.parse(Paths.name(path)).orElse(null);
-    if (name == null || name.kind() != StoreName.Kind.INDEX) {
-      return OptionalLong.empty();
+  public List<String> history(AshlarFileSystem fs, String volume) throws AshlarException {
+    Volumes volumes = volumes(fs);
+    VolumeName name = VolumeName.parse(volume);
+    if (!volumes.names(volume).contains(name)) {
+      return List.of();
     }
-    return new VolumeDirectory(
-            fs, RealWorld.INSTANCE, fs.resolve(Paths.parent(path)).attr().inode())
-        .links(name.volume(), name.store()).stream()
-            .filter(link -> link.name().kind() == name.kind() && !link.name().equals(name))
-            .mapToLong(link -> link.file().inode())
-            .findFirst();
+    Stream<String> snapshots =
+        volumes.snapshotTimes(name).entrySet().stream()
+            .sorted(Map.Entry.<String, Instant>comparingByValue().reversed())
+            .map(snapshot -> volume + "@" + snapshot.getKey());
+    return Stream.concat(Stream.of(volume), snapshots).toList();
+  }
+
+  @Override
+  public GoodCopy open(AshlarFileSystem fs, String name) throws AshlarException {
+    AttachedVolume volume =
+        volumes(fs).attachReadOnly(VolumeName.parse(name), () -> COPY_MEMORY_BYTES);
+    return new GoodCopy() {
+      @Override
+      public long size() {
+        return volume.size();
+      }
+
+      @Override
+      public void read(long offset, ByteBuffer target) throws AshlarException {
+        volume.read(offset, target);
+      }
+
+      @Override
+      public void close() throws AshlarException {
+        volume.close();
+      }
+    };
+  }
+
+  private static Volumes volumes(AshlarFileSystem fs) {
+    return new Volumes(fs, RealWorld.INSTANCE, "ashlar fsck", Duration.ZERO);
   }
 
   @Override

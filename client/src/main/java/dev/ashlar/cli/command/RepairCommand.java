@@ -1,0 +1,241 @@
+package dev.ashlar.cli.command;
+
+import dev.ashlar.cli.ExitCode;
+import dev.ashlar.cli.FailedException;
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.fsck.ClusterFsck;
+import dev.ashlar.cli.fsck.Fsck;
+import dev.ashlar.cli.fsck.FsckReport;
+import dev.ashlar.cli.fsck.Problem;
+import dev.ashlar.cli.fsck.VolumeLoss;
+import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.DescribedCommand;
+import dev.ashlar.cli.internal.repair.Acceptance;
+import dev.ashlar.cli.internal.repair.GoodCopies;
+import dev.ashlar.cli.internal.repair.LocalCopies;
+import dev.ashlar.cli.internal.repair.Repair;
+import dev.ashlar.cli.internal.repair.RepairReport;
+import dev.ashlar.cli.internal.repair.SiteCopies;
+import dev.ashlar.cli.internal.repair.Subjects;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.Paths;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.message.LossReply;
+import dev.ashlar.protocol.message.LossRequest;
+import dev.ashlar.protocol.security.Credentials;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
+
+/** {@code ashlar repair}: heals lost bytes from good copies, or accepts their loss. */
+final class RepairCommand extends DescribedCommand {
+  private final VolumeLoss.@Nullable Locator volumes;
+
+  RepairCommand(VolumeLoss.@Nullable Locator volumes) {
+    super(
+        "repair LOCAL REMOTE | --volume NAME IMAGE | --from HOST:PORT,... | --accept-loss",
+        "heal damaged files and volumes from good copies, or accept their loss",
+        """
+        LOCAL is a good copy of the file or directory REMOTE, and IMAGE is a raw image of a volume.
+        --from takes the copies from another cluster and its snapshots: for everything, for REMOTE or for --volume.
+        Only bytes that cannot be read change, and only to bytes that have the original checksums. So a repair also heals snapshots, clones and locked data, and a wrong or outdated copy does no harm.
+        --accept-loss gives up all that 'ashlar fsck' lists. Health returns to OK, and reads of those bytes still fail. They can still be repaired later.
+        Exit code 0 only if nothing that it was asked to repair remains lost.
+        """,
+        "ashlar repair /mnt/usb/photos /photos",
+        "ashlar repair --volume vm1 vm1.raw",
+        "ashlar repair --from site2:7420 --from-credentials /etc/ashlar/site2",
+        "ashlar repair --accept-loss");
+    this.volumes = volumes;
+  }
+
+  @Override
+  public Options options() {
+    return CommandOptions.add(
+        Connection.options(),
+        CommandOptions.value("volume", "NAME", "repair this volume and its snapshots"),
+        CommandOptions.value(
+            "from", "HOST:PORT,...", "the master addresses of a cluster with good copies"),
+        CommandOptions.value(
+            "from-credentials", "DIR", "TLS credentials for that cluster (default: none)"),
+        CommandOptions.value(
+            "as", "DIR|NAME", "the directory or volume there (default: the same as here)"),
+        CommandOptions.flag("accept-loss", "give up all lost bytes"),
+        CommandOptions.flag(
+            "verify", "first read every byte, to find damage that is not known yet"));
+  }
+
+  @Override
+  public int run(Invocation in) throws UsageException, IOException {
+    List<String> operands = operands(in);
+    String volume = in.text("volume");
+    String path =
+        volume != null
+            ? VolumeFiles.DIRECTORY
+            : operands.isEmpty() ? "/" : Paths.normalize(CommandOptions.remote(operands.getLast()));
+    try (Connection connection = Connection.open(in);
+        AshlarFileSystem site = in.has("from") ? connectToSite(in) : null;
+        ClusterFsck cluster = new ClusterFsck(connection.fs());
+        Progress progress = Progress.start("repair", in.terminal());
+        Fsck fsck = new Fsck(cluster, progress, _ -> {})) {
+      AshlarFileSystem fs = connection.fs();
+      requireSupport(fs);
+      GoodCopies copies = copies(in, operands, fs, site, path);
+      FsckReport report =
+          fsck.run(
+              path,
+              path.equals("/") ? null : FsckCommand.inodesBelow(fsck, connection.files(), path),
+              in.has("verify"));
+      Subjects subjects =
+          new Subjects(fs, fsck, copies, volume != null ? List.of() : report.damaged());
+      List<VolumeLoss> incomplete = addVolumes(subjects, fs, fsck, report, volume);
+      RepairReport outcome = new RepairReport(fs, in.terminal().out(), subjects);
+      if (in.has("accept-loss")) {
+        if (report.counts().containsKey(Problem.Kind.AWAY)) {
+          throw new FailedException(
+              "Some data is on disks that do not answer, so the loss is not known yet. Bring them back, or give them up with 'ashlar disk fail'");
+        }
+        progress.stage("accepting the loss");
+        long chunks = Acceptance.acceptAll(fs, fsck);
+        progress.stop();
+        outcome.printAccepted(chunks);
+        return ExitCode.GOOD;
+      }
+      progress.stage("repairing");
+      List<String> obstacles = new ArrayList<>(new Repair(fs, fsck, progress).run(subjects));
+      if (report.counts().containsKey(Problem.Kind.AWAY)) {
+        obstacles.add("Some data is on disks that do not answer: see 'ashlar health'");
+      }
+      incomplete.forEach(loss -> obstacles.add("Volume " + loss.name() + ": " + loss.detail()));
+      progress.stop();
+      return outcome.printRepaired(obstacles) ? ExitCode.GOOD : ExitCode.FAILED;
+    }
+  }
+
+  /** Fails before the long check if the cluster's level or the caller's role does not suffice. */
+  private static void requireSupport(AshlarFileSystem fs) throws AshlarException {
+    if (fs.featureLevel() < FeatureLevel.SALVAGE) {
+      throw new AshlarException(
+          ErrorCode.UNSUPPORTED_VERSION,
+          FeatureLevel.tooLow(
+              fs.featureLevel(), FeatureLevel.SALVAGE, "Repairing or accepting a loss"));
+    }
+    var _ = fs.admin().losses(new LossRequest.AcceptLoss(List.of()), LossReply.Chunks.class);
+  }
+
+  private static List<String> operands(Invocation in) throws UsageException {
+    for (String option : List.of("volume", "from")) {
+      if (in.has("accept-loss") && in.has(option)) {
+        throw new UsageException("--accept-loss cannot be combined with --" + option);
+      }
+    }
+    for (String option : List.of("as", "from-credentials")) {
+      if (in.has(option) && !in.has("from")) {
+        throw new UsageException("--" + option + " needs --from");
+      }
+    }
+    if (in.has("as") && !in.has("volume") && in.operands().isEmpty()) {
+      throw new UsageException("--as needs REMOTE or --volume");
+    }
+    if (in.has("accept-loss")) {
+      return in.operands(0, 0, "no operand with --accept-loss");
+    }
+    if (in.has("from")) {
+      return in.has("volume")
+          ? in.operands(0, 0, "no operand with --from and --volume")
+          : in.operands(0, 1, "at most one REMOTE");
+    }
+    return in.has("volume")
+        ? in.operands(1, 1, "one IMAGE")
+        : in.operands(2, 2, "LOCAL and REMOTE");
+  }
+
+  private static AshlarFileSystem connectToSite(Invocation in) throws UsageException, IOException {
+    String credentials = in.text("from-credentials");
+    try {
+      return AshlarFileSystem.connect(
+          ClientConfig.of(in.text("from", "")),
+          credentials == null ? null : Credentials.load(Path.of(credentials).toAbsolutePath()));
+    } catch (IllegalArgumentException e) {
+      throw new UsageException("--from: " + e.getMessage(), e);
+    }
+  }
+
+  private GoodCopies copies(
+      Invocation in,
+      List<String> operands,
+      AshlarFileSystem fs,
+      @Nullable AshlarFileSystem site,
+      String path)
+      throws UsageException, IOException {
+    String volume = in.text("volume");
+    if (volume != null
+        && (volumes == null
+            || volumes.history(fs, volume.split("@", 2)[0]).stream().noneMatch(volume::equals))) {
+      throw new FailedException("There is no volume " + volume + ": see 'ashlar volume list'");
+    }
+    if (site != null) {
+      String here = volume != null ? volume.split("@", 2)[0] : Subjects.livePath(path);
+      try {
+        return new SiteCopies(site, volumes, here, in.text("as", here));
+      } catch (AshlarException e) {
+        String reason =
+            String.valueOf(e.getMessage()).replace("--credentials", "--from-credentials");
+        throw new AshlarException(
+            e.code(),
+            "The cluster of the copy: " + reason.replaceAll(" or (set )?ASHLAR_CREDENTIALS", ""),
+            e);
+      }
+    }
+    if (operands.isEmpty()) {
+      return new GoodCopies() {};
+    }
+    Path local = Path.of(operands.getFirst());
+    boolean isTree = Files.readAttributes(local, BasicFileAttributes.class).isDirectory();
+    if (isTree != (volume == null && fs.resolve(path).attr().isDirectory())) {
+      throw new FailedException(
+          volume != null
+              ? local + " is a directory: give a raw image of the volume"
+              : "One of "
+                  + local
+                  + " and "
+                  + path
+                  + " is a directory, and the other is not: give the good copy of "
+                  + path);
+    }
+    return volume != null
+        ? LocalCopies.image(local, volume)
+        : isTree ? LocalCopies.tree(local, Subjects.livePath(path)) : LocalCopies.file(local);
+  }
+
+  /** Returns the volumes that have lost more than data blocks, which no copy can replace. */
+  private List<VolumeLoss> addVolumes(
+      Subjects subjects, AshlarFileSystem fs, Fsck fsck, FsckReport report, @Nullable String only)
+      throws IOException {
+    List<VolumeLoss> incomplete = new ArrayList<>();
+    VolumeLoss.Locator locator = volumes;
+    if (locator == null) {
+      return incomplete;
+    }
+    for (VolumeLoss loss : VolumeLoss.find(fs, report.damaged(), fsck::lostRanges, locator)) {
+      if (only == null || loss.name().equals(only) || loss.name().startsWith(only + "@")) {
+        if (!subjects.addVolume(loss, locator)) {
+          incomplete.add(new VolumeLoss(loss.name(), List.of(), loss.detail()));
+        }
+      }
+    }
+    return incomplete;
+  }
+}

@@ -1,0 +1,147 @@
+package dev.ashlar.cli.internal.repair;
+
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.fsck.Fsck;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.LostPiece;
+import dev.ashlar.protocol.message.ExtentReply.Range;
+import dev.ashlar.protocol.message.LossRequest;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+
+/**
+ * Heals what a run of {@link Fsck} has found, chunk by chunk, and tells that run what remains lost.
+ * Each pass tries one more copy of each subject. Not thread-safe.
+ */
+public final class Repair {
+  /** Bounds the memory. More pieces are split by their chunk's id, and take further passes. */
+  private static final int MAX_PIECES = 100_000;
+
+  private final AshlarFileSystem fs;
+  private final Fsck fsck;
+  private final Progress progress;
+  private final Set<String> obstacles = new LinkedHashSet<>();
+
+  /**
+   * @param copies those of this pass, in the order of preference
+   */
+  private record Wanted(String subject, List<GoodCopies.Opener> copies, LostPiece piece) {}
+
+  public Repair(AshlarFileSystem fs, Fsck fsck, Progress progress) {
+    this.fs = fs;
+    this.fsck = fsck;
+    this.progress = progress;
+  }
+
+  /** Returns the reasons, other than a lack of proof, for which some chunks were skipped. */
+  public List<String> run(Subjects subjects) throws IOException {
+    try (ChunkRepair chunks = new ChunkRepair(fs)) {
+      for (int pass = 0; ; pass++) {
+        int parts = parts(subjects, pass);
+        if (parts == 0) {
+          return List.copyOf(obstacles);
+        }
+        for (int part = 0; part < parts; part++) {
+          repair(chunks, collect(subjects, pass, part, parts));
+        }
+      }
+    }
+  }
+
+  private static int parts(Subjects subjects, int pass) throws IOException {
+    long[] pieces = {0};
+    boolean[] untried = {false};
+    subjects.forEach(subject ->
+        subject
+            .pieces()
+            .forEach(_ -> {
+              pieces[0]++;
+              untried[0] |= pass < subject.copies().size();
+            }));
+    return untried[0] ? (int) Math.ceilDiv(pieces[0], MAX_PIECES) : 0;
+  }
+
+  /** The first copies take part in each pass, because they may complete a slice of another file. */
+  private static Map<Long, List<Wanted>> collect(Subjects subjects, int pass, int part, int parts)
+      throws IOException {
+    Map<Long, List<Wanted>> byChunk = new TreeMap<>();
+    Set<Long> untried = new HashSet<>();
+    subjects.forEach(subject -> {
+      List<GoodCopies.Opener> all = subject.copies();
+      List<GoodCopies.Opener> copies =
+          IntStream.of(pass, 0).distinct().filter(i -> i < all.size()).mapToObj(all::get).toList();
+      subject
+          .pieces()
+          .forEach(piece -> {
+            if (!copies.isEmpty() && Math.floorMod(piece.chunk(), parts) == part) {
+              byChunk
+                  .computeIfAbsent(piece.chunk(), _ -> new ArrayList<>())
+                  .add(new Wanted(subject.label(), copies, piece));
+              if (pass < all.size()) {
+                untried.add(piece.chunk());
+              }
+            }
+          });
+    });
+    byChunk.keySet().retainAll(untried);
+    return byChunk;
+  }
+
+  private void repair(ChunkRepair chunks, Map<Long, List<Wanted>> byChunk) throws IOException {
+    long bytes = byChunk.keySet().stream().mapToLong(this::lostBytes).sum();
+    progress.expect(0, bytes);
+    try (OpenCopies open = new OpenCopies(progress::warn)) {
+      for (Map.Entry<Long, List<Wanted>> entry : byChunk.entrySet()) {
+        long id = entry.getKey();
+        long before = lostBytes(id);
+        try {
+          fsck.setLostRanges(
+              id,
+              chunks.repair(
+                  new LossRequest.Chunk(fsck.groupOf(id), id),
+                  (offset, slice) -> fill(open, entry.getValue(), offset, slice)));
+        } catch (AshlarException e) {
+          switch (e.code()) {
+            case DATA_AWAY, NO_SPACE, DISK_FAILED -> obstacles.add(Program.explain(e));
+            case VERSION_GONE ->
+                obstacles.add("Some data was moved or deleted meanwhile: run the repair again");
+            default -> throw e;
+          }
+        }
+        progress.bytes(before);
+      }
+    }
+  }
+
+  private long lostBytes(long chunk) {
+    return fsck.lostRanges(chunk).stream().mapToLong(Range::length).sum();
+  }
+
+  private static void fill(
+      OpenCopies open, List<Wanted> wanted, long offset, SliceCandidates slice) {
+    List<Range> range = List.of(new Range(offset, slice.length()));
+    for (Wanted each : wanted) {
+      long start = each.piece.chunkOffset();
+      if (start >= offset + slice.length() || start + each.piece.length() <= offset) {
+        continue;
+      }
+      for (LostPiece piece : each.piece.within(range)) {
+        for (GoodCopies.Opener copy : each.copies) {
+          byte[] bytes = open.read(each.subject, copy, each.piece, piece);
+          if (bytes != null) {
+            slice.add((int) (piece.chunkOffset() - offset), bytes);
+          }
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,205 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.FileBatch;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.BlockPlace;
+import dev.ashlar.protocol.message.ChunkPlace;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Rebuilds and drains save all that is left of a damaged chunk, and end. */
+@Tag("extended")
+class SalvageTest extends DamageFixture {
+  private final Map<String, byte[]> files = new TreeMap<>();
+
+  /** The owner follows the runbook after a mirror has lost one disk, and sectors of the other. */
+  @Test
+  void theOwnerGetsBackWhatHasACopyAndAcceptsTheRest() throws Exception {
+    start(2, "mirror-2");
+    long directory = fs.mkdirs("/in", 0755).inode();
+    FileBatch pack = new FileBatch(fs, directory, 0644);
+    for (int i = 0; i < 30; i++) {
+      files.put("/in/" + i, bytes(50_000));
+      pack.add("" + i, files.get("/in/" + i));
+    }
+    pack.commit();
+    fs.snapshots().create(directory, "s");
+    cluster.run("snapshot", "lock", "/in@s", "--for", "1h").mustSucceed();
+    ChunkPlace chunk = chunkOf("/in/5");
+    loss.spoil(chunk, 1, sliceOf("/in/5", 25_000));
+    loss.spoil(chunk, 1, sliceOf("/in/20", 25_000));
+    cluster.run("disk", "fail", disk(chunk, 0)).mustSucceed();
+    awaitProblems("DATA_LOST", "DISK_FAILED");
+    assertEquals(Set.of("/in/20", "/in/5"), unreadable());
+
+    cluster.run("disk", "remove", disk(chunk, 0)).mustSucceed();
+    drain(disk(chunk, 1));
+    cluster.run("disk", "remove", disk(chunk, 1)).mustSucceed();
+    awaitProblems("DATA_LOST");
+    assertEquals(Set.of("/in/20", "/in/5"), unreadable());
+
+    local("copy/5", files.get("/in/5"));
+    local("copy/20", bytes(50_000));
+    Shell.Result repair = cluster.run("repair", home.resolve("copy").toString(), "/in");
+    assertEquals(1, repair.exit(), repair.err());
+    assertTrue(
+        repair.out().startsWith("repaired: /in/5: 16384 bytes\nstill lost: /in/20: 16384 bytes\n"),
+        repair.out());
+    assertEquals(Set.of("/in/20"), unreadable());
+    assertArrayEquals(files.get("/in/5"), read("/in/.snapshots/s/5"));
+
+    assertEquals(1, cluster.run("fsck").exit());
+    assertTrue(
+        cluster
+            .run("repair", "--accept-loss")
+            .mustSucceed()
+            .out()
+            .startsWith("accepted: /in/20: 16384 bytes\n"));
+    awaitProblems();
+    assertEquals(Set.of("/in/20"), unreadable());
+    assertTrue(cluster.run("fsck", "--verify").mustSucceed().out().contains("/in/20"));
+    InProcessCluster.await(
+        "the event",
+        () ->
+            cluster
+                .run("events")
+                .out()
+                .contains("accepted the loss of 16384 bytes in 1 file: /in/20"));
+
+    // The rest of the chunk has two copies again, and the acceptance outlasts the loss of one.
+    ChunkPlace salvaged = chunkOf("/in/5");
+    cluster.run("disk", "fail", disk(salvaged, 0)).mustSucceed();
+    awaitProblems("DISK_FAILED");
+    drain(disk(salvaged, 1));
+ cluster.run("disk", "remove", disk(salvaged, 1)).mustSucceed();
+    awaitProblems("DISK_FAILED");
+    assertEquals(Set.of("/in/20"), unreadable());
+
+    ChunkPlace moved = chunkOf("/in/5");
+    loss.spoil(moved, 0, sliceOf("/in/10", 25_000));
+    loss.spoil(moved, 1, sliceOf("/in/10", 25_000));
+    assertEquals(Set.of("/in/10", "/in/20"), unreadable());
+    awaitProblems("DATA_LOST", "DISK_FAILED");
+
+    cluster.run("repair", local("10", files.get("/in/10")), "/in/10").mustSucceed();
+    cluster.run("repair", local("20", files.get("/in/20")), "/in/.snapshots/s/20").mustSucceed();
+    assertEquals(Set.of(), unreadable());
+    awaitProblems("DISK_FAILED");
+    InProcessCluster.await(
+        "both copies to be intact",
+        () -> cluster.run("fsck", "--verify").out().endsWith("clean\n"));
+  }
+
+  private int sliceOf(String path, long offset) throws AshlarException {
+    return (int) (extentAt(path, offset).extents().getFirst().chunkOffset() / SLICE);
+  }
+
+  /** Also checks that the other files are right. */
+  private Set<String> unreadable() throws AshlarException {
+    Set<String> paths = new TreeSet<>();
+    for (String path : files.keySet()) {
+      byte[] content = read(path);
+      if (content == null) {
+        paths.add(path);
+      } else {
+        assertArrayEquals(files.get(path), content, path);
+      }
+    }
+    return paths;
+  }
+
+  @Test
+  void aDiskWithTheLastCopyOfASliceFailsOnlyByForce() throws Exception {
+    start(2, "rs-2-1");
+    put(fs, "/f", "rs-2-1", bytes(400_000));
+    ChunkPlace chunk = chunkOf("/f");
+    spoil(chunk, List.of(0, 2), 3);
+    awaitProblems("DATA_LOST");
+
+    Shell.Result refused = cluster.run("disk", "fail", disk(chunk, 1));
+    assertEquals(1, refused.exit());
+    assertTrue(refused.err().contains("/f") && refused.err().contains("--force"), refused.err());
+    drain(disk(chunk, 1));
+    cluster.run("disk", "fail", disk(chunk, 1)).mustSucceed();
+  }
+
+  @Test
+  void aFailedDiskThatReturnsHealsTheSalvagedBlocks() throws Exception {
+    start(2, "mirror-2");
+    byte[] content = bytes(200_000);
+    put(fs, "/f", "mirror-2", content);
+    ChunkPlace chunk = chunkOf("/f");
+    loss.spoil(chunk, 1, 2);
+    cluster.run("disk", "fail", disk(chunk, 0)).mustSucceed();
+    awaitProblems("DATA_LOST", "DISK_FAILED");
+    InProcessCluster.await(
+        "the replacement's promotion",
+        () -> {
+          BlockPlace now = chunkOf("/f").blocks().getFirst();
+          return now.exists()
+              && !now.replacement()
+              && now.disk() != chunk.blocks().getFirst().disk();
+        });
+
+    cluster.run("disk", "resume", disk(chunk, 0)).mustSucceed();
+    awaitProblems();
+    assertArrayEquals(content, read("/f"));
+  }
+
+  @Test
+  void anAcceptedLossOfWholeChunksLetsTheirDisksGo() throws Exception {
+    start(2, "mirror-2");
+    byte[] content = bytes(200_000);
+    put(fs, "/f", "mirror-2", content);
+    ChunkPlace chunk = chunkOf("/f");
+    cluster.run("disk", "fail", disk(chunk, 0), "--force").mustSucceed();
+    cluster.run("disk", "fail", disk(chunk, 1), "--force").mustSucceed();
+    InProcessCluster.await("the loss", () -> problems().contains("DATA_LOST"));
+
+    cluster.run("repair", "--accept-loss").mustSucceed();
+    awaitProblems("DISK_FAILED");
+    cluster.run("disk", "remove", disk(chunk, 0)).mustSucceed();
+    cluster.run("disk", "remove", disk(chunk, 1)).mustSucceed();
+    awaitProblems();
+    assertNull(read("/f"));
+
+    cluster.run("repair", local("f", content), "/f").mustSucceed();
+    assertArrayEquals(content, read("/f"));
+  }
+
+  @Test
+  void aDrainSaysWhichSilentDiskItWaitsFor() throws Exception {
+    start(2, "mirror-2");
+    byte[] content = bytes(200_000);
+    put(fs, "/f", "mirror-2", content);
+    ChunkPlace chunk = chunkOf("/f");
+    int silent =
+        IntStream.rangeClosed(1, 3)
+            .filter(n -> cluster.serverAddress(n).equals(chunk.blocks().getFirst().server()))
+            .findFirst()
+            .orElseThrow();
+    cluster.stopServer(silent);
+    loss.spoil(chunk, 1, 2);
+    loss.report(chunk, 1);
+    InProcessCluster.await("the damage to be known", () -> problems().contains("DATA_UNAVAILABLE"));
+    assertEquals(1, cluster.run("repair", "--accept-loss").exit());
+
+    cluster.run("disk", "drain", disk(chunk, 1), "--force").mustSucceed();
+    InProcessCluster.await(
+        "the reason", () -> cluster.run("disk", "list").out().contains("which does not answer"));
+    cluster.startServer(silent);
+    drain(disk(chunk, 1));
+    assertArrayEquals(content, read("/f"));
+  }
+}
