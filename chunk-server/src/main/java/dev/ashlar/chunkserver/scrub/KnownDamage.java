@@ -1,7 +1,6 @@
 package dev.ashlar.chunkserver.scrub;
 
 import dev.ashlar.protocol.BlockKey;
-import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -21,9 +20,7 @@ final class KnownDamage {
   static final int LIMIT = 10_000;
 
   static final long FIRST_BACKOFF_MS = 60_000;
-
-  /** A salvaged block may stay damaged for good, and must not keep its disk awake. */
-  static final long MAX_BACKOFF_MS = Duration.ofDays(7).toMillis();
+  static final long MAX_BACKOFF_MS = 3_600_000;
 
   /**
    * @param atMs when to recheck the block

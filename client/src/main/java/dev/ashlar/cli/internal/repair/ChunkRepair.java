@@ -94,7 +94,7 @@ final class ChunkRepair implements AutoCloseable {
   }
 
   private State survey(LossRequest.Chunk chunk) throws AshlarException {
-    var located = admin.losses(new LossRequest.Locate(chunk), LossReply.Located.class);
+    var located = admin.losses(new LossRequest.LocateRemains(chunk), LossReply.Located.class);
     ChunkSurvey survey =
         ChunkSurvey.read(
             (server, request) -> servers.call(server, request, TIMEOUT),

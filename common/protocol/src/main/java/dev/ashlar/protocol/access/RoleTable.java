@@ -239,7 +239,7 @@ public final class RoleTable {
         TreeCommand.SetReplicatedQuota.class,
         ManifestRequest.ReadManifest.class,
         ManifestRequest.ReadBackupBlock.class,
-        LossRequest.Locate.class,
+        LossRequest.LocateRemains.class,
         LossRequest.AcceptLoss.class,
         LossRequest.NoteOutcome.class,
         ChunkRequest.RepairBlock.class,

@@ -19,7 +19,7 @@ public sealed interface LossRequest extends MasterRequest.Loss {
 
   /** Asks for the remains of a chunk. Answered by {@link LossReply.Located}. */
   @Tag(7002)
-  record Locate(Chunk chunk) implements LossRequest {}
+  record LocateRemains(Chunk chunk) implements LossRequest {}
 
   /** Accepts what these chunks have lost so far. Answered by {@link LossReply.Chunks}. */
   @Tag(7003)

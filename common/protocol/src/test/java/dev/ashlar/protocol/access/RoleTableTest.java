@@ -54,6 +54,7 @@ class RoleTableTest {
       """;
   private static final String SCAN =
       """
+      ListAccepted
       GetToken GetLayout Open KeepAlive ScanFiles ListPacks GetPack ExplainBlocks GetRisk
       GetInventory ListFileCandidates ListChunkCandidates ScanContent InspectChunk GetProgress
       GetState ListBlocks GetActivity ListJobs ListJournals GetProtection GetArchive ListChanges ListFrozenNarrowChunks Find ListObjects
@@ -87,6 +88,7 @@ class RoleTableTest {
             + SCAN
             + OBJECTS
             + "CreateAccessKey CreateLimitedKey RemoveAccessKey ListAccessKeys ListKeyLimits "
+            + "LocateRemains AcceptLoss NoteOutcome RepairBlock "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
             + " ListCredentials SetQuota SetReplicatedQuota ReadManifest ReadBackupBlock"
             + " GetProgress"
@@ -109,6 +111,7 @@ class RoleTableTest {
     assertAllows(
         PeerIdentity.of("s", IdentityRole.CHUNK_SERVER),
         ANY
+            + "PlanSalvage Salvaged "
             + "Heartbeat BlockDigests BlockReport Locate CorrectParity ReportTraffic PollDeliveries"
             + " GetMasterTold GetServerTold GetEvictionObstacle SumBlocks");
   }

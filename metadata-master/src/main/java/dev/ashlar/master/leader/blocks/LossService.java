@@ -50,7 +50,8 @@ public final class LossService {
           metadata.read(t ->
               planner(t, new LossRequest.Chunk(m.group(), m.block().chunk()), view)
                   .plan(m.block(), tokens));
-      case LossRequest.Locate m -> metadata.read(t -> planner(t, m.chunk(), view).locate(tokens));
+      case LossRequest.LocateRemains m ->
+          metadata.read(t -> planner(t, m.chunk(), view).locate(tokens));
       case LossRequest.Salvaged m -> {
         Message reply = metadata.proposeAndWait(new ContentLogCommand.BlockSalvaged(m));
         if (m.lostSlices() == 0) {
