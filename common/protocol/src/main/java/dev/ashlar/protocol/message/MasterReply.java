@@ -329,6 +329,36 @@ public sealed interface MasterReply extends Message {
       long[] hung,
       boolean rebuilding)
       implements MasterReply {
+    /** The form that a master of feature level 6 sends. */
+    public Orders(
+        long cluster,
+        List<TokenKey> keys,
+        List<Task> tasks,
+        long[] wanted,
+        List<String> masters,
+        long clockMs,
+        byte[] stamp,
+        List<DiskHold> held,
+        long scrubRequest,
+        List<Probe> probes,
+        int featureLevel,
+        long[] hung) {
+      this(
+          cluster,
+          keys,
+          tasks,
+          wanted,
+          masters,
+          clockMs,
+          stamp,
+          held,
+          scrubRequest,
+          probes,
+          featureLevel,
+          hung,
+          false);
+    }
+
     /** The form that a master of feature level 5 sends. */
     public Orders(
         long cluster,
