@@ -75,7 +75,7 @@ final class ContentVerifier {
       } catch (AshlarException e) {
         boolean gone = e.code() == ErrorCode.VERSION_GONE || e.code() == ErrorCode.NOT_FOUND;
         if (!gone || attempt == ChunkChecker.MAX_ATTEMPTS) {
-          suspect(chunk, ""); // its other blocks were not read
+          suspect(chunk, -1, ""); // its other blocks were not read
           recordResult(use, chunk, List.of(Program.explain(e)));
           return;
         }
@@ -84,8 +84,8 @@ final class ContentVerifier {
     }
   }
 
-  private void suspect(ChunkPlace chunk, String cause) {
-    damaged.suspect(chunk.chunk(), -1, cause);
+  private void suspect(ChunkPlace chunk, long blocks, String cause) {
+    damaged.suspect(chunk.chunk(), blocks, cause);
     foundDamage = true;
   }
 
@@ -98,7 +98,10 @@ final class ContentVerifier {
     boolean beyondPolicy =
         errors.size() + (errors.isEmpty() ? unplaced : unread) > use.policy().m();
     if (beyondPolicy) {
-      suspect(chunk, "more blocks are damaged than " + use.policy() + " tolerates");
+      suspect(
+          chunk,
+          errors.isEmpty() ? 0 : -1,
+          "more blocks are damaged than " + use.policy() + " tolerates");
     }
     for (String error : errors) {
       Problem problem = use.problem(Problem.Kind.UNVERIFIED, chunk, error);

@@ -99,7 +99,8 @@ final class DamagedChunks {
       ChunkPlace place = listed;
       for (int attempt = 1; place != null && outcome(chunk) == null; attempt++) {
         ChunkSurvey survey =
-            cluster.survey(policy, withCopies(place), suspicion(chunk).blocks | place.lostBlocks());
+            cluster.survey(policy, withCopies(place), suspicion(chunk).blocks | knownDamage(place));
+
         ChunkPlace now = survey.missedBlock() ? present.run() : place;
         if (now != null
             && (attempt == ChunkChecker.MAX_ATTEMPTS
@@ -117,6 +118,15 @@ final class DamagedChunks {
     } finally {
       lock.unlock();
     }
+  }
+
+  /** A bit mask of the blocks that the masters count as missing. */
+  private static long knownDamage(ChunkPlace place) {
+    long blocks = place.lostBlocks();
+    for (int i = 0; i < place.blocks().size(); i++) {
+      blocks |= place.blocks().get(i).exists() ? 0 : 1L << i;
+    }
+    return blocks;
   }
 
   /**
