@@ -56,15 +56,21 @@ record ChunkLoss(InProcessCluster cluster, AshlarFileSystem fs) {
   /** Changes one bit of a stored slice, and tells nobody. */
   void spoil(ChunkPlace chunk, int index, int slice)
       throws IOException, ReflectiveOperationException {
-    long offset = (long) slice * BlockLayout.SLICE_BYTES;
+    spoilByte(chunk, index, (long) slice * BlockLayout.SLICE_BYTES);
+  }
+
+  /** The same for the byte at an offset of the block. */
+  void spoilByte(ChunkPlace chunk, int index, long offset)
+      throws IOException, ReflectiveOperationException {
     try (BlockBytes bytes =
         storeOf(chunk.blocks().get(index)).locate(key(chunk, index), offset, 1)) {
       FileExtent first = bytes.extents().getFirst();
+      long position = first.position() + offset - bytes.offset(); // it is widened to a slice
       ByteBuffer one = ByteBuffer.allocate(1);
-      first.channel().read(one, first.position());
+      first.channel().read(one, position);
       Path segment = segmentOf(chunk.blocks().get(index).disk(), first.channel());
       try (FileChannel file = FileChannel.open(segment, StandardOpenOption.WRITE)) {
-        file.write(one.put(0, (byte) (one.get(0) ^ 1)).flip(), first.position());
+        file.write(one.put(0, (byte) (one.get(0) ^ 1)).flip(), position);
       }
     }
   }

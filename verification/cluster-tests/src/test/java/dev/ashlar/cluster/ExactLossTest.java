@@ -67,6 +67,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -122,8 +123,12 @@ class ExactLossTest extends StoreFixture {
 
     RandomDamage damage = new RandomDamage(cluster, fs, random);
     Losses verified = fsck("--verify");
-    damage.tellMasters();
-    InProcessCluster.await("the masters to know all damage", () -> fsck().equals(verified));
+    InProcessCluster.await(
+        "the masters to know all damage",
+        () -> {
+          damage.tellMasters(); // a busy leader drops reports
+          return requireEqual(verified, fsck());
+        });
 
     Losses found = readEverything(damage);
     assertEquals(found.files, verified.files);
@@ -401,6 +406,25 @@ class ExactLossTest extends StoreFixture {
       }
     }
     return listed;
+  }
+
+  /** Throws the first differences, which a wait reports if it times out. */
+  private static boolean requireEqual(Losses expected, Losses actual) {
+    List<String> differences = new ArrayList<>();
+    for (Function<Losses, Map<String, List<Range>>> part :
+        List.<Function<Losses, Map<String, List<Range>>>>of(Losses::files, Losses::volumes)) {
+      Map<String, List<Range>> a = part.apply(expected);
+      Map<String, List<Range>> b = part.apply(actual);
+      Stream.concat(a.keySet().stream(), b.keySet().stream())
+          .distinct()
+          .filter(name -> !Objects.equals(a.get(name), b.get(name)))
+          .limit(3)
+          .forEach(name -> differences.add(name + " has " + b.get(name) + " for " + a.get(name)));
+    }
+    if (!expected.equals(actual)) {
+      throw new IllegalStateException("The lists differ: " + differences);
+    }
+    return true;
   }
 
   private String sharedName(String path) {

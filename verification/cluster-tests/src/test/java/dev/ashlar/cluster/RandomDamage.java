@@ -68,7 +68,9 @@ final class RandomDamage {
         int slice = random.nextInt(5) == 0 ? random.nextInt(slices(victim, block)) : row;
         if (slice < slices(victim, block) && !victim.slices.get(block).get(slice)) {
           victim.slices.get(block).set(slice);
-          loss.spoil(place, block, slice);
+          // Equal changes of two blocks cancel out in a sum, and a rebuild from them succeeds.
+          long last = BlockLayout.blockLength(policy, place.storedLength(), block) - 1;
+          loss.spoilByte(place, block, Math.min(last, (long) slice * SLICE + block));
         }
       }
     }

@@ -43,7 +43,8 @@ class VolumeSalvageTest {
           VolumeRig.LIMIT,
           () -> {
             String found = cluster.run("fsck").out();
-            return found.contains("volume disk@old: Recent writes are lost")
+            // The snapshot shares this loss only until the store has absorbed it.
+            return found.contains("volume disk: Recent writes are lost")
                 && found.contains("volume striped: ");
           });
       assertEquals(3, rig.volume("list").lines().filter(l -> !l.startsWith("busy")).count());
