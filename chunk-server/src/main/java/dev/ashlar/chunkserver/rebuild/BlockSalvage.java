@@ -96,6 +96,7 @@ public final class BlockSalvage {
         PooledByteBufAllocator.DEFAULT.directBuffer((int) plan.length(), (int) plan.length());
     try (BlockOutput out = new BlockOutput(plan, disk, wait)) {
       int locallyLost = gather(block);
+      rejectWrongDecoding(block);
       int[] known = knownChecksums(offer);
       prove(block, known, offer);
       if (!completeChecksums(block, known)) {
@@ -103,11 +104,12 @@ public final class BlockSalvage {
             ErrorCode.CORRUPT,
             plan.task().block() + " salvaged from verified slices differs from what was committed");
       }
-      boolean gains =
-          local == null
-              ? known != null || lost.cardinality() < crcs.length
-              : lost.cardinality() < locallyLost || local.hasBadSectors();
-      if (gains) {
+      if (local != null && offer.slices.isEmpty() && local.failedToRead(lost)) {
+        return locallyLost; // a later read may succeed, so zeros must not take the slices' place
+      }
+      if (local == null
+          ? known != null || lost.cardinality() < crcs.length
+          : lost.cardinality() < locallyLost) {
         store(block, out);
       }
       return lost.cardinality();
@@ -153,14 +155,15 @@ public final class BlockSalvage {
   }
 
   private boolean copy(int slice, ByteBuf block) throws AshlarException {
-    for (DamagedCopy copy : own) {
+    byte[] found = null;
+    for (DamagedCopy copy : own) { // all, so that each notices its made-up checksums
       byte[] bytes = copy.intact(slice);
-      if (bytes != null) {
-        block.writeBytes(bytes);
-        return true;
-      }
+      found = found == null ? bytes : found;
     }
-    return false;
+    if (found != null) {
+      block.writeBytes(found);
+    }
+    return found != null;
   }
 
   private boolean decode(int slice, ByteBuf block) throws AshlarException {
@@ -185,6 +188,19 @@ public final class BlockSalvage {
     block.writeBytes(decoded);
     decoded.release();
     return true;
+  }
+
+  /** Wrong parity must not give a slice another checksum than its writer's. */
+  private void rejectWrongDecoding(ByteBuf block) throws AshlarException {
+    DamagedCopy genuine =
+        own.stream().filter(copy -> !copy.hasMadeUpChecksums()).findFirst().orElse(null);
+    for (int slice = 0; genuine != null && slice < crcs.length; slice++) {
+      if (!lost.get(slice) && crcs[slice] != genuine.crcs[slice]) {
+        lost.set(slice);
+        block.setBytes(slice * SLICE, damagedBytes(slice));
+        crcs[slice] = crcOf(block, slice);
+      }
+    }
   }
 
   private byte[] damagedBytes(int slice) throws AshlarException {
@@ -242,7 +258,9 @@ public final class BlockSalvage {
    * Gives the lost slices checksums that they fail. Returns whether all have the committed root.
    */
   private boolean completeChecksums(ByteBuf block, int @Nullable [] known) {
-    lost.stream().forEach(slice -> crcs[slice] = known != null ? known[slice] : ~crcs[slice]);
+    lost.stream()
+        .forEach(
+            slice -> crcs[slice] = known != null ? known[slice] : DamagedCopy.madeUp(crcs[slice]));
     if (!hasRoot(crcs) && !lost.isEmpty()) {
       int last = lost.length() - 1;
       crcs[last] = RootSolver.checksumOf(last, crcs, plan.length(), plan.root());

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.message.LossReply;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +32,8 @@ final class DamagedCopy {
   private final BoundedWait wait;
   private final byte[] @Nullable [] window = new byte[SLICES_PER_READ][];
   private int windowStart = -1;
-  private boolean badSectors;
+  private final BitSet unreadable = new BitSet();
+  private boolean madeUp;
 
   private DamagedCopy(
       LossReply.Copy where, int[] crcs, RebuildPlan plan, Peers peers, BoundedWait wait) {
@@ -65,7 +67,12 @@ final class DamagedCopy {
   /** Returns null unless the slice matches its checksum. */
   byte @Nullable [] intact(int slice) throws AshlarException {
     byte[] bytes = raw(slice);
-    return bytes != null && Checksums.crc(ByteBuffer.wrap(bytes)) == crcs[slice] ? bytes : null;
+    if (bytes == null) {
+      return null;
+    }
+    int crc = Checksums.crc(ByteBuffer.wrap(bytes));
+    madeUp |= madeUp(crc) == crcs[slice];
+    return crc == crcs[slice] ? bytes : null;
   }
 
   /** Returns null if the disk cannot read the slice. */
@@ -77,16 +84,26 @@ final class DamagedCopy {
       windowStart = start;
       if (!read(start, end)) {
         for (int i = start; i < end; i++) {
-          badSectors |= !read(i, i + 1); // one bad sector fails a whole read
+          unreadable.set(i, !read(i, i + 1)); // one bad sector fails a whole read
         }
       }
     }
     return window[slice - start];
   }
 
-  /** Whether the disk has failed to read one of the slices so far. */
-  boolean hasBadSectors() {
-    return badSectors;
+  /** Whether the disk has failed to read one of these slices. */
+  boolean failedToRead(BitSet slices) {
+    return unreadable.intersects(slices);
+  }
+
+  /** The checksum for a lost slice with this CRC, if no disk has the true one. */
+  static int madeUp(int crc) {
+    return ~crc;
+  }
+
+  /** Whether one of the slices that were read so far has such a checksum. */
+  boolean hasMadeUpChecksums() {
+    return madeUp;
   }
 
   private boolean read(int from, int to) throws AshlarException {

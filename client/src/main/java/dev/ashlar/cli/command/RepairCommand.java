@@ -50,7 +50,8 @@ final class RepairCommand extends DescribedCommand {
         """
         LOCAL is a good copy of the file or directory REMOTE, and IMAGE is a raw image of a volume.
         --from takes the copies from another cluster and its snapshots: for everything, for REMOTE or for --volume.
-        Only bytes that cannot be read change, and only to bytes that have the original checksums. So a repair also heals snapshots, clones and locked data, and a wrong or outdated copy does no harm.
+        Only bytes that cannot be read change, and only to bytes that have the original checksums. So a repair also heals snapshots, clones and locked data.
+        Unless the damage is slight, the copy must also be the same version.
         --accept-loss gives up all that 'ashlar fsck' lists. Health returns to OK, and reads of those bytes still fail. They can still be repaired later.
         Exit code 0 only if nothing that it was asked to repair remains lost.
         """,
@@ -72,6 +73,8 @@ final class RepairCommand extends DescribedCommand {
             "from-credentials", "DIR", "TLS credentials for that cluster (default: none)"),
         CommandOptions.value(
             "as", "DIR|NAME", "the directory or volume there (default: the same as here)"),
+        CommandOptions.flag(
+            "any-version", "take bytes from another version of the data if their checksums match"),
         CommandOptions.flag("accept-loss", "give up all lost bytes"),
         CommandOptions.flag(
             "verify", "first read every byte, to find damage that is not known yet"));
@@ -114,7 +117,8 @@ final class RepairCommand extends DescribedCommand {
         return ExitCode.GOOD;
       }
       progress.stage("repairing");
-      List<String> obstacles = new ArrayList<>(new Repair(fs, fsck, progress).run(subjects));
+      List<String> obstacles =
+          new ArrayList<>(new Repair(fs, fsck, progress, in.has("any-version")).run(subjects));
       if (report.counts().containsKey(Problem.Kind.AWAY)) {
         obstacles.add("Some data is on disks that do not answer: see 'ashlar health'");
       }
@@ -136,7 +140,7 @@ final class RepairCommand extends DescribedCommand {
   }
 
   private static List<String> operands(Invocation in) throws UsageException {
-    for (String option : List.of("volume", "from")) {
+    for (String option : List.of("volume", "from", "any-version")) {
       if (in.has("accept-loss") && in.has(option)) {
         throw new UsageException("--accept-loss cannot be combined with --" + option);
       }

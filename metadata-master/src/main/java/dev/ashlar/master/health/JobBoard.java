@@ -204,6 +204,14 @@ public final class JobBoard {
   }
 
   public List<Problem> reasons() {
+    return reasons(false);
+  }
+
+  /**
+   * @param lossRecorded whether the masters have recorded lost bytes. A job that cannot read them
+   *     is then no problem of its own, or accepting the loss would not end the warnings
+   */
+  public List<Problem> reasons(boolean lossRecorded) {
     Map<String, ErrorCode> failures = new LinkedHashMap<>();
     for (ReportJob job : reports().toList()) {
       for (int i = 0; i < job.failures().size(); i++) {
@@ -212,6 +220,7 @@ public final class JobBoard {
             i < job.codes().size() ? job.codes().get(i) : ErrorCode.INTERNAL);
       }
     }
+    failures.values().removeIf(code -> lossRecorded && code == ErrorCode.DATA_LOST);
     List<Problem> problems = new ArrayList<>(absence());
     problems.addAll(stall());
     failures.forEach((message, code) ->

@@ -38,6 +38,7 @@ import dev.ashlar.master.server.MasterIdentity;
 import dev.ashlar.master.state.AppliedChanges;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.table.LossRow;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.access.Caller;
@@ -172,7 +173,7 @@ public final class Leader {
             events,
             () -> new ClusterStatusBuilder(config, metadata).of(this));
     jobs = new JobBoard(config.name(), world);
-    health.register(_ -> jobs.reasons());
+    health.register(_ -> jobs.reasons(metadata.read(LossRow::existsAnywhere)));
     storage.recordMaster(config.name(), config.requireEncryption(), false, null, "");
     health.register(topology -> {
       storage.recordMaster(

@@ -114,7 +114,9 @@ public record BlockReportChecker(Tables t) {
     if (!b.sealed()) {
       return; // left by a writer or a rebuild; the next rebuild replaces it
     }
-    boolean expected = isExpected(row, group, policy, key.index(), disk);
+    boolean expected =
+        ChunkLocator.expected(
+            LossRow.of(t, row).intact(row, group), group, policy, key.index(), disk);
     if (good && !expected) {
       j.found().add(key);
     } else if (!good) {
@@ -149,9 +151,12 @@ public record BlockReportChecker(Tables t) {
     return !place ? BlockFate.GARBAGE : b.sealed() ? BlockFate.NEEDED : BlockFate.STAGED;
   }
 
-  /** An incomplete block may be absent, if nothing was left of it. */
+  /** Nothing may be stored of a block that has no intact slice. */
   private boolean isExpected(ChunkRow row, GroupRow group, Policy policy, int index, long disk) {
-    return ChunkLocator.expected(LossRow.of(t, row).intact(row, group), group, policy, index, disk);
+    LossRow loss = LossRow.of(t, row);
+    return ChunkLocator.expected(row, group, policy, index, disk)
+        && loss.lostSlices(index) != LossRow.UNKNOWN
+        && !loss.isEmpty(row, policy, index);
   }
 
   private boolean isStaged(ChunkOwner owner, long disk, BlockKey key) {

@@ -71,6 +71,15 @@ final class LossRowTest {
   }
 
   @Test
+  void lostParityEndsAnAcceptanceWhileADataBlockIsNotSalvaged() {
+    accept(0b101);
+    salvaged(2, 1);
+    assertEquals(0, openLosses());
+    salvaged(2, 11);
+    assertEquals(1, openLosses());
+  }
+
+  @Test
   void aGainHasTheOtherIncompleteBlocksSalvagedAgain() {
     salvaged(0, 2);
     salvaged(2, 2);

@@ -120,7 +120,7 @@ abstract class DamageFixture {
   Set<String> problems() throws AshlarException {
     return fs.admin().health().reasons().stream()
         .map(HealthReason::code)
-        .filter(code -> code.matches("(DATA|DISK|REBUILD|SCRUB|DRAIN)_.*"))
+        .filter(code -> code.matches("(DATA|DISK|REBUILD|SCRUB|DRAIN|JOB)_.*"))
         .collect(Collectors.toCollection(TreeSet::new));
   }
 

@@ -158,6 +158,22 @@ class RepairTest extends DamageFixture {
   }
 
   @Test
+  void anotherVersionNeedsAFlagUnlessTheDamageIsSlight() throws Exception {
+    start(2, "rs-2-1");
+    byte[] content = bytes(400_000);
+    put(fs, "/f", "rs-2-1", content);
+    loss.destroy(fs.resolve("/f").attr(), 0, 1);
+    byte[] other = content.clone();
+    other[70_000]++; // in the block that is left
+    String copy = local("other", other);
+
+    Shell.Result refused = cluster.run("repair", copy, "/f");
+    assertTrue(refused.exit() == 1 && refused.out().contains("--any-version"), refused.out());
+    cluster.run("repair", "--any-version", copy, "/f").mustSucceed();
+    assertArrayEquals(content, read("/f"));
+  }
+
+  @Test
   void healsAVolumeAndItsSnapshotFromAnImage() throws Exception {
     start(2, "mirror-2");
     byte[] image = bytes(1 << 20);
@@ -192,7 +208,7 @@ class RepairTest extends DamageFixture {
       cluster.run("replicate", "/d", "--to", site.address()).mustSucceed();
       cluster.run("volume", "import", local("v.raw", image), "v").mustSucceed();
       cluster.run("replicate", "--volume", "v", "--to", site.address()).mustSucceed();
-      spoil(chunkOf("/d/.snapshots/old/f"), List.of(0, 1), 1, 4);
+      loss.destroy(fs.resolve("/d/.snapshots/old/f").attr(), 0);
       spoil(chunkAt("/.volumes/v", 500_000), List.of(0, 1), 20);
 
       cluster.run("repair", "--from", site.address()).mustSucceed();

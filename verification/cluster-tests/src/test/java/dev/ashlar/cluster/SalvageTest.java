@@ -82,7 +82,7 @@ class SalvageTest extends DamageFixture {
     cluster.run("disk", "fail", disk(salvaged, 0)).mustSucceed();
     awaitProblems("DISK_FAILED");
     drain(disk(salvaged, 1));
- cluster.run("disk", "remove", disk(salvaged, 1)).mustSucceed();
+    cluster.run("disk", "remove", disk(salvaged, 1)).mustSucceed();
     awaitProblems("DISK_FAILED");
     assertEquals(Set.of("/in/20"), unreadable());
 
@@ -158,6 +158,47 @@ class SalvageTest extends DamageFixture {
   }
 
   @Test
+  void aFailedDiskThatReturnsToItsSlotHealsThemToo() throws Exception {
+    start(1, "rs-2-1");
+    put(fs, "/f", "rs-2-1", bytes(400_000));
+    ChunkPlace chunk = chunkOf("/f");
+    loss.spoil(chunk, 0, 3);
+    cluster.run("disk", "fail", disk(chunk, 2)).mustSucceed();
+    loss.report(chunk, 0);
+    awaitSalvages(1);
+
+    cluster.run("disk", "resume", disk(chunk, 2)).mustSucceed();
+    InProcessCluster.await("the rebuild", () -> cluster.run("fsck", "--verify").exit() == 0);
+  }
+
+  private void awaitSalvages(int blocks) {
+    InProcessCluster.await(
+        "the salvage", () -> fs.admin().status().rebuild().doneBlocks() >= blocks);
+  }
+
+  @Test
+  void aSalvagedBlockThatVanishesIsStoredAgain() throws Exception {
+    start(1, "mirror-2");
+    put(fs, "/f", "mirror-2", bytes(100_000));
+    ChunkPlace chunk = chunkOf("/f");
+    spoil(chunk, List.of(0, 1), 2);
+    awaitSalvages(2);
+    loss.delete(chunk, 0);
+    int server = serverOf(chunk, 0);
+    cluster.stopServer(server); // its disks are compared when it returns
+    cluster.startServer(server);
+    InProcessCluster.await(
+        "both copies", () -> cluster.run("fsck").out().contains("; 2 blocks on disks"));
+  }
+
+  private int serverOf(ChunkPlace chunk, int index) {
+    return IntStream.rangeClosed(1, 3)
+        .filter(n -> cluster.serverAddress(n).equals(chunk.blocks().get(index).server()))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  @Test
   void anAcceptedLossOfWholeChunksLetsTheirDisksGo() throws Exception {
     start(2, "mirror-2");
     byte[] content = bytes(200_000);
@@ -184,11 +225,7 @@ class SalvageTest extends DamageFixture {
     byte[] content = bytes(200_000);
     put(fs, "/f", "mirror-2", content);
     ChunkPlace chunk = chunkOf("/f");
-    int silent =
-        IntStream.rangeClosed(1, 3)
-            .filter(n -> cluster.serverAddress(n).equals(chunk.blocks().getFirst().server()))
-            .findFirst()
-            .orElseThrow();
+    int silent = serverOf(chunk, 0);
     cluster.stopServer(silent);
     loss.spoil(chunk, 1, 2);
     loss.report(chunk, 1);

@@ -21,7 +21,10 @@ import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
@@ -39,6 +42,7 @@ final class ChunkRepair implements AutoCloseable {
 
   private final ClusterAdmin admin;
   private final RpcClient servers;
+  private boolean doubted;
 
   /** A block may be busy with its salvage, and its disk may be replaced meanwhile. */
   private final Retry retry =
@@ -115,6 +119,7 @@ final class ChunkRepair implements AutoCloseable {
     int[] crcs = stored != null ? stored.clone() : new int[block.slices()];
     SortedMap<Integer, byte[]> proven = new TreeMap<>();
     SortedMap<Integer, byte[]> all = new TreeMap<>();
+    Map<Integer, SliceCandidates> options = new HashMap<>();
     for (int slice : state.lostSlices(index)) {
       byte[] damaged = block.rawBytes(slice);
       int length = (int) Math.min(SLICE, block.length() - (long) slice * SLICE);
@@ -122,16 +127,20 @@ final class ChunkRepair implements AutoCloseable {
           new SliceCandidates(damaged != null ? damaged : new byte[length]);
       supply.fill(state.chunkOffset(index, slice), candidates);
       byte[] match = stored == null ? null : candidates.withChecksum(stored[slice]);
-      if (match != null) {
+      if (match != null && isOriginal(candidates, match)) {
         proven.put(slice, match);
       }
       byte[] best = match != null ? match : candidates.preferred();
       all.put(slice, best);
+      options.put(slice, candidates);
       crcs[slice] = Checksums.crc(ByteBuffer.wrap(best));
     }
     if (!all.isEmpty()
-        && Checksums.root(crcs, crcs.length, block.length())
-            == state.survey.place().roots()[index]) {
+        && Checksums.root(crcs, crcs.length, block.length()) == state.survey.place().roots()[index]
+        && all.entrySet().stream()
+            .allMatch(s ->
+                proven.containsKey(s.getKey())
+                    || isOriginal(Objects.requireNonNull(options.get(s.getKey())), s.getValue()))) {
       send(state, index, all, crcs);
       return true;
     }
@@ -139,6 +148,17 @@ final class ChunkRepair implements AutoCloseable {
       send(state, index, proven, new int[0]);
     }
     return !proven.isEmpty();
+  }
+
+  private boolean isOriginal(SliceCandidates candidates, byte[] content) {
+    boolean original = candidates.isOriginal(content);
+    doubted |= !original;
+    return original;
+  }
+
+  /** Whether it has refused bytes that had the right checksum. */
+  boolean hasDoubted() {
+    return doubted;
   }
 
   private void send(State state, int index, SortedMap<Integer, byte[]> slices, int[] crcs)

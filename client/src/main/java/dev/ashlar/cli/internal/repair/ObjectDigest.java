@@ -17,7 +17,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Compares a good copy with the MD5 that an S3 upload has stored. Unlike a CRC, that also stops
@@ -30,23 +29,8 @@ final class ObjectDigest {
 
   private ObjectDigest() {}
 
-  /** Opens a copy. Returns null if the file is an S3 object, and the copy has other content. */
-  static @Nullable GoodCopy checked(AshlarFileSystem fs, DamagedFile file, GoodCopies.Opener opener)
-      throws IOException {
-    GoodCopy copy = opener.open();
-    boolean usable = false;
-    try {
-      usable = copy != null && matches(fs, file, copy);
-      return usable ? copy : null;
-    } finally {
-      if (copy != null && !usable) {
-        copy.close();
-      }
-    }
-  }
-
-  private static boolean matches(AshlarFileSystem fs, DamagedFile file, GoodCopy copy)
-      throws IOException {
+  /** Returns false only if the file is an S3 object, and the copy has other content. */
+  static boolean matches(AshlarFileSystem fs, DamagedFile file, GoodCopy copy) throws IOException {
     String digest = new String(xattr(fs, file, ObjectCommand.DIGEST), StandardCharsets.ISO_8859_1);
     Matcher etag = ETAG.matcher(digest);
     byte[] sizes = xattr(fs, file, PART_SIZES);

@@ -8,8 +8,10 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
@@ -19,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /** Keeps the good copies open that were used last. Not thread-safe. */
 final class OpenCopies implements Closeable {
   private static final int MAX_OPEN = 8;
-  private static final int WINDOW_BYTES = 1 << 20;
+  static final int WINDOW_BYTES = 1 << 20;
   private static final int MAX_WINDOWS = 48;
 
   private record Window(GoodCopies.Opener copy, LostPiece range) {}
@@ -28,6 +30,8 @@ final class OpenCopies implements Closeable {
 
   private final SequencedMap<GoodCopies.Opener, GoodCopy> open = new LinkedHashMap<>();
   private final Set<GoodCopies.Opener> unusable = new HashSet<>();
+  private final Map<GoodCopies.Opener, Boolean> unrefuted = new HashMap<>();
+  private final Map<GoodCopies.Opener, Boolean> sameVersion = new HashMap<>();
   private final Consumer<String> warnings;
 
   OpenCopies(Consumer<String> warnings) {
@@ -58,7 +62,8 @@ final class OpenCopies implements Closeable {
         : read(subject, opener, part);
   }
 
-  private byte @Nullable [] read(String subject, GoodCopies.Opener opener, LostPiece piece) {
+  /** Reads a whole piece. */
+  byte @Nullable [] read(String subject, GoodCopies.Opener opener, LostPiece piece) {
     try {
       GoodCopy copy = get(opener);
       if (copy == null || copy.size() < piece.end()) {
@@ -77,6 +82,45 @@ final class OpenCopies implements Closeable {
       }
       return null;
     }
+  }
+
+  /** Asks each question about a copy once, when it is needed. */
+  SliceCandidates.Source source(Subject subject, GoodCopies.Opener opener, boolean anyVersion) {
+    return new SliceCandidates.Source() {
+      @Override
+      public boolean isRefuted() {
+        return !passes(unrefuted, subject, opener, subject.original()::admits);
+      }
+
+      @Override
+      public boolean isSameVersion() {
+        return anyVersion
+            || passes(sameVersion, subject, opener, subject.original()::isSameVersion);
+      }
+    };
+  }
+
+  private interface Check {
+    boolean test(GoodCopy copy) throws IOException;
+  }
+
+  private boolean passes(
+      Map<GoodCopies.Opener, Boolean> results,
+      Subject subject,
+      GoodCopies.Opener opener,
+      Check check) {
+    return results.computeIfAbsent(
+        opener,
+        _ -> {
+          try {
+            GoodCopy copy = get(opener);
+            return copy != null && check.test(copy);
+          } catch (IOException e) {
+            warnings.accept(
+                "Cannot compare " + subject.label() + " with its copy: " + Program.explain(e));
+            return false;
+          }
+        });
   }
 
   private @Nullable GoodCopy get(GoodCopies.Opener opener) throws IOException {

@@ -5,15 +5,18 @@ import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.BoundedMap;
 import dev.ashlar.protocol.internal.LostPiece;
 import dev.ashlar.protocol.message.ExtentReply.Range;
 import dev.ashlar.protocol.message.LossRequest;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
@@ -26,17 +29,29 @@ public final class Repair {
   /** Bounds the memory. More pieces are split by their chunk's id, and take further passes. */
   private static final int MAX_PIECES = 100_000;
 
+  private static final String DOUBT =
+      "A copy has bytes with the right checksums, but is another version of the data. That is no proof, because records with a checksum of their own, as in ext4, pass in every version. Use a copy of the same version, or add --any-version to take the risk";
+
   private final AshlarFileSystem fs;
   private final Fsck fsck;
   private final Progress progress;
+  private final boolean anyVersion;
+
+  /** Hashes of what later passes have offered. Most snapshots of a copy have the same bytes. */
+  private final Map<Long, Boolean> offered = new BoundedMap<>(MAX_PIECES);
+
   private final Set<String> obstacles = new LinkedHashSet<>();
 
   /**
    * @param copies those of this pass, in the order of preference
    */
-  private record Wanted(String subject, List<GoodCopies.Opener> copies, LostPiece piece) {}
+  private record Wanted(Subject subject, List<GoodCopies.Opener> copies, LostPiece piece) {}
 
-  public Repair(AshlarFileSystem fs, Fsck fsck, Progress progress) {
+  /**
+   * @param anyVersion whether the checksums suffice for bytes from another version
+   */
+  public Repair(AshlarFileSystem fs, Fsck fsck, Progress progress, boolean anyVersion) {
+    this.anyVersion = anyVersion;
     this.fs = fs;
     this.fsck = fsck;
     this.progress = progress;
@@ -48,13 +63,22 @@ public final class Repair {
       for (int pass = 0; ; pass++) {
         int parts = parts(subjects, pass);
         if (parts == 0) {
+          if (chunks.hasDoubted() && isAnyLost(subjects)) {
+            obstacles.add(DOUBT);
+          }
           return List.copyOf(obstacles);
         }
         for (int part = 0; part < parts; part++) {
-          repair(chunks, collect(subjects, pass, part, parts));
+          repair(chunks, collect(subjects, pass, part, parts), pass);
         }
       }
     }
+  }
+
+  private static boolean isAnyLost(Subjects subjects) throws IOException {
+    boolean[] lost = {false};
+    subjects.forEach(subject -> lost[0] |= subject.lostBytes() > 0);
+    return lost[0];
   }
 
   private static int parts(Subjects subjects, int pass) throws IOException {
@@ -85,7 +109,7 @@ public final class Repair {
             if (!copies.isEmpty() && Math.floorMod(piece.chunk(), parts) == part) {
               byChunk
                   .computeIfAbsent(piece.chunk(), _ -> new ArrayList<>())
-                  .add(new Wanted(subject.label(), copies, piece));
+                  .add(new Wanted(subject, copies, piece));
               if (pass < all.size()) {
                 untried.add(piece.chunk());
               }
@@ -96,13 +120,18 @@ public final class Repair {
     return byChunk;
   }
 
-  private void repair(ChunkRepair chunks, Map<Long, List<Wanted>> byChunk) throws IOException {
+  private void repair(ChunkRepair chunks, Map<Long, List<Wanted>> byChunk, int pass)
+      throws IOException {
     long bytes = byChunk.keySet().stream().mapToLong(this::lostBytes).sum();
     progress.expect(0, bytes);
     try (OpenCopies open = new OpenCopies(progress::warn)) {
       for (Map.Entry<Long, List<Wanted>> entry : byChunk.entrySet()) {
         long id = entry.getKey();
         long before = lostBytes(id);
+        if (pass > 0 && !hasNewBytes(open, entry.getValue(), pass)) {
+          progress.bytes(before);
+          continue;
+        }
         try {
           fsck.setLostRanges(
               id,
@@ -111,10 +140,10 @@ public final class Repair {
                   (offset, slice) -> fill(open, entry.getValue(), offset, slice)));
         } catch (AshlarException e) {
           switch (e.code()) {
-            case DATA_AWAY, NO_SPACE, DISK_FAILED -> obstacles.add(Program.explain(e));
+            case PERMISSION, NOT_LEADER, UNAVAILABLE -> throw e;
+            default -> obstacles.add(Program.explain(e));
             case VERSION_GONE ->
                 obstacles.add("Some data was moved or deleted meanwhile: run the repair again");
-            default -> throw e;
           }
         }
         progress.bytes(before);
@@ -122,12 +151,34 @@ public final class Repair {
     }
   }
 
+  /** Reads only the copies of this pass, which costs much less than the chunk's survey. */
+  private boolean hasNewBytes(OpenCopies open, List<Wanted> wanted, int pass) {
+    boolean any = false;
+    for (Wanted each : wanted) {
+      GoodCopies.Opener copy = each.copies.getFirst();
+      LostPiece piece = each.piece;
+      for (long at = piece.offset();
+          pass < each.subject.copies().size() && at < piece.end();
+          at += OpenCopies.WINDOW_BYTES) {
+        LostPiece part = piece.clip(at, at + OpenCopies.WINDOW_BYTES);
+        byte[] bytes = open.read(each.subject.label(), copy, part);
+        if (bytes != null) {
+          int content =
+              Objects.hash(
+                  Arrays.hashCode(bytes),
+                  open.source(each.subject, copy, anyVersion).isSameVersion());
+          any |= offered.put((long) part.hashCode() << Integer.SIZE ^ content, true) == null;
+        }
+      }
+    }
+    return any;
+  }
+
   private long lostBytes(long chunk) {
     return fsck.lostRanges(chunk).stream().mapToLong(Range::length).sum();
   }
 
-  private static void fill(
-      OpenCopies open, List<Wanted> wanted, long offset, SliceCandidates slice) {
+  private void fill(OpenCopies open, List<Wanted> wanted, long offset, SliceCandidates slice) {
     List<Range> range = List.of(new Range(offset, slice.length()));
     for (Wanted each : wanted) {
       long start = each.piece.chunkOffset();
@@ -136,9 +187,12 @@ public final class Repair {
       }
       for (LostPiece piece : each.piece.within(range)) {
         for (GoodCopies.Opener copy : each.copies) {
-          byte[] bytes = open.read(each.subject, copy, each.piece, piece);
+          byte[] bytes = open.read(each.subject.label(), copy, each.piece, piece);
           if (bytes != null) {
-            slice.add((int) (piece.chunkOffset() - offset), bytes);
+            slice.add(
+                (int) (piece.chunkOffset() - offset),
+                bytes,
+                open.source(each.subject, copy, anyVersion));
           }
         }
       }

@@ -14,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,23 +85,30 @@ public final class SiteCopies implements GoodCopies {
             ErrorCode.NOT_FOUND,
             ErrorCode.NOT_DIRECTORY,
             ErrorCode.IS_DIRECTORY);
-    return reader == null
-        ? null
-        : new GoodCopy() {
-          @Override
-          public long size() {
-            return reader.size();
-          }
+    return reader == null ? null : of(reader);
+  }
 
-          @Override
-          public void read(long offset, ByteBuffer target) throws AshlarException {
-            var _ = reader.read(offset, target);
-          }
+  static GoodCopy of(FileReader reader) {
+    return new GoodCopy() {
+      @Override
+      public long size() {
+        return reader.size();
+      }
 
-          @Override
-          public void close() throws AshlarException {
-            reader.close();
-          }
-        };
+      @Override
+      public Optional<String> version() {
+        return Optional.of(Long.toString(reader.attr().modifiedNs()));
+      }
+
+      @Override
+      public void read(long offset, ByteBuffer target) throws AshlarException {
+        var _ = reader.read(offset, target);
+      }
+
+      @Override
+      public void close() throws AshlarException {
+        reader.close();
+      }
+    };
   }
 }

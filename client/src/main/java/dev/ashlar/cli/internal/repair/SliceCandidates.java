@@ -3,6 +3,9 @@ package dev.ashlar.cli.internal.repair;
 import dev.ashlar.protocol.Checksums;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.NavigableSet;
@@ -18,7 +21,20 @@ final class SliceCandidates {
   /** Each try lets wrong bytes pass with a chance of one in four billion. */
   private static final int MAX_TRIES = 64;
 
-  private record Part(int offset, byte[] bytes) {}
+  /** Fewer than the checksum and one byte of data, in which two versions of a record differ. */
+  private static final int SLIGHT_BYTES = 4;
+
+  /** Differences that are this far apart may have different causes. */
+  private static final int GAP_BYTES = 8;
+
+  /** What is known about the copy that a part is from. The answers may take long. */
+  interface Source {
+    boolean isRefuted();
+
+    boolean isSameVersion();
+  }
+
+  private record Part(int offset, byte[] bytes, Source source) {}
 
   /** The distinct contents of a range that no part begins or ends in. */
   private record Segment(int offset, List<ByteBuffer> contents) {}
@@ -38,8 +54,50 @@ final class SliceCandidates {
   }
 
   /** Where parts overlap, the earlier one is preferred. */
-  void add(int offset, byte[] bytes) {
-    parts.add(new Part(offset, bytes));
+  void add(int offset, byte[] bytes, Source source) {
+    parts.add(new Part(offset, bytes, source));
+  }
+
+  /**
+   * Whether content with the right checksum is also the original. A record that ends in its own
+   * CRC32C, such as the superblock of ext4, has the same CRC32C in all its versions. So the content
+   * must differ only slightly from the damaged bytes, or come from the same version.
+   */
+  boolean isOriginal(byte[] content) {
+    BitSet changed = new BitSet();
+    for (int i = 0; i < content.length; i++) {
+      changed.set(i, content[i] != damaged[i]);
+    }
+    boolean blank = Arrays.equals(damaged, new byte[damaged.length]);
+    if (!blank && hasNeutralChange(content, changed)) {
+      return false;
+    }
+    boolean slight = !blank && changed.cardinality() <= SLIGHT_BYTES;
+    for (Part part : parts) {
+      int end = part.offset + part.bytes.length;
+      if (!changed.get(part.offset, end).isEmpty()
+          && Arrays.equals(part.bytes, 0, part.bytes.length, content, part.offset, end)
+          && !part.source.isRefuted()
+          && (slight || part.source.isSameVersion())) {
+        changed.clear(part.offset, end);
+      }
+    }
+    return changed.isEmpty();
+  }
+
+  /** Whether some of the changes together leave the checksum as it is. Damage does not do that. */
+  private boolean hasNeutralChange(byte[] content, BitSet changed) {
+    byte[] mixed = damaged.clone();
+    Set<Integer> checksums = new HashSet<>(Set.of(Checksums.crc(ByteBuffer.wrap(mixed))));
+    for (int at = changed.nextSetBit(0), next; at >= 0; at = next) {
+      mixed[at] = content[at];
+      next = changed.nextSetBit(at + 1);
+      if ((next < 0 || next - at > GAP_BYTES)
+          && !checksums.add(Checksums.crc(ByteBuffer.wrap(mixed)))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** The damaged bytes, with the preferred part wherever there is one. */

@@ -11,10 +11,15 @@ import java.util.function.Consumer;
  * @param label names it for a person
  * @param lostAtStart the bytes that were lost before the repair
  * @param pieces those that are lost at the time of each call
+ * @param original judges the copies
  * @param copies the good copies to try, in order
  */
 public record Subject(
-    String label, long lostAtStart, Pieces pieces, List<GoodCopies.Opener> copies) {
+    String label,
+    long lostAtStart,
+    Pieces pieces,
+    Original original,
+    List<GoodCopies.Opener> copies) {
   /** Visits lost pieces. */
   @FunctionalInterface
   public interface Pieces {

@@ -65,6 +65,7 @@ public final class Subjects {
             "volume " + loss.name(),
             bytes,
             visitor -> pieces.forEach(p -> p.within(fsck.lostRanges(p.chunk())).forEach(visitor)),
+            Original.ofVolume(fs, locator, loss),
             copies.ofVolume(loss.name())));
     return mapped && loss.lost().stream().mapToLong(VolumeLoss.Range::length).sum() <= bytes;
   }
@@ -73,7 +74,12 @@ public final class Subjects {
     for (DamagedFile file : files) {
       if (!VolumeLoss.describes(file.path())) {
         visitor.visit(
-            new Subject(file.path(), file.lostBytes(), file.pieces()::forEach, copiesOf(file)));
+            new Subject(
+                file.path(),
+                file.lostBytes(),
+                file.pieces()::forEach,
+                Original.ofFile(fs, file),
+                copiesOf(file)));
       }
     }
     for (Subject volume : volumes) {
@@ -95,9 +101,7 @@ public final class Subjects {
     }
     List<GoodCopies.Opener> found = new ArrayList<>();
     for (String path : paths) {
-      for (GoodCopies.Opener copy : copies.ofFile(path)) {
-        found.add(() -> ObjectDigest.checked(fs, file, copy));
-      }
+      found.addAll(copies.ofFile(path));
     }
     return found;
   }

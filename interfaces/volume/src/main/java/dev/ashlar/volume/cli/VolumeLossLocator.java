@@ -24,6 +24,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -97,6 +98,11 @@ public final class VolumeLossLocator implements VolumeLoss.Locator {
       @Override
       public long size() {
         return volume.size();
+      }
+
+      @Override
+      public Optional<String> version() {
+        return Optional.of(name.replaceFirst("[^@]*", ""));
       }
 
       @Override

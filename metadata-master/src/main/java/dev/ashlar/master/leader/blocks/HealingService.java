@@ -3,6 +3,7 @@ package dev.ashlar.master.leader.blocks;
 import dev.ashlar.master.healing.HealingLog;
 import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
+import dev.ashlar.master.healing.LossPatrol;
 import dev.ashlar.master.healing.Movement;
 import dev.ashlar.master.healing.Stall;
 import dev.ashlar.master.health.Problem;
@@ -79,6 +80,7 @@ public final class HealingService {
   private final HealingPlanner planner;
   private final boolean rebalance;
   private final HealingLog log;
+  private final LossPatrol losses = new LossPatrol();
   private final AtomicLong movedBlocks = new AtomicLong();
   private final Map<BlockKey, RebuildTask> busy = new HashMap<>();
   private final Map<BlockKey, Failure> failed = new HashMap<>();
@@ -149,6 +151,10 @@ public final class HealingService {
     ClusterView view = misplaced.addTo(liveness.snapshot());
     long now = clock.getAsLong();
     expireFailures(now);
+    List<DiskBlock> outdated = metadata.read(t -> losses.next(t, view, now));
+    if (!outdated.isEmpty()) {
+      var _ = metadata.propose(new LogCommand.BlocksMissing(outdated));
+    }
     HealingPlanner.Plan plan =
         metadata.read(t ->
             planner.plan(

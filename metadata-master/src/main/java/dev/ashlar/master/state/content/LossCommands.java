@@ -12,6 +12,8 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.LossRequest;
+import java.util.Arrays;
+import java.util.stream.IntStream;
 
 /** Applies the commands that change a chunk's {@link LossRow}. */
 public record LossCommands(Changes c) {
@@ -42,12 +44,32 @@ public record LossCommands(Changes c) {
       changed = afterGain(changed, group, before, index, m.disk());
     }
     c.chunkChanges().updateChunk(row, changed);
-    boolean grew =
-        index < policy.k() && lostBefore != LossRow.UNKNOWN && m.lostSlices() > lostBefore;
-    before
-        .with(row, index, m.lostSlices())
-        .withAccepted(before.accepted() && !grew)
+    LossRow after = before.with(row, index, m.lostSlices());
+    after
+        .withAccepted(before.accepted() && !hasGrown(before, after, policy, index))
         .store(c, row, policy);
+  }
+
+  /** Whether the new count of a block shows that more of the chunk's data is lost. */
+  private static boolean hasGrown(LossRow before, LossRow after, Policy policy, int index) {
+    if (policy.k() == 1) { // a mirror is as complete as its best copy
+      return after.lostSlices(index) != 0 && fewestLost(after) > fewestLost(before);
+    }
+    // Lost parity costs data only where a data block has not been salvaged.
+    boolean holdsData =
+        index < policy.k()
+            || IntStream.range(0, policy.k())
+                .anyMatch(i -> before.lostSlices(i) == LossRow.UNKNOWN);
+    return holdsData
+        && before.lostSlices(index) != LossRow.UNKNOWN
+        && after.lostSlices(index) > before.lostSlices(index);
+  }
+
+  private static int fewestLost(LossRow loss) {
+    return Arrays.stream(loss.lostSlices())
+        .filter(lost -> lost > 0)
+        .min()
+        .orElse(Integer.MAX_VALUE);
   }
 
   /**

@@ -26,6 +26,10 @@ public record LossRow(long version, int[] lostSlices, boolean accepted) {
     return row == null || row.version != chunk.version() ? NONE : row;
   }
 
+  public static boolean existsAnywhere(Tables t) {
+    return !t.keys(Table.LOSSES.key(), 1).isEmpty();
+  }
+
   /** Whether any chunk of the group has an incomplete block. */
   public static boolean existsIn(Tables t, long group) {
     return !t.keys(Table.LOSSES.key(group), 1).isEmpty();
