@@ -35,7 +35,8 @@ class VolumeSalvageTest {
       assertTrue(rig.volume("salvage disk").contains("lost nothing"));
       fs.setPolicy(fs.resolve("/.volumes/disk").attr().inode(), "mirror-2");
       rig.volume("resize disk 9m");
-      rig.volume("snapshot disk@old");
+      // A snapshot of the volume itself would be absorbed, which changes the end of the log.
+      cluster.run("snapshot", "create", "/.volumes@old").mustSucceed();
       failDisksOfLastChunk(cluster, fs, fs.resolve("/.volumes/disk").attr());
 
       Await.until(
@@ -43,8 +44,8 @@ class VolumeSalvageTest {
           VolumeRig.LIMIT,
           () -> {
             String found = cluster.run("fsck").out();
-            // The snapshot shares this loss only until the store has absorbed it.
             return found.contains("volume disk: Recent writes are lost")
+                && found.contains("volume disk@old: Recent writes are lost")
                 && found.contains("volume striped: ");
           });
       assertEquals(3, rig.volume("list").lines().filter(l -> !l.startsWith("busy")).count());
@@ -65,7 +66,7 @@ class VolumeSalvageTest {
       fs.setPolicy(fs.resolve("/.volumes/striped").attr().inode(), "mirror-2");
       assertTrue(rig.volume("salvage disk").contains("writable again"));
       assertTrue(rig.volume("salvage striped").contains("writable again"));
-      rig.volume("rm disk@old");
+      cluster.run("snapshot", "rm", "/.volumes@old").mustSucceed();
       assertFalse(cluster.run("fsck").out().contains("lost"));
       rig.sh(
           """
