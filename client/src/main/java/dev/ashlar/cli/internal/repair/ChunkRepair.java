@@ -24,8 +24,8 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 
@@ -117,8 +117,8 @@ final class ChunkRepair implements AutoCloseable {
     ChunkSurvey.Block block = state.bestCopy(index);
     int[] stored = block.checksums();
     int[] crcs = stored != null ? stored.clone() : new int[block.slices()];
-    SortedMap<Integer, byte[]> proven = new TreeMap<>();
-    SortedMap<Integer, byte[]> all = new TreeMap<>();
+    NavigableMap<Integer, byte[]> proven = new TreeMap<>();
+    NavigableMap<Integer, byte[]> all = new TreeMap<>();
     Map<Integer, SliceCandidates> options = new HashMap<>();
     for (int slice : state.lostSlices(index)) {
       byte[] damaged = block.rawBytes(slice);
@@ -161,7 +161,7 @@ final class ChunkRepair implements AutoCloseable {
     return doubted;
   }
 
-  private void send(State state, int index, SortedMap<Integer, byte[]> slices, int[] crcs)
+  private void send(State state, int index, NavigableMap<Integer, byte[]> slices, int[] crcs)
       throws AshlarException {
     int target = state.target(index);
     List<Integer> numbers = List.copyOf(slices.keySet());
