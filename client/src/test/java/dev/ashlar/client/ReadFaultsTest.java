@@ -140,7 +140,8 @@ class ReadFaultsTest {
       injectLoss(cluster, last, POLICY.m());
       AshlarException e =
           assertThrows(AshlarException.class, () -> FakeCluster.get(fs, attr.inode()));
-      boolean away = last == Loss.STALLED;
+      // A disk that its server lacks may return, as long as the masters have not given it up.
+      boolean away = last == Loss.STALLED || last == Loss.REFUSED;
       assertEquals(away ? ErrorCode.DATA_AWAY : ErrorCode.DATA_LOST, e.code());
       assertTrue(e.getMessage().contains("file " + attr.inode()), e.getMessage());
       assertTrue(e.getMessage().contains("chunk 1"), e.getMessage());

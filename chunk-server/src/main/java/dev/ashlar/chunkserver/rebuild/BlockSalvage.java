@@ -142,7 +142,11 @@ public final class BlockSalvage {
     int locallyLost = 0;
     for (int slice = 0; slice < crcs.length; slice++) {
       if (slice % SLICES_PER_WRITE == 0) {
-        server.limiter().take((long) length(slice) * SLICES_PER_WRITE * (plan.needed() + 1));
+        server
+            .limiter()
+            .take(
+                Math.min(SLICES_PER_WRITE * SLICE, plan.length() - (long) slice * SLICE)
+                    * (plan.needed() + 1));
       }
       locallyLost += local == null || local.intact(slice) == null ? 1 : 0;
       if (!copy(slice, block) && !decode(slice, block)) {

@@ -95,7 +95,7 @@ record ChunkChecker(FsckCluster cluster, DiskListings listings) {
     } catch (AshlarException e) {
       return switch (e.code()) {
         case VERSION_GONE, NOT_FOUND -> compare(use, chunk, i, null);
-        case DISK_FAILED -> Fault.confirmed(i, Problem.Kind.MISSING, Program.explain(e));
+
         case CORRUPT -> Fault.confirmed(i, Problem.Kind.WRONG, Program.explain(e));
         default -> Fault.unreachable(i);
       };

@@ -167,6 +167,11 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
   }
 
   @Override
+  public void reportBad(BlockKey block, long disk) throws AshlarException {
+    fs.admin().reportBad(block, disk, "found by fsck");
+  }
+
+  @Override
   public ClusterStatus status() throws AshlarException {
     return fs.admin().status();
   }

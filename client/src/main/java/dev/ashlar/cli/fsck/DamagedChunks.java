@@ -112,11 +112,22 @@ final class DamagedChunks {
                   place.storedLength(),
                   slices(survey.lost()),
                   slices(survey.away())));
+          report(survey, knownDamage(place));
         }
         place = now;
       }
     } finally {
       lock.unlock();
+    }
+  }
+
+  /** Tells the masters of new damage, so that health and a later repair know it too. */
+  private void report(ChunkSurvey survey, long known) throws AshlarException {
+    for (int i = 0; i < survey.policy().width(); i++) {
+      ChunkSurvey.Block block = survey.block(i);
+      if ((known >>> i & 1) == 0 && block.isDamaged()) {
+        cluster.reportBad(block.key(), block.place().disk());
+      }
     }
   }
 

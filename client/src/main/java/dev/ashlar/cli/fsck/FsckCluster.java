@@ -135,4 +135,7 @@ public interface FsckCluster {
 
   /** Visits the chunks whose loss an admin has accepted. */
   default void visitAcceptedLosses(LongConsumer visitor) throws AshlarException {}
+
+  /** Asks the masters to have a block verified. */
+  default void reportBad(BlockKey block, long disk) throws AshlarException {}
 }

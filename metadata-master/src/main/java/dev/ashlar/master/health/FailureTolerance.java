@@ -69,7 +69,7 @@ public final class FailureTolerance {
     for (GroupRow group : stored.isEmpty() ? topology.groups().values() : stored) {
       for (long disk : group.members()) {
         degraded |= !readable.test(disk);
-        if (view.disk(disk).health().isAbsent()) {
+        if (view.disk(disk).health().isSilent()) {
           absentServers.add(topology.host(disk));
         }
       }

@@ -77,6 +77,21 @@ class RepairTest extends DamageFixture {
   }
 
   @Test
+  void healthAndRepairKnowWhatFsckHasFound() throws Exception {
+    start(1, "mirror-2");
+    byte[] content = bytes(100_000);
+    put(fs, "/f", "mirror-2", content);
+    ChunkPlace chunk = chunkOf("/f");
+    loss.spoil(chunk, 0, 2);
+    loss.spoil(chunk, 1, 2);
+
+    assertEquals(1, cluster.run("fsck", "--verify").exit());
+    awaitProblems("DATA_LOST");
+    cluster.run("repair", local("f", content), "/f").mustSucceed();
+    assertArrayEquals(content, read("/f"));
+  }
+
+  @Test
   void healsWholeBlocksThatNeedSeveralRequests() throws Exception {
     start(2, "mirror-2");
     byte[] content = bytes(7 << 20);

@@ -44,9 +44,12 @@ final class ChunkRepair implements AutoCloseable {
   private final RpcClient servers;
   private boolean doubted;
 
-  /** A block may be busy with its salvage, and its disk may be replaced meanwhile. */
+  /** A block may be busy with its salvage, and a server may restart. */
   private final Retry retry =
-      new Retry(RealWorld.INSTANCE, Duration.ofMinutes(1), e -> e.code() == ErrorCode.RETRY);
+      new Retry(
+          RealWorld.INSTANCE,
+          Duration.ofMinutes(1),
+          e -> e.code() == ErrorCode.RETRY || Retry.isOutage(e));
 
   /** Adds what the good copies have for the slice at an offset of the chunk. */
   @FunctionalInterface
@@ -61,6 +64,10 @@ final class ChunkRepair implements AutoCloseable {
 
   /** Returns the ranges of the chunk that remain lost. */
   List<Range> repair(LossRequest.Chunk chunk, Supply supply) throws IOException {
+    return retry.call(() -> attempt(chunk, supply));
+  }
+
+  private List<Range> attempt(LossRequest.Chunk chunk, Supply supply) throws IOException {
     State state = survey(chunk);
     // A healed slice may make another decodable, or leave a single unknown checksum.
     for (int round = 0; round < state.policy().width() && !state.lost.isEmpty(); round++) {
@@ -90,8 +97,7 @@ final class ChunkRepair implements AutoCloseable {
   private void report(State state) throws AshlarException {
     for (int index = 0; index < state.policy().width(); index++) {
       ChunkSurvey.Block block = state.survey.block(index);
-      if (block.place().exists()
-          && IntStream.range(0, block.slices()).anyMatch(s -> block.state(s) == SliceState.LOST)) {
+      if (block.isDamaged()) {
         admin.reportBad(block.key(), block.place().disk(), "found by a repair");
       }
     }
@@ -177,10 +183,9 @@ final class ChunkRepair implements AutoCloseable {
               batch.stream().mapToInt(slice -> slice).toArray(),
               crcs);
       byte[][] payload = batch.stream().map(slices::get).toArray(byte[][]::new);
-      retry.run(() ->
-          servers
-              .call(state.targets.get(target), request, Unpooled.wrappedBuffer(payload), TIMEOUT)
-              .close());
+      servers
+          .call(state.targets.get(target), request, Unpooled.wrappedBuffer(payload), TIMEOUT)
+          .close();
       from += batch.size();
     } while (from < numbers.size());
   }

@@ -140,7 +140,11 @@ public final class Repair {
                   (offset, slice) -> fill(open, entry.getValue(), offset, slice)));
         } catch (AshlarException e) {
           switch (e.code()) {
-            case PERMISSION, NOT_LEADER, UNAVAILABLE -> throw e;
+            case PERMISSION -> throw e;
+            case UNAVAILABLE, TIMEOUT -> {
+              obstacles.add(Program.explain(e) + ". Run the repair again when the server is back");
+              return; // each further chunk would wait as long
+            }
             default -> obstacles.add(Program.explain(e));
             case VERSION_GONE ->
                 obstacles.add("Some data was moved or deleted meanwhile: run the repair again");

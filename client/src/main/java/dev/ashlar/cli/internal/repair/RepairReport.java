@@ -14,8 +14,9 @@ import java.util.List;
 public final class RepairReport {
   private static final String NO_PROOF =
       """
-      What is still lost was not changed, because no copy had bytes with the original checksums. Small files that share
-      a checksum may need each other's copies. Try another copy, or store the file again with 'ashlar put'.
+      What is still lost was not changed, because there is no proof that a copy has the original bytes. Even a good
+      copy has none if a checksum also covers bytes that it lacks, such as those of a neighbouring or deleted file.
+      Try another copy, or store the data again with 'ashlar put' or 'ashlar volume import'.
       To give up the rest, run 'ashlar repair --accept-loss'.\
       """;
 
@@ -56,10 +57,12 @@ public final class RepairReport {
       out.println(
           "Repaired "
               + Plural.of(bytes, "byte")
-              + ". "
-              + (stillLost == 0 ? "No" : stillLost)
-              + (stillLost == 1 ? " file or volume lacks" : " files or volumes lack")
-              + " data now.");
+              + (stillLost == 0
+                  ? "."
+                  : ". "
+                      + stillLost
+                      + (stillLost == 1 ? " file or volume lacks" : " files or volumes lack")
+                      + " data now."));
     }
     if (stillLost > 0 && obstacles.isEmpty()) {
       out.println(NO_PROOF);

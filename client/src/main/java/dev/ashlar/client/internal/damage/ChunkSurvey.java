@@ -147,6 +147,11 @@ public final class ChunkSurvey {
       return slice < states.length ? states[slice] : SliceState.INTACT;
     }
 
+    /** Whether a disk should have the block, and lacks some or all of it. */
+    public boolean isDamaged() {
+      return place().exists() && Arrays.asList(states).contains(SliceState.LOST);
+    }
+
     /** Reads a slice again; null unless it matches its checksum. */
     public byte @Nullable [] intactBytes(int slice) throws AshlarException {
       byte[] bytes = rawBytes(slice);
@@ -253,7 +258,8 @@ public final class ChunkSurvey {
   /** Rethrows an error that says nothing about the block. */
   private static SliceState stateAfter(AshlarException e) throws AshlarException {
     return switch (e.code()) {
-      case VERSION_GONE, NOT_FOUND, DISK_FAILED, CORRUPT -> SliceState.LOST;
+      // A disk that its server lacks may return. The masters decide when it has failed.
+      case VERSION_GONE, NOT_FOUND, CORRUPT -> SliceState.LOST;
       case BAD_TOKEN, PERMISSION, INVALID, UNSUPPORTED_VERSION -> throw e;
       default -> SliceState.AWAY;
     };

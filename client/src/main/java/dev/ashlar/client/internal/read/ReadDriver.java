@@ -259,9 +259,9 @@ final class ReadDriver implements AutoCloseable {
     request.fail(failure);
     switch (code) {
       case UNAVAILABLE, TIMEOUT -> services.readHealth().recordFailure(request.place, code);
-      case DISK_FAILED -> {
+      case DISK_FAILED -> { // it may return, unless the masters have given it up
         services.readHealth().recordFailure(request.place, code);
-        request.failAsAbsent(failure);
+        placesMoved = true;
       }
       case BAD_TOKEN -> placesMoved = true;
       case VERSION_GONE, NOT_FOUND -> {
