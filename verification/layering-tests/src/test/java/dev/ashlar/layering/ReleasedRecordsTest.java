@@ -22,10 +22,10 @@ import org.junit.jupiter.api.Test;
 /** A new component breaks the record patterns of older programs, which japicmp does not notice. */
 @Tag("extended")
 class ReleasedRecordsTest {
-  /** The library returns neither requests nor the replies of chunk servers. */
+  /** The library returns no requests, no replies of chunk servers, and no orders for them. */
   private static final Pattern OFFERED =
       Pattern.compile(
-          "dev/ashlar/(client|erasure|protocol|replication|volume)/(?!.*(internal/|Request[$]|ChunkReply[$])).*[.]class");
+          "dev/ashlar/(client|erasure|protocol|replication|volume)/(?!.*(internal/|Request[$]|ChunkReply[$]|MasterReply[$](Orders|Task[$]))).*[.]class");
 
   @Test
   void releasedRecordsKeepTheirComponents() throws IOException {
