@@ -140,7 +140,11 @@ class ArchiveTest {
       fs.unlink(Attr.ROOT, "deleted");
       FixtureFiles.put(fs, "second", FixtureFiles.bytes(3, 300_000), "");
       awaitArchive(fs);
-      assertEquals(List.of(base), ofKind(ArchiveFile.Kind.END), "a new leader continues the log");
+      // It may take a new base all the same, if the old leader's last file has too few copies.
+      assertEquals(
+          List.of(base.chain()),
+          ofKind(ArchiveFile.Kind.END).stream().map(ArchiveFile::chain).distinct().toList(),
+          "a new leader continues the log");
     }
     loseMastersAndRecover(3);
     cluster.start();
