@@ -41,6 +41,7 @@ import org.junit.jupiter.api.Test;
 class RepairTest extends DamageFixture {
   /** Blocks vanish or lose slices. A drain moves the remains, and a repair heals every file. */
   @Test
+  @Tag("slow")
   void healsRandomDamageAfterADrain() throws Exception {
     start(3, "mirror-2");
     Map<String, byte[]> files = new TreeMap<>();
@@ -210,6 +211,7 @@ class RepairTest extends DamageFixture {
   }
 
   @Test
+  @Tag("slow")
   void healsFromTheHistoryOfASecondSite() throws Exception {
     start(2, "mirror-2");
     try (InProcessCluster site = new InProcessCluster(home.resolve("site"), 1, 3).empty()) {

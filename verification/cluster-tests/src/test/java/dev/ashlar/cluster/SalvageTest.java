@@ -220,6 +220,7 @@ class SalvageTest extends DamageFixture {
   }
 
   @Test
+  @Tag("slow")
   void aDrainSaysWhichSilentDiskItWaitsFor() throws Exception {
     start(2, "mirror-2");
     byte[] content = bytes(200_000);
