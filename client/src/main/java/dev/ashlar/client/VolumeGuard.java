@@ -14,6 +14,8 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.security.Credentials;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -125,28 +127,37 @@ public final class VolumeGuard {
       throw refusal(path + " is a snapshot; to remove it, use 'ashlar volume rm " + name + "'");
     }
     String commands = "'ashlar volume rm " + name + "' or 'ashlar volume rename " + name + " NEW'";
-    Optional<String> user = fs.leaseHolder(file.inode());
-    if (user.isEmpty()) {
-      user = gatewayHost(file.inode());
-    }
-    if (user.isPresent()) {
-      throw refusal(
-          path
-              + " is a volume that is attached on "
-              + user.get()
-              + "; disconnect its clients, then use "
-              + commands);
-    }
+    List<String> reasons = new ArrayList<>();
+    Optional<String> user = userHost(file.inode());
+    user.ifPresent(host -> reasons.add("is attached on " + host));
     List<MasterReply.Entry> next = fs.readdirCommitted(directory, name + "@", 1).entries();
     if (!onlyAttached && !next.isEmpty() && next.getFirst().name().startsWith(name + "@")) {
       boolean store = VolumeFiles.isReserved(next.getFirst().name());
+      reasons.add("has snapshots" + (store ? " or is a clone" : ""));
+    }
+    if (!reasons.isEmpty()) {
       throw refusal(
           path
-              + " is a volume that has snapshots"
-              + (store ? " or is a clone" : "")
-              + "; use "
+              + " is a volume that "
+              + String.join(" and ", reasons)
+              + (user.isPresent() ? "; disconnect its clients, then use " : "; use ")
               + commands);
     }
+  }
+
+  /** The host that has a volume attached. The cluster's own cleaner does not count. */
+  private Optional<String> userHost(long inode) throws AshlarException {
+    Optional<String> writer = fs.leaseHolder(inode);
+    return writer.isPresent() && !isCleanerLastWriter(inode) ? writer : gatewayHost(inode);
+  }
+
+  private boolean isCleanerLastWriter(long inode) throws AshlarException {
+    byte[] token =
+        Calls.orElse(
+            () -> fs.getxattr(inode, VolumeFiles.WRITER_ATTRIBUTE),
+            new byte[0],
+            ErrorCode.NO_ATTRIBUTE);
+    return new String(token, StandardCharsets.UTF_8).endsWith(" " + VolumeFiles.CLEANER_PROCESS);
   }
 
   /** Returns the host of a gateway with connected clients, even if they have not written yet. */

@@ -37,7 +37,7 @@ final class Catalog {
   static final int FILE_MODE = 0600;
 
   /** A random token and a description of the latest writer. */
-  static final String WRITER = "system.volume.writer";
+  static final String WRITER = VolumeFiles.WRITER_ATTRIBUTE;
 
   /** Set by a gateway that waits for its turn to write. */
   static final String WANTED = "system.volume.wanted";

@@ -1,5 +1,6 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.protocol.access.VolumeFiles;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -13,8 +14,7 @@ import java.util.regex.Pattern;
  * @param process a description for operators
  */
 record WriterToken(String id, String detail, String process) {
-  /** The process that reclaims the garbage of detached volumes. Every other writer preempts it. */
-  static final String CLEANER = "background cleaner";
+  static final String CLEANER = VolumeFiles.CLEANER_PROCESS;
 
   static final String MOVABLE = ".movable";
   private static final String DETACHED_PREFIX = "detached-";

@@ -1,9 +1,16 @@
 package dev.ashlar.cluster;
 
+import static dev.ashlar.protocol.access.VolumeFiles.WRITER_ATTRIBUTE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
+import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.VolumeGuard;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -93,6 +100,24 @@ class VolumeNamesTest {
     client.type("write -f 0 1024", "wrote 1024");
     run("cp /.volumes/saved@s /backup").mustSucceed();
     run("rm /.volumes/a-idle").mustSucceed();
+  }
+
+  @Test
+  void aVolumeThatOnlyTheCleanerHoldsIsNotCalledAttached() throws IOException {
+    rig.volume("create cleaned 1m");
+    try (AshlarFileSystem fs = cluster.connect()) {
+      Attr log = fs.resolve("/.volumes/cleaned").attr();
+      long directory = fs.resolve("/.volumes").attr().inode();
+      VolumeGuard guard = new VolumeGuard(fs);
+      try (var _ = fs.open(log.inode(), OpenMode.WRITE)) {
+        fs.setxattr(log.inode(), WRITER_ATTRIBUTE, "1 a gateway".getBytes(UTF_8), false, false);
+        assertThrows(AshlarException.class, () -> guard.check(directory, "cleaned"));
+        fs.setxattr(
+            log.inode(), WRITER_ATTRIBUTE, "2:1 background cleaner".getBytes(UTF_8), false, false);
+        guard.check(directory, "cleaned");
+      }
+    }
+    rig.volume("rm cleaned");
   }
 
   private Shell.Result run(String command) {

@@ -15,6 +15,12 @@ public final class VolumeFiles {
   /** Begins the names of the extended attributes of a log. */
   public static final String ATTRIBUTE_PREFIX = "system.volume.";
 
+  /** The extended attribute that names the latest writer of a log. It ends with its process. */
+  public static final String WRITER_ATTRIBUTE = ATTRIBUTE_PREFIX + "writer";
+
+  /** The process that maintains detached volumes. Every other writer preempts it. */
+  public static final String CLEANER_PROCESS = "background cleaner";
+
   /** Begins the names of the extended attributes in which gateways list their clients. */
   public static final String CLIENTS_ATTRIBUTE_PREFIX = "system.volume.clients.";
 
