@@ -24,6 +24,7 @@ import dev.ashlar.volume.Volumes;
 import dev.ashlar.volume.engine.BlockDevice;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.internal.files.BaseNotice;
+import dev.ashlar.volume.internal.files.FrozenLengths;
 import dev.ashlar.volume.internal.files.LogHead;
 import dev.ashlar.volume.internal.files.StoreLinks;
 import dev.ashlar.volume.internal.files.StoreName;
@@ -33,6 +34,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
@@ -98,6 +100,29 @@ class VolumeStoreTest extends StoreFixture {
       assertEquals(last, changes("exact@s5", "exact@s6"));
       assertEquals(new BitSet(), changes("exact@s6", "exact"));
       verify(volume, tags, "exact");
+    }
+  }
+
+  @Test
+  void lengthsInTheSnapshotsOfTheDirectoriesAreFound() throws IOException {
+    var _ = createFilled("earlier", 1);
+    long directory = directory().inode();
+    var _ = fs.snapshots().create(Attr.ROOT, "without");
+    int[] tags = createFilled("lengths", 16);
+    long log = fs.resolve("/.volumes/lengths").attr().inode();
+    assertEquals(0, new FrozenLengths(directory()).oldest(log));
+    List<Long> lengths = new ArrayList<>();
+    for (long above : List.of(directory, Attr.ROOT, directory)) {
+      overwrite("lengths", tags, 0, 4, 2);
+      lengths.add(fs.getattr(log).size());
+      var _ = fs.snapshots().create(above, "s" + lengths.size());
+    }
+    assertEquals(lengths.get(0), new FrozenLengths(directory()).oldest(log));
+    assertEquals(lengths.get(2), new FrozenLengths(directory()).newest(log));
+    fs.snapshots().delete(directory, "s1");
+    assertEquals(lengths.get(1), new FrozenLengths(directory()).oldest(log));
+    for (TreeReply.Snapshot snapshot : fs.snapshots().list(0)) {
+      fs.snapshots().delete(snapshot.directory(), snapshot.name());
     }
   }
 

@@ -24,14 +24,12 @@ import java.util.stream.Collectors;
  */
 public final class LeasedStore implements StoreFiles, AutoCloseable {
   private final AshlarFileSystem fs;
+  private final FrozenLengths frozen;
   private final Map<Long, Long> indexes = new TreeMap<>();
   private final List<OpenFile> copies = new ArrayList<>();
   private final Map<Integer, Attr> lanes = new TreeMap<>();
   private final Map<Integer, Integer> homes = new HashMap<>();
   private final Map<Integer, OpenFile> open = new TreeMap<>();
-
-  /** The length of each lane in the newest snapshot of a directory above it. */
-  private final Map<Integer, Long> frozenBytes = new HashMap<>();
 
   /**
    * @param links all files of the store, under any names
@@ -39,6 +37,7 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
   public LeasedStore(VolumeDirectory directory, List<VolumeDirectory.Link> links)
       throws AshlarException {
     fs = directory.fs();
+    frozen = new FrozenLengths(directory);
     for (VolumeDirectory.Link link : links) {
       if (link.name().kind() == StoreName.Kind.INDEX) {
         indexes.put(link.name().number(), link.file().inode());
@@ -161,28 +160,30 @@ public final class LeasedStore implements StoreFiles, AutoCloseable {
 
   @Override
   public boolean isShared(int lane, long offset, long length) throws AshlarException {
-    long inode = inodeOf(lane);
-    Long frozen = frozenBytes.get(lane);
-    if (frozen == null) {
-      frozen = fs.snapshots().newestFrozen(inode).map(Attr::size).orElse(0L);
-      frozenBytes.put(lane, frozen);
-    }
-    AtomicLong shared = new AtomicLong(offset < frozen ? length : 0);
-    if (shared.get() == 0) {
-      LogExtents.forEach(
-          fs,
-          inode,
-          ExtentCommand.LATEST,
-          offset,
-          offset + length,
-          (extent, chunk) -> shared.addAndGet(chunk.shared() ? extent.length() : 0));
-    }
+    AtomicLong shared = new AtomicLong();
+    LogExtents.forEach(
+        fs,
+        inodeOf(lane),
+        ExtentCommand.LATEST,
+        offset,
+        offset + length,
+        (extent, chunk) -> shared.addAndGet(chunk.shared() ? extent.length() : 0));
     return shared.get() > length / 2;
   }
 
-  /** Makes {@link #isShared} ask again for the snapshots of the directories. */
+  @Override
+  public long newestFrozenBytes(int lane) throws AshlarException {
+    return frozen.newest(inodeOf(lane));
+  }
+
+  @Override
+  public long oldestFrozenBytes(int lane) throws AshlarException {
+    return frozen.oldest(inodeOf(lane));
+  }
+
+  /** Makes the next calls ask again for the snapshots of the directories. */
   public void forgetSnapshots() {
-    frozenBytes.clear();
+    frozen.forget();
   }
 
   @Override

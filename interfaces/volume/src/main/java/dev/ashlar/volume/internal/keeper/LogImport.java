@@ -127,7 +127,8 @@ final class LogImport implements AutoCloseable {
         before = each;
       }
     }
-    LogDelta delta = new LogDelta(log, before == null ? null : predecessor(before, log));
+    LogDelta delta =
+        new LogDelta(log, before == null ? null : predecessor(before, log), open.store.liveBytes());
     return new Work(volume, delta, new Absorption(open.store, delta, new Lane(inode)), before);
   }
 

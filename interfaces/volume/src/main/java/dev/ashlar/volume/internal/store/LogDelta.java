@@ -47,10 +47,13 @@ public final class LogDelta {
 
   private boolean onlyAdds = true;
 
-  public LogDelta(LogLayer log, @Nullable Predecessor earlier) {
+  /**
+   * @param storedBytes the live data of the store
+   */
+  public LogDelta(LogLayer log, @Nullable Predecessor earlier, long storedBytes) {
     this.log = log;
     this.earlier = earlier;
-    moved = new MovedBlocks(earlier == null ? null : earlier.log, log);
+    moved = new MovedBlocks(earlier == null ? null : earlier.log, log, storedBytes);
     sharesPages =
         earlier != null
             && earlier.floor == log.base().floor()

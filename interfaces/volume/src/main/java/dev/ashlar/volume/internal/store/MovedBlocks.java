@@ -18,12 +18,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tells the blocks that a writer has only moved from those that it has changed, by their content. A
- * log without a store cleans and defragments itself, and goes on for a moment after its first
- * snapshot, until its writer hears of it. Not thread-safe.
+ * log cleans itself while it has no store, or while the job is far behind, and goes on for a moment
+ * after a snapshot, until its writer hears of it. Not thread-safe.
  */
 final class MovedBlocks {
   /** More than a writer moves in that moment. */
   private static final long SUSPECT_BLOCKS = (256 << 20) / BLOCK_BYTES;
+
+  /** A log with a store moves nothing while less than this share of the store is unabsorbed. */
+  private static final int OVERDUE_DIVISOR = 32;
 
   private static final int BLOCKS_PER_READ = 1024;
 
@@ -31,14 +34,22 @@ final class MovedBlocks {
 
   private final LogLayer log;
 
-  /** Null unless the log has got its store since this version. */
+  /** Null unless the writer may have been cleaning at the time of this version. */
   private final @Nullable LogLayer earlier;
 
   private final List<Suspect> suspects = new ArrayList<>();
   private int blocks;
 
-  MovedBlocks(@Nullable LogLayer earlier, LogLayer log) {
-    boolean applies = earlier != null && !earlier.base().hasStore() && log.base().hasStore();
+  /**
+   * @param storedBytes the live data of the store
+   */
+  MovedBlocks(@Nullable LogLayer earlier, LogLayer log, long storedBytes) {
+    boolean applies =
+        earlier != null
+            && log.base().hasStore()
+            && (!earlier.base().hasStore()
+                || (earlier.blocks() - earlier.base().floor()) * BLOCK_BYTES
+                    > storedBytes / OVERDUE_DIVISOR);
     this.earlier = applies ? earlier : null;
     this.log = log;
   }

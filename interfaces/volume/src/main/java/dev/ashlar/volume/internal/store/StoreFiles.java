@@ -41,6 +41,12 @@ public interface StoreFiles {
 
   void syncLanes() throws AshlarException;
 
-  /** Whether a file outside the store keeps part of a range, so that a copy would free nothing. */
+  /** Whether a file outside the store keeps most of a range, so that a copy would free nothing. */
   boolean isShared(int lane, long offset, long length) throws AshlarException;
+
+  /** The length of a lane in the newest snapshot of a directory above it, or 0. */
+  long newestFrozenBytes(int lane) throws AshlarException;
+
+  /** The same for the oldest such snapshot that has the lane. */
+  long oldestFrozenBytes(int lane) throws AshlarException;
 }

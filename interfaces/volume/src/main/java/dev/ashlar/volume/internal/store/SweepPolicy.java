@@ -44,6 +44,9 @@ public final class SweepPolicy {
 
   public static final double AMPLE_FREE_SHARE = 0.12;
 
+  /** A copy that frees space only when snapshots expire needs this share of the cluster free. */
+  private static final double MIN_FREE_SHARE_FOR_ROTATION = AMPLE_FREE_SHARE / 2;
+
   /** Each commit leaves a small extent in the index, so it is also rewritten when it is small. */
   private static final int MIN_INDEX_GARBAGE_BLOCKS = 64;
 
@@ -70,6 +73,7 @@ public final class SweepPolicy {
   private final Store store;
   private final Map<Long, Boolean> shared = new HashMap<>();
   private Conditions conditions;
+  private boolean metFrozen;
 
   /**
    * @param unreadable the segments in which earlier sweeps have met lost data; gets further ones
@@ -97,6 +101,7 @@ public final class SweepPolicy {
    */
   public Optional<Sweep> next(boolean recount, boolean defragment) throws AshlarException {
     shared.clear();
+    metFrozen = false;
     Set<Long> victims = damagedSegments();
     if (lost.isInIndex() || !victims.isEmpty()) {
       victims.addAll(victims());
@@ -149,7 +154,7 @@ public final class SweepPolicy {
   }
 
   boolean hasMetSharedSegment() {
-    return shared.containsValue(true);
+    return metFrozen || shared.containsValue(true);
   }
 
   boolean hasSuspects() {
@@ -178,7 +183,20 @@ public final class SweepPolicy {
     return !unreadable.contains(segment) && store.files.lanes().contains(Version.lane(segment));
   }
 
+  /** Whether another file, or the snapshot of a directory, keeps a segment. */
   boolean isShared(long start) throws AshlarException {
+    return isFrozen(start) || isSharedWithFile(start);
+  }
+
+  private boolean isFrozen(long start) throws AshlarException {
+    boolean frozen =
+        isReadable(start)
+            && Version.offset(start) < store.files.newestFrozenBytes(Version.lane(start));
+    metFrozen |= frozen;
+    return frozen;
+  }
+
+  private boolean isSharedWithFile(long start) throws AshlarException {
     Boolean known = shared.get(start);
     if (known == null) {
       long bytes = (long) store.segments.at(start).written * BLOCK_BYTES;
@@ -236,18 +254,42 @@ public final class SweepPolicy {
             .filter(each -> each.written - each.live > each.written / 32 && isReadable(each.start))
             .sorted(Comparator.comparingDouble(Segments.Segment::utilization))
             .toList();
+    double outlivedExcess = outlivedGarbage() - allowed;
     for (Segments.Segment segment : candidates) {
       if (excess <= 0 || (segment.live > room && !victims.isEmpty())) {
         break;
       }
-      if (segment.live <= room && (paysDespiteSharing(segment) || !isShared(segment.start))) {
+      if (segment.live <= room
+          && (paysDespiteSharing(segment)
+              || ((outlivedExcess > 0 || !isFrozen(segment.start))
+                  && !isSharedWithFile(segment.start)))) {
         victims.add(segment.start);
         room -= segment.live;
+        outlivedExcess -= segment.written; // its garbage goes, and its copy is new data
       }
       // The garbage of a shared segment is no reason to copy fuller ones.
       excess -= segment.written - segment.live;
     }
     return victims;
+  }
+
+  /**
+   * The garbage that the oldest snapshot of a directory has only inherited. No snapshot needs it,
+   * but each new one would take it over. Later garbage was mostly replaced by later data.
+   */
+  private long outlivedGarbage() throws AshlarException {
+    if (conditions.freeShare < MIN_FREE_SHARE_FOR_ROTATION) {
+      return 0;
+    }
+    long later = 0;
+    for (Segments.Segment segment : store.segments.all()) {
+      if (isReadable(segment.start)
+          && Version.offset(segment.start)
+              >= store.files.oldestFrozenBytes(Version.lane(segment.start))) {
+        later += segment.written;
+      }
+    }
+    return garbage() - later;
   }
 
   /** Rotating snapshots of a directory would otherwise keep a nearly empty segment for ever. */

@@ -14,6 +14,7 @@ import dev.ashlar.volume.log.LogFile;
 import dev.ashlar.volume.log.LogSource;
 import dev.ashlar.volume.log.RangeSet;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,10 @@ final class MemoryFamily implements StoreFiles {
   final VolumeConfig config;
   final MemoryFile index = new MemoryFile(this::mayFail);
   final Map<Integer, MemoryFile> lanes = new TreeMap<>();
+
+  /** The first lane in the snapshots of a directory, with the oldest first. */
+  final List<MemoryFile> frozenLanes = new ArrayList<>();
+
   Store store;
 
   /** The number of steps within syncs until a crash; negative for none. */
@@ -98,7 +103,7 @@ final class MemoryFamily implements StoreFiles {
     Absorption absorption =
         new Absorption(
             store,
-            new LogDelta(log, predecessor),
+            new LogDelta(log, predecessor, store.liveBytes()),
             new Absorption.Target() {
               @Override
               public int lane() {
@@ -151,7 +156,13 @@ final class MemoryFamily implements StoreFiles {
   }
 
   long laneBlocks() {
-    return lanes.values().stream().mapToLong(lane -> lane.syncedBlocks().size()).sum();
+    long onlyFrozen =
+        frozenLanes.stream()
+            .flatMap(frozen -> frozen.syncedBlocks().keySet().stream())
+            .filter(block -> !lane(1).syncedBlocks().containsKey(block))
+            .distinct()
+            .count();
+    return onlyFrozen + lanes.values().stream().mapToLong(lane -> lane.syncedBlocks().size()).sum();
   }
 
   /** An epoch in the last commit. */
@@ -311,5 +322,15 @@ final class MemoryFamily implements StoreFiles {
   @Override
   public boolean isShared(int lane, long offset, long length) {
     return false;
+  }
+
+  @Override
+  public long newestFrozenBytes(int lane) {
+    return lane == 1 && !frozenLanes.isEmpty() ? frozenLanes.getLast().size() : 0;
+  }
+
+  @Override
+  public long oldestFrozenBytes(int lane) {
+    return lane == 1 && !frozenLanes.isEmpty() ? frozenLanes.getFirst().size() : 0;
   }
 }

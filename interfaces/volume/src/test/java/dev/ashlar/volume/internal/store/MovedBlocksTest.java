@@ -91,6 +91,19 @@ final class MovedBlocksTest {
   }
 
   @Test
+  void blocksThatWereMovedWhileTheJobWasBehindAreNoChanges() throws AshlarException {
+    MemoryFile file = family.stub(Lineage.EMPTY, tags.bytes());
+    Volume volume = family.open(file);
+    tags.write(volume, 0, BLOCKS, ++lastTag);
+    overwrite(volume, 3 * BLOCKS);
+    MemoryFamily.Absorbed first = family.absorb(file, null, 1);
+    Tags earlier = tags.copy();
+    assertTrue(clean(volume) > BLOCKS / 32);
+    overwrite(volume, 50);
+    assertExactChanges(earlier, first.epoch(), family.absorb(file, first, 1).epoch());
+  }
+
+  @Test
   void logCleansItselfWhileTheJobIsAway() throws AshlarException {
     MemoryFile file = family.stub(Lineage.EMPTY, tags.bytes());
     Volume volume = family.open(file);

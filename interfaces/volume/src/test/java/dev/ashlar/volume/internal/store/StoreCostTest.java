@@ -19,6 +19,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The space and the reads that snapshots cost, counted on a store in memory. */
@@ -106,6 +107,44 @@ final class StoreCostTest {
     for (Snapshot snapshot : snapshots) {
       snapshot.tags.verify(open(snapshot));
     }
+  }
+
+  /** Returns the worst space factor under so many snapshots of a directory above the volume. */
+  private double underDirectorySnapshots(int kept, boolean rotating, int writes)
+      throws AshlarException {
+    Guest guest = filled(8192);
+    List<Tags> frozen = new ArrayList<>();
+    double worst = 0;
+    for (int round = 0; round < 16_000 / writes; round++) {
+      var _ = guest.snapshot(round);
+      settle(0.4, false);
+      if (rotating && frozen.size() == kept) {
+        frozen.removeFirst();
+        family.frozenLanes.removeFirst();
+      }
+      if (frozen.size() < kept) {
+        frozen.add(guest.tags.copy());
+        family.frozenLanes.add(family.lane(1).committed());
+      }
+      List<Tags> states = Stream.concat(frozen.stream(), Stream.of(guest.tags)).toList();
+      worst = Math.max(worst, (double) family.laneBlocks() / Tags.distinct(states));
+      guest.overwrite(writes);
+    }
+    guest.tags.verify(guest.volume);
+    return worst;
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "2, true, 160, 1.4",
+    "2, true, 650, 1.65",
+    "7, true, 160, 1.65",
+    "1, false, 650, 1.25"
+  })
+  void snapshotsOfADirectoryDoNotKeepGarbageForEver(
+      int kept, boolean rotating, int writes, double bound) throws AshlarException {
+    double factor = underDirectorySnapshots(kept, rotating, writes);
+    assertTrue(factor <= bound, "factor " + factor);
   }
 
   @Test
