@@ -10,6 +10,7 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.LossReply;
+import dev.ashlar.protocol.message.LossRequest.SalvageResult;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
 import java.nio.ByteBuffer;
@@ -50,6 +51,7 @@ public final class BlockSalvage {
   private final int[] crcs;
   private final BitSet lost = new BitSet();
   private @Nullable DamagedCopy local;
+  private boolean repaired;
 
   /**
    * Bytes from outside the cluster.
@@ -89,8 +91,8 @@ public final class BlockSalvage {
     crcs = new int[BlockLayout.slices(plan.length())];
   }
 
-  /** Blocks, and returns the number of slices that remain lost. */
-  public int run(List<LossReply.Copy> copies, Offer offer) throws AshlarException {
+  /** Blocks until the result is durable. */
+  public SalvageResult run(List<LossReply.Copy> copies, Offer offer) throws AshlarException {
     open(copies);
     ByteBuf block =
         PooledByteBufAllocator.DEFAULT.directBuffer((int) plan.length(), (int) plan.length());
@@ -105,17 +107,25 @@ public final class BlockSalvage {
             plan.task().block() + " salvaged from verified slices differs from what was committed");
       }
       if (local != null && offer.slices.isEmpty() && local.failedToRead(lost)) {
-        return locallyLost; // a later read may succeed, so zeros must not take the slices' place
+        // A later read may succeed, so zeros must not take the slices' place.
+        return new SalvageResult(locallyLost, false, isUnread(), lost.cardinality() < locallyLost);
       }
       if (local == null
           ? known != null || lost.cardinality() < crcs.length
           : lost.cardinality() < locallyLost) {
         store(block, out);
       }
-      return lost.cardinality();
+      return new SalvageResult(lost.cardinality(), repaired, isUnread(), false);
     } finally {
       block.release();
     }
+  }
+
+  /** Whether another disk has failed to read one of the lost slices. */
+  private boolean isUnread() {
+    return own.stream()
+        .anyMatch(
+            copy -> copy.where.place().disk() != plan.task().disk() && copy.failedToRead(lost));
   }
 
   private void open(List<LossReply.Copy> copies) throws AshlarException {
@@ -253,6 +263,7 @@ public final class BlockSalvage {
           && Checksums.crc(offered) == expected) {
         block.setBytes(slice * SLICE, offered.duplicate());
         crcs[slice] = expected;
+        repaired = true;
       }
       lost.set(slice, crcs[slice] != expected);
     }

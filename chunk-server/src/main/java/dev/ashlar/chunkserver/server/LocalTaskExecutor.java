@@ -107,11 +107,11 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
               leader.call(new LossRequest.PlanSalvage(group, block), LossReply.SalvagePlan.class);
           RebuildPlan plan = RebuildPlan.of(order.task());
           long disk = order.task().disk();
-          int lost =
+          LossRequest.SalvageResult result =
               new BlockSalvage(plan, disks.serving(disk), ErasureCodes.of(plan.policy()), server())
                   .run(order.copies(), offer);
-          var _ = leader.call(new LossRequest.Salvaged(group, block, disk, lost));
-          return lost;
+          var _ = leader.call(new LossRequest.Salvaged(group, block, disk, result, order.gains()));
+          return result.lostSlices();
         });
   }
 

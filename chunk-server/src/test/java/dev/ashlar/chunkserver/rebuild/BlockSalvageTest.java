@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkReply.BlockInfo;
 import dev.ashlar.protocol.message.ChunkRequest;
 import dev.ashlar.protocol.message.LossReply;
+import dev.ashlar.protocol.message.LossRequest.SalvageResult;
 import dev.ashlar.protocol.message.MasterReply.Task;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -30,6 +31,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
@@ -51,6 +53,10 @@ class BlockSalvageTest implements Peers {
   private final Set<Slice> unreadable = new HashSet<>();
   private final Set<Slice> flipped = new HashSet<>();
   private DiskStore store;
+  private boolean stored;
+
+  /** Whether the copies count as those of another disk. */
+  private boolean moving;
 
   @BeforeEach
   void open(@TempDir Path dir) throws IOException {
@@ -68,27 +74,56 @@ class BlockSalvageTest implements Peers {
   @Test
   void keepsACopyWhoseSectorsMayBeReadableLater() throws IOException {
     unreadable.addAll(Set.of(new Slice(0, 1), new Slice(0, 2), new Slice(2, 1)));
-    assertEquals(2, salvage());
+    assertEquals(new SalvageResult(2, false, false, true), salvage());
     assertArrayEquals(blocks[0], Bytes.read(store, key(0)));
+  }
+
+  @Test
+  void aMoveReportsTheSectorsThatTheOldDiskFailedToRead() throws IOException {
+    moving = true;
+    flipped.addAll(Set.of(new Slice(0, 1), new Slice(2, 1), new Slice(2, 2)));
+    assertEquals(SalvageResult.of(1), salvage());
+    unreadable.add(new Slice(0, 2));
+    assertEquals(new SalvageResult(2, false, true, false), salvage());
+  }
+
+  @Test
+  void reportsARepairOnlyIfItTookOfferedBytes() throws IOException {
+    flipped.addAll(Set.of(new Slice(0, 1), new Slice(2, 1), new Slice(0, 2), new Slice(2, 2)));
+    assertEquals(SalvageResult.of(2), salvage(offer(ByteBuffer.allocate(SLICE))));
+    assertEquals(
+        new SalvageResult(1, true, false, false),
+        salvage(offer(ByteBuffer.wrap(blocks[0], SLICE, SLICE))));
+  }
+
+  private static BlockSalvage.Offer offer(ByteBuffer secondSlice) {
+    return new BlockSalvage.Offer(Map.of(1, secondSlice), new int[0]);
   }
 
   @Test
   void takesNoSliceThatWrongParityGives() throws IOException {
     blocks[2][3 * SLICE]++;
     flipped.addAll(Set.of(new Slice(0, 1), new Slice(2, 1), new Slice(0, 2), new Slice(0, 3)));
-    assertEquals(2, salvage());
+    assertEquals(SalvageResult.of(2), salvage());
     assertArrayEquals(Checksums.slices(ByteBuffer.wrap(blocks[0])), store.stat(key(0)).crcs());
   }
 
-  private int salvage() throws IOException {
+  private SalvageResult salvage() throws IOException {
+    return salvage(BlockSalvage.Offer.NONE);
+  }
+
+  private SalvageResult salvage(BlockSalvage.Offer offer) throws IOException {
     int[] roots = new int[blocks.length];
-    BlockPlace place = new BlockPlace("here:1", store.diskId(), false);
+    BlockPlace place = new BlockPlace("here:1", store.diskId() + (moving ? 1 : 0), false);
     List<LossReply.Copy> copies = new ArrayList<>();
     for (int i = 0; i < blocks.length; i++) {
-      Bytes.put(store, key(i), blocks[i]);
+      if (!stored) {
+        Bytes.put(store, key(i), blocks[i]);
+      }
       roots[i] = store.stat(key(i)).root();
       copies.add(new LossReply.Copy(i, place));
     }
+    stored = true;
     var token = new BlockToken(0, 0, 0, 0, 0, 0, 0, new byte[0]);
     var task =
         new Task.Rebuild(
@@ -112,7 +147,7 @@ class BlockSalvageTest implements Peers {
             _ -> {},
             RealWorld.INSTANCE);
     return new BlockSalvage(RebuildPlan.of(task), store, ErasureCode.xor(2), server)
-        .run(copies, BlockSalvage.Offer.NONE);
+        .run(copies, offer);
   }
 
   private static BlockKey key(int index) {

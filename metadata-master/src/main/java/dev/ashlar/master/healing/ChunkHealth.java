@@ -159,6 +159,15 @@ public record ChunkHealth(
     return left <= g.policy.k() && !Chunks.has(available, index);
   }
 
+  /** The blocks, intact or salvaged, of which no readable disk has an up-to-date copy. */
+  long unsaved(GroupHealth g) {
+    long unsaved = 0;
+    for (int i = 0; i < g.policy.width(); i++) {
+      unsaved |= onMember(row, g, i) || onReplacement(row, g, i) ? 0 : Chunks.bit(i);
+    }
+    return unsaved & stored;
+  }
+
   boolean whole() {
     return available == stored;
   }

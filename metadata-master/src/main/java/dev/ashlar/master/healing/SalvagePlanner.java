@@ -47,7 +47,7 @@ public final class SalvagePlanner {
     List<String> targets = new ArrayList<>();
     for (int i = 0; i < group.policy.width(); i++) {
       long disk =
-          Chunks.has(row.onReplacement(), i) && group.replacement(i).readable()
+          chunk.loss().isBestOnReplacement(row, group.group, i) && group.replacement(i).readable()
               ? group.group.replacements()[i]
               : group.member(i).readable() ? group.group.members()[i] : 0;
       blocks.add(disk == 0 || !Chunks.has(chunk.stored(), i) ? BlockPlace.NOWHERE : place(i, disk));
@@ -99,7 +99,8 @@ public final class SalvagePlanner {
             sources,
             row.roots(),
             token(tokens)),
-        copies);
+        copies,
+        chunk.loss().gains());
   }
 
   /** Bytes on a silent disk are not lost, so nothing may take their place. */

@@ -69,13 +69,15 @@ final class ScanTotals {
     repairable |= chunk.needed() & (chunk.decodable(group) ? -1 : chunk.loss().incomplete());
     undecodable |= chunk.decodable(group) ? 0 : chunk.needed() & ~chunk.available();
     boolean recorded = chunk.loss().isBeyond(group.policy); // see OpenLosses
-    missingBlocks += recorded ? 0 : Long.bitCount(chunk.stored() & ~chunk.available());
+    long lacking = recorded ? chunk.unsaved(group) : chunk.stored() & ~chunk.available();
+    missingBlocks += Long.bitCount(lacking);
     for (int i = 0; i < group.policy.width(); i++) {
       if (Chunks.has(chunk.needed(), i)) {
         addPending(chunk, group, i, chunk.purpose(i, purposes.get(i)));
       }
     }
-    if (recorded) {
+    if (recorded) { // the rest of the chunk needs its redundancy too
+      degraded += lacking != 0 && chunk.loss().accepted() ? 1 : 0;
       return;
     }
     if (!chunk.decodable(group)) {

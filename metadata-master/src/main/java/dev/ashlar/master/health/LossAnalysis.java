@@ -43,19 +43,29 @@ public final class LossAnalysis {
   /**
    * The harm that a loss would do.
    *
-   * @param files some of the affected files
+   * @param files some of the files of the chunks that would become unreadable
+   * @param damaged those of the chunks that have lost bytes already, and may lose more
+   * @param neighbors some files of these chunks. The masters do not know whose bytes are at risk
    */
-  public record Impact(long chunks, List<String> files) {
+  public record Impact(long chunks, List<String> files, long damaged, List<String> neighbors) {
     public boolean safe() {
       return chunks == 0;
     }
 
     /** Returns the reason for refusing the loss. */
     public String describe() {
-      return Plural.of(chunks, "chunk")
-          + " would become unreadable"
-          + (files.isEmpty() ? "" : ", in " + String.join(", ", files))
-          + (files.size() < EXAMPLE_FILES ? "" : ", ...");
+      String unreadable =
+          Plural.of(chunks - damaged, "chunk") + " would become unreadable" + list(", in ", files);
+      String worse =
+          Plural.of(damaged, "damaged chunk")
+              + " may lose more bytes"
+              + list(neighbors.size() == 1 ? ", in " : ", in some of ", neighbors);
+      return damaged == 0 ? unreadable : damaged == chunks ? worse : unreadable + "; " + worse;
+    }
+
+    private static String list(String prefix, List<String> paths) {
+      return (paths.isEmpty() ? "" : prefix + String.join(", ", paths))
+          + (paths.size() < EXAMPLE_FILES ? "" : ", ...");
     }
   }
 
@@ -80,20 +90,23 @@ public final class LossAnalysis {
   public Impact impact(Set<Long> disks, Set<Long> givenUp) {
     LongPredicate kept = disk -> !disks.contains(disk);
     long chunks = 0;
+    long damaged = 0;
     SortedSet<String> files = new TreeSet<>();
+    SortedSet<String> neighbors = new TreeSet<>();
     for (GroupRow group : groupsAtRisk(kept, 0)) {
       Policy policy = Policies.of(group.policy());
       for (ChunkRow chunk : t.chunksOfGroup(group.id(), 0)) {
         BlockCopies copies = BlockCopies.intact(t, chunk, group, policy);
         LongPredicate usable = copies.decodable(group, readable) ? readable : recoverable;
-        if (copies.decodable(group, usable)
-            ? !copies.decodable(group, usable.and(kept))
-            : losesRemains(chunk, group, policy, givenUp)) {
-          chunks++;
-          if (files.size() < EXAMPLE_FILES) {
-            files(chunk, 0, EXAMPLE_FILES - files.size())
-                .forEach(inode -> files.add(Inodes.path(t, inode)));
+        if (!copies.decodable(group, usable)) {
+          if (losesRemains(chunk, group, policy, givenUp)) {
+            chunks++;
+            damaged++;
+            addExamples(chunk, neighbors);
           }
+        } else if (!copies.decodable(group, usable.and(kept))) {
+          chunks++;
+          addExamples(chunk, files);
         }
       }
     }
@@ -107,7 +120,14 @@ public final class LossAnalysis {
         }
       }
     }
-    return new Impact(chunks, List.copyOf(files));
+    return new Impact(chunks, List.copyOf(files), damaged, List.copyOf(neighbors));
+  }
+
+  private void addExamples(ChunkRow chunk, Set<String> paths) {
+    if (paths.size() < EXAMPLE_FILES) {
+      files(chunk, 0, EXAMPLE_FILES - paths.size())
+          .forEach(inode -> paths.add(Inodes.path(t, inode)));
+    }
   }
 
   /**
@@ -120,7 +140,10 @@ public final class LossAnalysis {
     LongPredicate kept = recoverable.and(disk -> !disks.contains(disk));
     boolean salvaged =
         remains.sources(group, recoverable).size() == Long.bitCount(remains.stored());
-    boolean redundant = salvaged && remains.decodable(group, kept);
+    boolean redundant =
+        salvaged
+            && remains.decodable(group, kept)
+            && loss.blocks().stream().noneMatch(LossRow.Remains::lagging);
     for (int i = 0; i < policy.width(); i++) {
       long[] holders =
           LongStream.of(

@@ -48,15 +48,17 @@ public final class StatusChecks {
   /**
    * Checks the leader's status.
    *
+   * @param known the problems that the report has so far
    * @param replacement gives the {@link DriveRemedy} of a disk
    */
   public static List<Problem> reasons(
       ClusterStatus status,
+      List<Problem> known,
       ClusterView view,
       LongPredicate isSsd,
       LongFunction<String> replacement) {
     StatusChecks checks = new StatusChecks(status, view, isSsd, replacement);
-    checks.checkData();
+    checks.checkData(known);
     status.masters().forEach(checks::checkMaster);
     status.servers().forEach(checks::checkServer);
     checks.checkDisks();
@@ -89,10 +91,14 @@ public final class StatusChecks {
     return (int) Math.max(0, reachable - (status.masters().size() / 2 + 1));
   }
 
-  private void checkData() {
+  private void checkData(List<Problem> known) {
     ClusterStatus.Redundancy data = status.redundancy();
+    // The status may be older than the report, so its lost chunks do not prove such a problem.
+    boolean explained =
+        known.stream()
+            .anyMatch(p -> p.code().equals("DATA_LOST") || p.code().equals("DATA_UNAVAILABLE"));
     // Missing blocks are counted at once, their chunks only after the next scan.
-    if (data.degraded() > 0 || data.missingBlocks() > 0 && data.lost() + data.away() == 0) {
+    if (data.degraded() > 0 || data.missingBlocks() > 0 && !explained) {
       reasons.add(
           Problem.warn(
                   "DATA_DEGRADED",

@@ -250,7 +250,8 @@ public final class HealthMonitor {
     checks.forEach(check -> reasons.addAll(check.reasons(topology)));
     WriteChecks writes = new WriteChecks(topology, view);
     reasons.addAll(writes.reasons(backlogs::awaitingSpace));
-    reasons.addAll(StatusChecks.reasons(current, view, topology::isSsd, this::replacement));
+    reasons.addAll(
+        StatusChecks.reasons(current, reasons, view, topology::isSsd, this::replacement));
     reasons.removeIf(problem -> StatusChecks.isAboutRemoved(problem, topology));
     reasons.addAll(new AbsorptionCheck(topology, view).reasons());
     reasons.addAll(tolerance.reasons());

@@ -56,7 +56,7 @@ public final class ChunkLocator {
       blocks = places(row, group, policy, view, _ -> true); // try unresponsive servers too
       if (includeMissing) {
         lost = lostBlocks(blocks, policy, absent);
-        addDoubtful(blocks, stored, group, policy, view);
+        addDoubtful(blocks, stored, loss, group, policy, view);
         addSilent(blocks, lost, group, view);
       }
     }
@@ -123,12 +123,17 @@ public final class ChunkLocator {
    * it is unavailable or they have been salvaged onto its replacement.
    */
   private static void addDoubtful(
-      List<BlockPlace> blocks, ChunkRow row, GroupRow group, Policy policy, ClusterView view) {
+      List<BlockPlace> blocks,
+      ChunkRow row,
+      LossRow loss,
+      GroupRow group,
+      Policy policy,
+      ClusterView view) {
     for (int i = 0; i < policy.width(); i++) {
       long member = group.members()[i];
       long replacement = group.replacements()[i];
       for (long disk :
-          Chunks.has(row.onReplacement(), i)
+          loss.isBestOnReplacement(row, group, i)
               ? new long[] {replacement, member}
               : new long[] {member, replacement}) {
         DiskView v = view.disk(disk);

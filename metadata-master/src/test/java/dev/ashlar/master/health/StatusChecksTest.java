@@ -63,7 +63,8 @@ final class StatusChecksTest {
   }
 
   private List<Problem> problems() {
-    return StatusChecks.reasons(status(), this::view, ssds::contains, disk -> "Swap " + disk);
+    return StatusChecks.reasons(
+        status(), List.of(), this::view, ssds::contains, disk -> "Swap " + disk);
   }
 
   private HealthReport report() {
@@ -153,6 +154,16 @@ final class StatusChecksTest {
     assertEquals(0, problems().getFirst().count());
     data = new ClusterStatus.Redundancy(9, 0, 9, 4, 0, 13, List.of(), 0);
     assertEquals(1, problems().getFirst().count());
+  }
+
+  @Test
+  void missingBlocksAreReportedIfTheLossEndsWhileHealthIsChecked() {
+    cluster("up", "up");
+    data = new ClusterStatus.Redundancy(9, 8, 0, 0, 1, 1, List.of(), 0);
+    assertEquals("WARN [DATA_DEGRADED]", verdict());
+    List<Problem> lost = List.of(Problem.error("DATA_LOST", "Bytes are lost", "Repair them"));
+    assertEquals(
+        List.of(), StatusChecks.reasons(status(), lost, this::view, ssds::contains, _ -> ""));
   }
 
   @Test

@@ -1,10 +1,16 @@
 package dev.ashlar.master.state;
 
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.healing.HealingPlanner;
+import dev.ashlar.master.health.LossAnalysis;
+import dev.ashlar.master.placement.Health;
+import dev.ashlar.master.placement.PlacementSettings;
+import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LossRow;
+import dev.ashlar.master.state.table.LossRow.Remains;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.store.MemoryStore;
 import dev.ashlar.protocol.BlockKey;
@@ -13,15 +19,21 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.LossRequest;
+import dev.ashlar.protocol.message.LossRequest.SalvageResult;
 import dev.ashlar.protocol.message.RecordCodec;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** How salvages and acceptances change a chunk of rs-2-1. */
 final class LossRowTest {
+  private static final long SPARE = 900;
+  private static final SalvageResult REPAIRED = new SalvageResult(1, true, false, false);
+
+  private final TestView view = new TestView();
   private final StateFixture world =
       new StateFixture(new MemoryStore(), "rs-2-1", FeatureLevel.INITIAL).withGroup();
   private final ChunkRow chunk = world.chunk(world.file(Attr.ROOT, "file", 1, 1), 0);
@@ -40,16 +52,18 @@ final class LossRowTest {
   @Test
   void storedRowsAndEntriesKeepTheirMeaning() throws DecodeException {
     assertStored(
-        "ec36080702030406080a0c",
+        "ec360d0c02030406080a040c0100010e",
         new ContentLogCommand.BlockSalvaged(
-            new LossRequest.Salvaged(1, new BlockKey(2, 3, 4), 5, 6)));
+            new LossRequest.Salvaged(
+                1, new BlockKey(2, 3, 4), 5, new SalvageResult(6, true, false, true), 7)));
     assertStored(
         "ed360601040204060a",
         new ContentLogCommand.AcceptLosses(List.of(new ContentLogCommand.LostBlocks(1, 2, 3, 5))));
-    byte[] row = HexFormat.of().parseHex("0f06030000000200000000ffffffff01");
-    LossRow decoded = RecordCodec.decode(LossRow.class, row);
-    assertArrayEquals(
-        row, RecordCodec.encode(new LossRow(3, new int[] {2, 0, LossRow.UNKNOWN}, true)));
+    String row = "13060304040a0100040000000004010000000108";
+    var blocks = List.of(new Remains(2, 5, true, false), Remains.COMPLETE, Remains.NOT_SALVAGED);
+    assertEquals(
+        row, HexFormat.of().formatHex(RecordCodec.encode(new LossRow(3, blocks, true, 4))));
+    LossRow decoded = RecordCodec.decode(LossRow.class, HexFormat.of().parseHex(row));
     assertEquals(0b101, decoded.incomplete());
   }
 
@@ -94,6 +108,84 @@ final class LossRowTest {
   }
 
   @Test
+  void aSalvageThatARepairHasOvertakenIsRepeated() {
+    salvaged(0, disk(0), REPAIRED, 0);
+    salvaged(2, disk(2), SalvageResult.of(2), 0);
+    assertEquals(0b100, row().missing());
+    salvaged(2, 1);
+    salvaged(0, 1);
+    assertEquals(0, row().missing());
+  }
+
+  @Test
+  void aMirrorsCopyThatCatchesUpLeavesTheRepairedOneInPlace() {
+    try (StateFixture mirror =
+        new StateFixture(new MemoryStore(), "mirror-2", FeatureLevel.INITIAL).withGroup()) {
+      long file = mirror.file(Attr.ROOT, "file", 1, 1);
+      mirror.raiseLevel(FeatureLevel.SALVAGE);
+      mirror.settle();
+      int[][] steps = {{0, 2}, {1, 2}, {0, 1}, {1, 1}};
+      for (int[] step : steps) {
+        ChunkRow row = mirror.chunk(file, 0);
+        var report =
+            new LossRequest.Salvaged(
+                1,
+                new BlockKey(row.chunk(), row.version(), step[0]),
+                mirror.group(1).members()[step[0]],
+                SalvageResult.of(step[1]),
+                mirror.tables(t -> LossRow.of(t, row).gains()));
+        StateFixture.done(mirror.apply(new ContentLogCommand.BlockSalvaged(report)));
+      }
+      assertEquals(0, mirror.chunk(file, 0).missing());
+    }
+  }
+
+  @Test
+  void aRepairOutdatesBothCopiesOfAMovingBlock() {
+    salvaged(2, 2);
+    startMove(2);
+    salvaged(2, SPARE, SalvageResult.of(2), 0);
+    salvaged(0, disk(0), REPAIRED, 0);
+    assertEquals(List.of(0b100L, 0L), List.of(row().missing(), row().onReplacement()));
+    assertTrue(loss().isBestOnReplacement(row(), world.group(1), 2));
+  }
+
+  @Test
+  void anAcceptedLossIsDegradedUntilItsRemainsAreSaved() {
+    accept(0b101);
+    salvaged(0, 2);
+    salvaged(2, 2);
+    startMove(2);
+    assertEquals(List.of(0L, 0L), List.of(totals().degraded(), totals().missingBlocks()));
+    salvaged(0, 1);
+    assertEquals(List.of(1L, 1L), List.of(totals().degraded(), totals().missingBlocks()));
+    salvaged(2, SPARE, SalvageResult.of(2), loss().gains());
+    assertEquals(0, totals().degraded());
+    view.set(Health.LOST, disk(1));
+    assertEquals(1, totals().degraded());
+  }
+
+  @Test
+  void parityIsNeededWhileADataBlockLacksSlicesThatItSupplies() {
+    salvaged(0, 2);
+    salvaged(2, 1);
+    assertTrue(impactOfFailing(2).safe());
+    salvaged(0, disk(0), new SalvageResult(2, false, false, true), 0);
+    assertEquals("1 damaged chunk may lose more bytes, in /file", impactOfFailing(2).describe());
+  }
+
+  @Test
+  void aMoveReadsUnreadableSectorsOnceMore() {
+    var unread = new SalvageResult(2, false, true, false);
+    startMove(0);
+    salvaged(0, SPARE, unread, 0);
+    assertEquals(0, row().onReplacement());
+    assertTrue(loss().block(0).postponed());
+    salvaged(0, SPARE, unread, 0);
+    assertEquals(1, row().onReplacement());
+  }
+
+  @Test
   void theLossGoesWithItsChunk() {
     salvaged(0, 2);
     salvaged(2, 2);
@@ -108,8 +200,36 @@ final class LossRowTest {
   }
 
   private void salvaged(int index, int lostSlices) {
-    var result = new LossRequest.Salvaged(1, key(index), disk(index), lostSlices);
-    StateFixture.done(world.apply(new ContentLogCommand.BlockSalvaged(result)));
+    salvaged(index, disk(index), SalvageResult.of(lostSlices), loss().gains());
+  }
+
+  private void salvaged(int index, long disk, SalvageResult result, long gains) {
+    var report = new LossRequest.Salvaged(1, key(index), disk, result, gains);
+    StateFixture.done(world.apply(new ContentLogCommand.BlockSalvaged(report)));
+  }
+
+  private LossRow loss() {
+    return world.tables(t -> LossRow.of(t, chunk));
+  }
+
+  private void startMove(int index) {
+    world.apply(new LogCommand.RegisterServer("spare", "spare:1", "", 0));
+    world.apply(new LogCommand.RegisterDisk(SPARE, "spare", "/", "", 1L << 40, false));
+    StateFixture.done(
+        world.apply(
+            new LogCommand.StartReplacement(1, world.group(1).epoch(), index, SPARE, true)));
+  }
+
+  private LossAnalysis.Impact impactOfFailing(int index) {
+    Set<Long> disks = Set.of(disk(index));
+    return world.tables(t -> new LossAnalysis(t, Topology.load(t), view).impact(disks, disks));
+  }
+
+  private HealingPlanner.Totals totals() {
+    var planner = new HealingPlanner(HealingPlanner.Limits.DEFAULT, PlacementSettings.DEFAULT);
+    return world
+        .tables(t -> planner.plan(t, Topology.load(t), view, List.of(), _ -> false, _ -> false, 0))
+        .totals();
   }
 
   private BlockKey key(int index) {

@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
@@ -47,10 +48,27 @@ record ChunkLoss(InProcessCluster cluster, AshlarFileSystem fs) {
     for (int i : doomed) {
       delete(chunk, i);
     }
-    for (int i : doomed) { // only now, so that no block is rebuilt from the others
-      report(chunk, i);
-    }
-    InProcessCluster.await("the masters to notice the loss", () -> lostChunks() > before);
+    // Only now, so that no block is rebuilt from the others.
+    reportUntil(
+        chunk,
+        IntStream.of(doomed).boxed().toList(),
+        "the masters to notice the loss",
+        () -> lostChunks() > before);
+  }
+
+  /** Repeats the reports, because the leader drops one while it is busy or verifies that block. */
+  void reportUntil(ChunkPlace chunk, List<Integer> blocks, String what, Await.Condition condition) {
+    InProcessCluster.await(
+        what,
+        () -> {
+          if (condition.holds()) {
+            return true;
+          }
+          for (int block : blocks) {
+            report(chunk, block);
+          }
+          return false;
+        });
   }
 
   /** Changes one bit of a stored slice, and tells nobody. */

@@ -11,6 +11,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import dev.ashlar.protocol.message.ExtentRequest;
@@ -20,6 +21,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -110,10 +112,22 @@ abstract class DamageFixture {
         loss.spoil(chunk, block, slice);
       }
     }
-    for (int block : blocks) {
-      loss.report(chunk, block);
-    }
-    InProcessCluster.await("the masters to notice the loss", () -> loss.lostChunks() > before);
+    loss.reportUntil(
+        chunk, blocks, "the masters to notice the loss", () -> loss.lostChunks() > before);
+  }
+
+  /** Waits until no block is being rebuilt or moved, so that the places of chunks stay valid. */
+  void awaitRest() {
+    InProcessCluster.await(
+        "rebuilds and moves to end",
+        () -> {
+          ClusterStatus status = fs.admin().status();
+          return !status.rebuild().active()
+              && status.redundancy().missingBlocks() == 0
+              && status.groups().stream()
+                  .flatMapToLong(group -> Arrays.stream(group.replacements()))
+                  .allMatch(disk -> disk == 0);
+        });
   }
 
   /** The codes of the problems with data and disks. */

@@ -59,6 +59,7 @@ class RepairTest extends DamageFixture {
     assertFalse(before.isEmpty());
 
     drain(drained);
+    awaitRest();
     assertEquals(before, lostRanges());
 
     cluster.run("repair", "--verify", home.resolve("copy").toString(), "/").mustSucceed();

@@ -46,6 +46,7 @@ class SalvageTest extends DamageFixture {
     cluster.run("disk", "remove", disk(chunk, 0)).mustSucceed();
     drain(disk(chunk, 1));
     cluster.run("disk", "remove", disk(chunk, 1)).mustSucceed();
+    awaitRest();
     awaitProblems("DATA_LOST");
     assertEquals(Set.of("/in/20", "/in/5"), unreadable());
 
@@ -78,18 +79,23 @@ class SalvageTest extends DamageFixture {
                 .contains("accepted the loss of 16384 bytes in 1 file: /in/20"));
 
     // The rest of the chunk has two copies again, and the acceptance outlasts the loss of one.
+    awaitRest();
     ChunkPlace salvaged = chunkOf("/in/5");
-    cluster.run("disk", "fail", disk(salvaged, 0)).mustSucceed();
+    // A late report of the old damage has a copy salvaged again, and it does not count meanwhile.
+    InProcessCluster.await(
+        "both copies to count", () -> cluster.run("disk", "fail", disk(salvaged, 0)).exit() == 0);
     awaitProblems("DISK_FAILED");
     drain(disk(salvaged, 1));
     cluster.run("disk", "remove", disk(salvaged, 1)).mustSucceed();
     awaitProblems("DISK_FAILED");
     assertEquals(Set.of("/in/20"), unreadable());
 
+    awaitRest();
     ChunkPlace moved = chunkOf("/in/5");
     loss.spoil(moved, 0, sliceOf("/in/10", 25_000));
     loss.spoil(moved, 1, sliceOf("/in/10", 25_000));
     assertEquals(Set.of("/in/10", "/in/20"), unreadable());
+    loss.reportUntil(moved, List.of(0, 1), "the new loss", () -> problems().contains("DATA_LOST"));
     awaitProblems("DATA_LOST", "DISK_FAILED");
 
     cluster.run("repair", local("10", files.get("/in/10")), "/in/10").mustSucceed();
@@ -164,16 +170,14 @@ class SalvageTest extends DamageFixture {
     ChunkPlace chunk = chunkOf("/f");
     loss.spoil(chunk, 0, 3);
     cluster.run("disk", "fail", disk(chunk, 2)).mustSucceed();
-    loss.report(chunk, 0);
-    awaitSalvages(1);
+    loss.reportUntil(chunk, List.of(0), "the salvage", () -> hasSalvaged(1));
 
     cluster.run("disk", "resume", disk(chunk, 2)).mustSucceed();
     InProcessCluster.await("the rebuild", () -> cluster.run("fsck", "--verify").exit() == 0);
   }
 
-  private void awaitSalvages(int blocks) {
-    InProcessCluster.await(
-        "the salvage", () -> fs.admin().status().rebuild().doneBlocks() >= blocks);
+  private boolean hasSalvaged(int blocks) throws AshlarException {
+    return fs.admin().status().rebuild().doneBlocks() >= blocks;
   }
 
   @Test
@@ -182,7 +186,7 @@ class SalvageTest extends DamageFixture {
     put(fs, "/f", "mirror-2", bytes(100_000));
     ChunkPlace chunk = chunkOf("/f");
     spoil(chunk, List.of(0, 1), 2);
-    awaitSalvages(2);
+    InProcessCluster.await("the salvage", () -> hasSalvaged(2));
     loss.delete(chunk, 0);
     int server = serverOf(chunk, 0);
     cluster.stopServer(server); // its disks are compared when it returns
@@ -212,6 +216,7 @@ class SalvageTest extends DamageFixture {
     awaitProblems("DISK_FAILED");
     cluster.run("disk", "remove", disk(chunk, 0)).mustSucceed();
     cluster.run("disk", "remove", disk(chunk, 1)).mustSucceed();
+    awaitRest();
     awaitProblems();
     assertNull(read("/f"));
 
@@ -229,8 +234,8 @@ class SalvageTest extends DamageFixture {
     int silent = serverOf(chunk, 0);
     cluster.stopServer(silent);
     loss.spoil(chunk, 1, 2);
-    loss.report(chunk, 1);
-    InProcessCluster.await("the damage to be known", () -> problems().contains("DATA_UNAVAILABLE"));
+    loss.reportUntil(
+        chunk, List.of(1), "the damage to be known", () -> problems().contains("DATA_UNAVAILABLE"));
     assertEquals(1, cluster.run("repair", "--accept-loss").exit());
 
     cluster.run("disk", "drain", disk(chunk, 1), "--force").mustSucceed();

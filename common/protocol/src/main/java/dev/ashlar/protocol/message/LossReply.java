@@ -7,9 +7,11 @@ public sealed interface LossReply extends MasterReply.Loss {
   /**
    * @param task the block, its target disk and its chunk; the sources are not used
    * @param copies all places that may have a part of a block of the chunk
+   * @param gains how often the chunk has gained slices so far
    */
   @Tag(7050)
-  record SalvagePlan(MasterReply.Task.Rebuild task, List<Copy> copies) implements LossReply {}
+  record SalvagePlan(MasterReply.Task.Rebuild task, List<Copy> copies, long gains)
+      implements LossReply {}
 
   /** A place that may have the block with this index. */
   record Copy(int index, BlockPlace place) {}

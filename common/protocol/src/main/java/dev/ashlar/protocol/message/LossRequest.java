@@ -12,10 +12,25 @@ public sealed interface LossRequest extends MasterRequest.Loss {
   /**
    * From a server that has stored all that is left of a block. Answered by Done.
    *
-   * @param lostSlices 0 if the block is complete
+   * @param gains copied from the {@link LossReply.SalvagePlan}
    */
   @Tag(7001)
-  record Salvaged(long group, BlockKey block, long disk, int lostSlices) implements LossRequest {}
+  record Salvaged(long group, BlockKey block, long disk, SalvageResult result, long gains)
+      implements LossRequest {}
+
+  /**
+   * What a salvage has achieved.
+   *
+   * @param lostSlices 0 if the block is complete
+   * @param repaired whether it has taken bytes from outside the cluster
+   * @param unread whether another disk has a lost slice, but failed to read it
+   * @param lagging whether the disk has kept its old copy, although other disks supply more slices
+   */
+  record SalvageResult(int lostSlices, boolean repaired, boolean unread, boolean lagging) {
+    public static SalvageResult of(int lostSlices) {
+      return new SalvageResult(lostSlices, false, false, false);
+    }
+  }
 
   /** Asks for the remains of a chunk. Answered by {@link LossReply.Located}. */
   @Tag(7002)

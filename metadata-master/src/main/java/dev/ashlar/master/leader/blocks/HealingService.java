@@ -20,6 +20,8 @@ import dev.ashlar.master.query.BlockQueries;
 import dev.ashlar.master.state.LogCommand;
 import dev.ashlar.master.state.LogCommand.DiskBlock;
 import dev.ashlar.master.state.Tokens;
+import dev.ashlar.master.state.table.LossRow;
+import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
@@ -63,6 +65,9 @@ public final class HealingService {
    * The backoff limit for chunks with too few intact blocks, where each attempt may read them all.
    */
   private static final long MAX_UNDECODABLE_RETRY_NS = 600_000_000_000L;
+
+  /** The pause before a move reads unreadable sectors again. It outlasts a reset of the link. */
+  private static final long UNREAD_RETRY_NS = 30_000_000_000L;
 
   /** Tasks queued per server beyond its free slots, so that it does not idle between plans. */
   private static final int EXTRA_QUEUED_TASKS = 8;
@@ -306,7 +311,7 @@ public final class HealingService {
       rate.add(Math.max(bytes, t.bytes()));
     }
     if (t.salvage()) { // its server has had the result recorded
-      recorded(List.of(new DiskBlock(t.group(), t.block(), t.disk())), false);
+      salvaged(t);
       return;
     }
     synchronized (recording) {
@@ -314,6 +319,24 @@ public final class HealingService {
       if (unrecorded.size() == MAX_BATCH) {
         recordRebuilt();
       }
+    }
+  }
+
+  private void salvaged(RebuildTask t) {
+    boolean postponed =
+        metadata.read(tables -> {
+          ChunkRow row = tables.chunkById(t.group(), t.block().chunk());
+          return row != null && LossRow.of(tables, row).block(t.block().index()).postponed();
+        });
+    if (!postponed) {
+      recorded(List.of(new DiskBlock(t.group(), t.block(), t.disk())), false);
+      return;
+    }
+    synchronized (this) {
+      busy.remove(t.block());
+      long untilNs = clock.getAsLong() + UNREAD_RETRY_NS;
+      failed.put(
+          t.block(), new Failure(untilNs, RETRY_NS, t.left(), t.disk(), "unreadable sectors"));
     }
   }
 

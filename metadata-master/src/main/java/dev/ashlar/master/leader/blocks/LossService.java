@@ -54,7 +54,7 @@ public final class LossService {
           metadata.read(t -> planner(t, m.chunk(), view).locate(tokens));
       case LossRequest.Salvaged m -> {
         Message reply = metadata.proposeAndWait(new ContentLogCommand.BlockSalvaged(m));
-        if (m.lostSlices() == 0) {
+        if (m.result().lostSlices() == 0) {
           liveness.compareSoon(misplaced.remove(m.block()));
         }
         yield reply;

@@ -35,7 +35,10 @@ public record BlockCommands(Changes c) {
     for (DiskBlock b : m.blocks()) {
       ChunkRow row = c.chunkById(b.group(), b.block().chunk());
       if (row != null && LossRow.of(c, row).incomplete() != 0) {
-        new LossCommands(c).salvaged(new LossRequest.Salvaged(b.group(), b.block(), b.disk(), 0));
+        new LossCommands(c)
+            .salvaged(
+                new LossRequest.Salvaged(
+                    b.group(), b.block(), b.disk(), LossRequest.SalvageResult.of(0), 0));
       } else {
         change(b, true);
       }

@@ -5,6 +5,7 @@ import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Chunks;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.LossRow;
+import dev.ashlar.master.state.table.LossRow.Remains;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
@@ -12,12 +13,14 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.LossRequest;
-import java.util.Arrays;
 import java.util.stream.IntStream;
 
 /** Applies the commands that change a chunk's {@link LossRow}. */
 public record LossCommands(Changes c) {
-  /** Records that a disk has all that is left of a block. */
+  /**
+   * Records that a disk has all that is left of a block. If it has gained slices, all other copies
+   * of the chunk's incomplete blocks must be salvaged again.
+   */
   public void salvaged(LossRequest.Salvaged m) {
     c.requireLevel(FeatureLevel.SALVAGE, "Salvaging a block");
     ChunkRow row = c.chunkById(m.group(), m.block().chunk());
@@ -28,23 +31,39 @@ public record LossCommands(Changes c) {
         || c.groupOf(row).slotOf(m.disk()) != index) {
       return; // the chunk was deleted, or the disk has left its slot
     }
-    if (m.lostSlices() < 0) {
-      throw new Refusal(ErrorCode.INVALID, "A block cannot lack " + m.lostSlices() + " slices");
+    LossRequest.SalvageResult result = m.result();
+    int lost = result.lostSlices();
+    if (lost < 0) {
+      throw new Refusal(ErrorCode.INVALID, "A block cannot lack " + lost + " slices");
     }
     GroupRow group = c.groupOf(row);
     Policy policy = Inodes.policy(group.policy());
     LossRow before = LossRow.of(c, row);
-    int lostBefore = before.lostSlices(index);
+    boolean onMember = group.members()[index] == m.disk();
+    // A mirror's copy that catches up with the best one has nothing new for the others.
+    boolean gained =
+        lost == 0
+            || result.repaired()
+            || (lost < before.lostSlices(index) && (policy.k() > 1 || lost < fewestLost(before)));
+    boolean outdated = lost > 0 && m.gains() != before.gains();
+    // The old disk may be removed after the move, so its unreadable sectors get another chance.
+    boolean postponed =
+        result.unread() && !onMember && !result.repaired() && !before.block(index).postponed();
+
     long bit = Chunks.bit(index);
-    ChunkRow changed =
-        group.members()[index] == m.disk()
-            ? Chunks.masks(row, group, row.missing() & ~bit, row.onReplacement())
-            : Chunks.masks(row, group, row.missing(), row.onReplacement() | bit);
-    if (m.lostSlices() == 0 || m.lostSlices() < lostBefore) {
-      changed = afterGain(changed, group, before, index, m.disk());
+    long stale = gained ? before.incomplete() : 0;
+    long missing = row.missing() | stale;
+    long onReplacement = row.onReplacement() & ~stale;
+    if (onMember) {
+      missing = outdated ? missing | bit : missing & ~bit;
+    } else {
+      onReplacement = outdated || postponed ? onReplacement & ~bit : onReplacement | bit;
     }
-    c.chunkChanges().updateChunk(row, changed);
-    LossRow after = before.with(row, index, m.lostSlices());
+    c.chunkChanges().updateChunk(row, Chunks.masks(row, group, missing, onReplacement));
+
+    Remains remains =
+        lost == 0 ? Remains.COMPLETE : new Remains(lost, m.disk(), result.lagging(), postponed);
+    LossRow after = (gained ? before.withGain() : before).with(row, index, remains);
     after
         .withAccepted(before.accepted() && !hasGrown(before, after, policy, index))
         .store(c, row, policy);
@@ -66,32 +85,11 @@ public record LossCommands(Changes c) {
   }
 
   private static int fewestLost(LossRow loss) {
-    return Arrays.stream(loss.lostSlices())
+    return loss.blocks().stream()
+        .mapToInt(Remains::lostSlices)
         .filter(lost -> lost > 0)
         .min()
         .orElse(Integer.MAX_VALUE);
-  }
-
-  /**
-   * Returns the row after a disk has gained slices of a block. The block's other copy is then
-   * outdated if it is incomplete, and the other incomplete blocks must be salvaged again.
-   */
-  private static ChunkRow afterGain(
-      ChunkRow row, GroupRow group, LossRow loss, int index, long disk) {
-    long missing = row.missing();
-    long onReplacement = row.onReplacement();
-    for (int i = 0; i < group.members().length; i++) {
-      if (Chunks.has(loss.incomplete(), i)) {
-        long outdated = i != index ? group.target(i) : otherDisk(group, i, disk);
-        missing |= outdated == group.members()[i] ? Chunks.bit(i) : 0;
-        onReplacement &= outdated == group.members()[i] ? -1 : ~Chunks.bit(i);
-      }
-    }
-    return Chunks.masks(row, group, missing, onReplacement);
-  }
-
-  private static long otherDisk(GroupRow group, int index, long disk) {
-    return disk == group.members()[index] ? group.replacements()[index] : group.members()[index];
   }
 
   /** Accepts the loss of some chunks. Their lost blocks no longer wait for failed disks. */
@@ -105,7 +103,7 @@ public record LossCommands(Changes c) {
       LossRow loss = LossRow.of(c, row);
       for (int i = 0; i < row.roots().length; i++) {
         if (Chunks.has(lost.blocks() & ~loss.incomplete(), i)) {
-          loss = loss.with(row, i, LossRow.UNKNOWN);
+          loss = loss.with(row, i, Remains.NOT_SALVAGED);
         }
       }
       loss.withAccepted(true).store(c, row, Inodes.policy(c.groupOf(row).policy()));
