@@ -52,6 +52,9 @@ final class StoreReader {
 
   private final StoreState state;
 
+  /** More extents are small, and the kernel's read-ahead then saves requests. */
+  private static final int MAX_UNCACHED_EXTENTS = 6;
+
   /** Pooled to reuse their direct buffers. */
   private final ArrayBlockingQueue<BlockVerifier> verifiers = new ArrayBlockingQueue<>(2);
 
@@ -150,7 +153,9 @@ final class StoreReader {
     requireRange(key, offset, length);
     try (var _ = state.epochs.pin()) {
       Part part = Part.of(sealedRow(key), offset, length);
-      return part.length() > into.remaining() ? null : copy(part, into, SegmentFile::readUncached);
+      return part.length() > into.remaining() || part.extents().size() > MAX_UNCACHED_EXTENTS
+          ? null
+          : copy(part, into, SegmentFile::readUncached);
     }
   }
 

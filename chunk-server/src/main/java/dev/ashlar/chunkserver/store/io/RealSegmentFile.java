@@ -3,6 +3,7 @@ package dev.ashlar.chunkserver.store.io;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.WriteTuning;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
@@ -343,17 +344,37 @@ public final class RealSegmentFile implements SegmentFile {
 
   @Override
   public boolean readUncached(ByteBuffer into, long position) {
-    if (!owner.direct()
-        || position % DirectAppender.PAGE != 0
-        || into.remaining() % DirectAppender.PAGE != 0) {
+    boolean aligned =
+        position % DirectAppender.PAGE == 0
+            && into.remaining() % DirectAppender.PAGE == 0
+            && into.alignmentOffset(into.position(), DirectAppender.PAGE) == 0;
+    if (!owner.direct() || (!aligned && into.remaining() >= DirectAppender.UNCOPIED_BYTES)) {
       return false;
     }
     try (FileChannel direct = FileChannel.open(path, StandardOpenOption.READ, DirectOption.get())) {
-      direct.read(into, position);
+      if (aligned) {
+        direct.read(into, position);
+      } else {
+        readPagesAround(direct, into, position);
+      }
       return !into.hasRemaining();
     } catch (IOException | UnsupportedOperationException e) {
       LOG.debug("Cannot read {} with direct I/O", path, e);
       return false;
+    }
+  }
+
+  /** Serves the small end of a large block, which is stored without alignment. */
+  private static void readPagesAround(FileChannel direct, ByteBuffer into, long position)
+      throws IOException {
+    int page = DirectAppender.PAGE;
+    int skipped = (int) (position % page);
+    int end = skipped + into.remaining();
+    try (Arena arena = Arena.ofConfined()) {
+      ByteBuffer pages = arena.allocate((long) Math.ceilDiv(end, page) * page, page).asByteBuffer();
+      if (direct.read(pages, position - skipped) >= end) {
+        into.put(pages.slice(skipped, end - skipped));
+      }
     }
   }
 

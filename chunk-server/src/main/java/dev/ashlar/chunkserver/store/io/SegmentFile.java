@@ -50,8 +50,8 @@ public interface SegmentFile extends AutoCloseable {
   }
 
   /**
-   * Fills the rest of a page-aligned buffer from the device, bypassing the page cache. Returns
-   * false if that is impossible or fails; an ordinary read then tells whether the disk is at fault.
+   * Fills the rest of a direct buffer from the device, bypassing the page cache. Returns false if
+   * that is impossible or fails; an ordinary read then tells whether the disk is at fault.
    */
   default boolean readUncached(ByteBuffer into, long position) {
     return false;

@@ -52,6 +52,26 @@ class RealSegmentFileTest {
     return bytes;
   }
 
+  @Test
+  void smallUnalignedEndIsReadWithoutThePageCache() throws IOException {
+    byte[] content = random(Seed.random(), DirectAppender.UNCOPIED_BYTES + 50_000);
+    try (SegmentFile file = io.create(NAME)) {
+      file.write(0, ByteBuffer.wrap(content));
+      file.sync();
+      file.endWriting();
+      ByteBuffer into =
+          ByteBuffer.allocateDirect(2 * content.length).alignedSlice(DirectAppender.PAGE);
+      assumeTrue(
+          file.readUncached(into.limit(DirectAppender.UNCOPIED_BYTES), 0),
+          "The file system has no direct I/O");
+      assertTrue(file.readUncached(into.limit(into.position() + 49_900), content.length - 49_900));
+      assertEquals(
+          ByteBuffer.wrap(content, content.length - 49_900, 49_900),
+          into.slice(DirectAppender.UNCOPIED_BYTES, 49_900));
+      assertFalse(file.readUncached(into.clear().limit(101), content.length - 100));
+    }
+  }
+
   /** Random appends, syncs, truncations and reopenings, compared with a byte array. */
   @Test
   void syncedContentEqualsAppendedContent() throws IOException {
