@@ -52,6 +52,8 @@ record SmartReport(Drive.@Nullable Smart smart, String problem) {
 
   private static final String NVME = "nvme_smart_health_information_log/";
   private static final long NVME_TEMPERATURE_WARNING = 0x02;
+  private static final long SCSI_WARNING = 0x0b;
+  private static final long SCSI_TEMPERATURE_EXCEEDED = 0x01;
 
   // The limits in degrees Celsius for a drive that states none, or an implausible one.
   private static final long HARD_DISK_LIMIT = 60;
@@ -98,9 +100,12 @@ record SmartReport(Drive.@Nullable Smart smart, String problem) {
   private static Drive.Smart summary(SmartDocument report, long nowMs) {
     List<SmartDocument> attributes = report.series("ata_smart_attributes/table/", "name");
     long warnings = report.number(NVME + "critical_warning");
-    boolean failing =
-        report.text("smart_status/passed").equals("false") && warnings != NVME_TEMPERATURE_WARNING;
-    boolean overheated = (warnings & NVME_TEMPERATURE_WARNING) != 0;
+    boolean scsiHeat =
+        report.number("smart_status/scsi/asc") == SCSI_WARNING
+            && report.number("smart_status/scsi/ascq") == SCSI_TEMPERATURE_EXCEEDED;
+    boolean onlyHeat = scsiHeat || warnings == NVME_TEMPERATURE_WARNING;
+    boolean failing = report.text("smart_status/passed").equals("false") && !onlyHeat;
+    boolean overheated = scsiHeat || (warnings & NVME_TEMPERATURE_WARNING) != 0;
     for (SmartDocument attribute : attributes) {
       if (attribute.text("when_failed").equals("now")) {
         boolean aboutHeat = attribute.text("name").contains("Temperature");

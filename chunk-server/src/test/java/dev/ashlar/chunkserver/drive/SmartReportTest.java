@@ -149,6 +149,15 @@ final class SmartReportTest {
   }
 
   @Test
+  void scsiWarningAboutHeatIsNoFailure() {
+    String status = "{'smart_status': {'passed': false, 'scsi': {'asc': %d, 'ascq': %d}}}";
+    assertEquals(
+        new Smart(false, 0, 0, 0, 0, 0, 0, 0, true), report(status.formatted(0x0b, 1)).smart());
+    assertTrue(report(status.formatted(0x0b, 3)).smart().failing(), "a self-test failed");
+    assertTrue(report(status.formatted(0x5d, 1)).smart().failing(), "a failure is predicted");
+  }
+
+  @Test
   void attributeThatPredictsAFailureOverridesTheVerdict() {
     String attribute = "{'name': '%s', 'when_failed': '%s', 'flags': {'prefailure': %s}}";
     assertTrue(ata(attribute.formatted("Helium_Level", "now", true)).failing());
