@@ -4,6 +4,7 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.Topology;
 import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.protocol.Plural;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -132,13 +133,15 @@ public final class HealingLog {
         if (!active && mayStart) {
           active = true;
           startNs = nowNs;
-          announce("%s started: %s blocks pending".formatted(name, pending));
+          announce("%s started: %s pending".formatted(name, Plural.of(pending, "block")));
         }
       } else if (active && nowNs - lastBusyNs >= IDLE_NS) {
         announce(
-            "%s finished: %s blocks written in %s s"
+            "%s finished: %s written in %s s"
                 .formatted(
-                    name, done - doneBefore, Math.ceilDiv(lastBusyNs - startNs, 1_000_000_000L)));
+                    name,
+                    Plural.of(done - doneBefore, "block"),
+                    Math.ceilDiv(lastBusyNs - startNs, 1_000_000_000L)));
         active = false;
         doneBefore = done;
       }

@@ -20,6 +20,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.DiskHold;
 import java.time.Duration;
@@ -335,8 +336,8 @@ public final class LifecycleActions {
     return forecast.lessEvenGroups() == 0
         ? ""
         : "\nWarning: "
-            + forecast.lessEvenGroups()
-            + " placement groups will have more blocks on one host or in one domain; 'ashlar health' shows which losses are survived";
+            + Plural.of(forecast.lessEvenGroups(), "placement group")
+            + " will have more blocks on one host or in one domain; 'ashlar health' shows which losses are survived";
   }
 
   private void checkRemoval(String kind, String name, Set<Long> disks) throws AshlarException {

@@ -25,6 +25,7 @@ import dev.ashlar.master.state.table.Rows.ChunkRow;
 import dev.ashlar.master.state.table.Rows.GroupRow;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockToken;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -434,8 +435,8 @@ public final class HealingService {
       reasons.add(
           Problem.warn(
               "SPREAD_BLOCKED",
-              uneven
-                  + " placement groups cannot be spread evenly over hosts and domains for lack of free space",
+              Plural.of(uneven, "placement group")
+                  + " cannot be spread evenly over hosts and domains for lack of free space",
               DiskAdvice.relieveFullestHost(metadata.topology(), liveness) + ", or delete files"));
     }
     return reasons;
