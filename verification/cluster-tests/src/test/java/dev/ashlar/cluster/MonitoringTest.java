@@ -220,6 +220,7 @@ class MonitoringTest {
     assertEquals(0, browser.count("main img"));
     open("servers");
     browser.awaitText("[aria-label='Chunk servers']", Release.VERSION);
+    browser.awaitText("[aria-label='Disk errors'] tbody", "OK");
   }
 
   @Test

@@ -30,6 +30,7 @@ export function duration(ms) {
 }
 
 export const date = time => new Date(time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+export const day = time => new Date(time).toLocaleDateString(undefined, { dateStyle: 'medium' });
 
 /** Sorts by a text field, with server-2 before server-10. */
 export const sorted = (items, field) => items.toSorted((a, b) => collator.compare(a[field], b[field]));

@@ -1,11 +1,15 @@
 import { html } from '../dom.js';
-import { bytes, date, duration, number, rate, sorted } from '../format.js';
+import { bytes, date, day, duration, number, plural, rate, sorted } from '../format.js';
 import { fillOf, stateOf } from '../hosts.js';
 import { badge, card, empty, fillBar, link, name, pager, table } from '../widgets.js';
 
 export const title = 'Servers';
 
 const SERVERS_PER_PAGE = 50;
+const DISK_COLUMNS = [
+  ['Server', disk => name(disk.server)],
+  ['Path', disk => name(disk.path), 'wrap'],
+];
 
 export function render({ status, parameters }) {
   if (!status.cluster) {
@@ -18,13 +22,15 @@ export function render({ status, parameters }) {
   const servers = all.slice(start, end);
   const disks = servers.flatMap(server => sorted(server.disks, 'path'));
   const known = disks.filter(disk => disk.details);
+  const drives = known.flatMap(({ server, path, details }) => details.drives.map(drive => ({ server, path, ...drive })));
   return [
     !only && mastersCard(status),
     card('Chunk servers', only && link('servers', {}, 'Show all'),
       servers.length > 0 ? serverTable(servers, status.cluster) : empty('No chunk servers'),
       pager('servers', parameters, 'start', end < all.length ? end : null)),
     servers.length > 0 && card('Disks', '', diskTable(disks)),
-    known.length > 0 && card('Drives', 'Errors and repairs count since the disk was added or cleared', driveTable(known)),
+    known.length > 0 && card('Disk errors', 'Counted since the disk was added or cleared', errorTable(known)),
+    drives.length > 0 && card('Drives', '', driveTable(drives)),
     !only && clientsCard(status.cluster.processes.clients),
   ];
 }
@@ -84,20 +90,19 @@ function diskTable(disks) {
     ['Blocks', disk => number(disk.blocks), 'number'],
     ['Last scrub', disk => [
       disk.scrubbedMs > 0 ? date(disk.scrubbedMs) : '–',
-      Number.isInteger(disk.scrubPercent) && html('p.muted', `Current pass: ${disk.scrubPercent} %`),
+      Number.isInteger(disk.scrubPercent) && html('p.muted', `Current pass: ${disk.scrubPercent}%`),
     ]],
   ]);
 }
 
-function driveTable(disks) {
+function errorTable(disks) {
   const latency = micros => micros > 0 ? `${number(Number((micros / 1000).toPrecision(3)))} ms` : '–';
-  const perDrive = text => ({ details }) => details.drives.map(drive => html('div', name(text(drive) || '–')));
-  const verdict = smart => `${smart.failing ? 'failing' : 'passed'}${smart.celsius ? `, ${smart.celsius} °C` : ''}`;
-  const smart = ({ smart, smartProblem }) => smartProblem ? `not read: ${smartProblem}` : smart ? verdict(smart) : 'not read';
-  const count = (total, last) => ({ details }) =>
-    [number(details[total]), details[last] > 0 && html('p.muted', date(details[last]))];
-  return table('Drives', disks, [
-    ['Disk', disk => name(`${disk.server} ${disk.path}`), 'wrap'],
+  const count = (total, last) => ({ details }) => [
+    number(details[total]),
+    details[last] > 0 && html('p.muted', { title: `Last at ${date(details[last])}` }, day(details[last])),
+  ];
+  return table('Disk errors', disks, [
+    ...DISK_COLUMNS,
     ['Condition', ({ details }) => badge(details.condition === 'ok' ? 'OK' : details.condition)],
     ['Medium', ({ details }) => ({ hdd: 'Hard disk', fast: 'Fast' })[details.medium] ?? '–'],
     ['Read', ({ details }) => latency(details.readMicros), 'number'],
@@ -106,9 +111,36 @@ function driveTable(disks) {
     ['Write errors', count('writeErrors', 'lastWriteErrorMs'), 'number'],
     ['Checksum errors', count('checksumErrors', 'lastChecksumErrorMs'), 'number'],
     ['Repairs', count('repairs', 'lastRepairMs'), 'number'],
-    ['Device', perDrive(drive => drive.device)],
-    ['Model', perDrive(drive => drive.model)],
-    ['Serial number', perDrive(drive => drive.serial)],
-    ['SMART', perDrive(smart), 'wrap'],
   ]);
+}
+
+function driveTable(drives) {
+  return table('Drives', drives, [
+    ...DISK_COLUMNS,
+    ['Device', drive => name(drive.device)],
+    ['Model', drive => name(drive.model || '–')],
+    ['Serial number', drive => name(drive.serial || '–')],
+    ['Temperature', ({ smart }) => smart?.celsius ? `${smart.celsius} °C` : '–', 'number'],
+    ['SMART', smartCell, 'wrap'],
+  ]);
+}
+
+/** A drive passes its own verdict with many bad sectors, so the figures are shown too. */
+function smartCell({ smart, smartProblem }) {
+  const counts = [
+    [smart?.pendingSectors, 'pending sector'],
+    [smart?.uncorrectableSectors, 'uncorrectable sector'],
+    [smart?.reallocatedSectors, 'reallocated sector'],
+    [smart?.mediaErrors, 'media error'],
+    [smart?.failedSelfTests, 'failed self-test'],
+  ];
+  const faults = counts.filter(([count]) => count > 0).map(([count, noun]) => plural(count, noun));
+  if (smart?.tooHot) faults.push('too hot');
+  const notes = [...faults, smart?.wornPercent > 0 && `${smart.wornPercent}% worn`, smartProblem].filter(Boolean);
+  function verdict() {
+    if (smart?.failing) return badge('failed', 'failing');
+    if (smartProblem) return badge('unreadable');
+    return smart ? badge(faults.length > 0 ? 'warning' : 'OK', 'passed') : badge('unknown', 'not read');
+  }
+  return [verdict(), notes.length > 0 && html('p.muted', notes.join(', '))];
 }
