@@ -133,11 +133,10 @@ class DamageTest {
         flipBit(segment, Arrays.copyOfRange(contents[1], 1 << 20, (1 << 20) + 64));
       }
 
-      var _ = mirrored.run("scrub", "start", "--wait");
       Await.until(
-          "both replicas of the first chunk are rebuilt",
+          "only the replicas of the second chunk are damaged",
           REPAIR_LIMIT,
-          () -> mirrored.run("status", "--json").out().contains("\"doneBlocks\": 2,"));
+          () -> mirrored.run("scrub", "start", "--wait").out().contains("Damaged blocks: 2."));
       mirrored.awaitHealthy();
     }
   }
