@@ -76,8 +76,7 @@ final class FsckMemoryTest {
       FsckReport report = fsck.run("/", all, false);
       long lost = FILES / LOST_EVERY;
       assertEquals(3L * FILES, report.blocks());
-      assertEquals(
-          Map.of(Problem.Kind.LOST, lost, Problem.Kind.DEGRADED, 3 * lost), report.counts());
+      assertEquals(Map.of(Problem.Kind.LOST, lost), report.counts());
       Json.printPretty(report, System.out);
     }
   }
