@@ -23,12 +23,13 @@ import java.util.concurrent.TimeUnit;
 public final class LossPatrol {
   private static final int PAGE = 200;
 
-  /** Losses that are not accepted are salvaged again, so many blocks in each period. */
+  /** Losses that are not accepted are salvaged again in turn, about so many blocks a period. */
   private static final int RETRIES = 100;
 
   private static final long RETRY_PERIOD_NS = TimeUnit.HOURS.toNanos(1);
 
   private byte[] cursor = Table.LOSSES.key();
+  private byte[] retryCursor = Table.LOSSES.key();
   private long periodEndNs = Long.MIN_VALUE;
   private int retries;
 
@@ -38,27 +39,46 @@ public final class LossPatrol {
       retries = periodEndNs == Long.MIN_VALUE ? 0 : RETRIES;
       periodEndNs = nowNs + RETRY_PERIOD_NS;
     }
+
     List<byte[]> keys = t.keysFrom(Table.LOSSES.key(), cursor, PAGE);
     List<DiskBlock> outdated = new ArrayList<>();
-    for (byte[] key : keys) {
-      ChunkRow row = t.chunkById(Keys.number(key, 0), Keys.number(key, 1));
-      if (row != null) {
-        examine(row, LossRow.of(t, row), t.groupOf(row), view, outdated);
-      }
-    }
-    if (keys.size() < PAGE) {
-      cursor = Table.LOSSES.key();
-      retries = 0;
-    } else {
-      cursor = Keys.next(keys.getLast());
+    keys.forEach(key -> outdated.addAll(examine(t, key, view, false)));
+    cursor = keys.size() < PAGE ? Table.LOSSES.key() : Keys.next(keys.getLast());
+    if (retries > 0) {
+      retry(t, view, outdated);
     }
     return outdated;
   }
 
-  private void examine(
-      ChunkRow row, LossRow loss, GroupRow group, ClusterView view, List<DiskBlock> outdated) {
+  /** Continues after the chunk that was retried last. A period ends with the last chunk. */
+  private void retry(Tables t, ClusterView view, List<DiskBlock> outdated) {
+    List<byte[]> keys = t.keysFrom(Table.LOSSES.key(), retryCursor, PAGE);
+    for (byte[] key : keys) {
+      if (retries <= 0) {
+        return;
+      }
+      List<DiskBlock> blocks = examine(t, key, view, true);
+      outdated.addAll(blocks);
+      retries -= blocks.size();
+      retryCursor = Keys.next(key);
+    }
+    if (keys.size() < PAGE) {
+      retryCursor = Table.LOSSES.key();
+      retries = 0;
+    }
+  }
+
+  /** Returns the salvaged blocks of a chunk that are due, or else those that can be retried. */
+  private static List<DiskBlock> examine(Tables t, byte[] key, ClusterView view, boolean retry) {
+    ChunkRow row = t.chunkById(Keys.number(key, 0), Keys.number(key, 1));
+    if (row == null) {
+      return List.of();
+    }
+    LossRow loss = LossRow.of(t, row);
+    GroupRow group = t.groupOf(row);
     GroupHealth health = new GroupHealth(group, Counts.none(row.roots().length), view);
     boolean decodable = ChunkHealth.of(row, loss, health).decodable(health);
+    List<DiskBlock> blocks = new ArrayList<>();
     for (int i = 0; i < health.policy.width(); i++) {
       boolean salvaged =
           health.targetIsReplacement(i)
@@ -68,12 +88,12 @@ public final class LossPatrol {
         continue;
       }
       boolean due = decodable || loss.lostSlices(i) == LossRow.UNKNOWN;
-      if (due || (!loss.accepted() && retries > 0)) {
-        retries -= due ? 0 : 1;
-        outdated.add(
+      if (retry ? !due && !loss.accepted() : due) {
+        blocks.add(
             new DiskBlock(
                 row.group(), new BlockKey(row.chunk(), row.version(), i), group.target(i)));
       }
     }
+    return blocks;
   }
 }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.healing.HealingPlanner;
+import dev.ashlar.master.healing.LossPatrol;
 import dev.ashlar.master.health.LossAnalysis;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.placement.PlacementSettings;
@@ -21,9 +22,13 @@ import dev.ashlar.protocol.message.DecodeException;
 import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.message.LossRequest.SalvageResult;
 import dev.ashlar.protocol.message.RecordCodec;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -124,18 +129,11 @@ final class LossRowTest {
       long file = mirror.file(Attr.ROOT, "file", 1, 1);
       mirror.raiseLevel(FeatureLevel.SALVAGE);
       mirror.settle();
-      int[][] steps = {{0, 2}, {1, 2}, {0, 1}, {1, 1}};
-      for (int[] step : steps) {
-        ChunkRow row = mirror.chunk(file, 0);
-        var report =
-            new LossRequest.Salvaged(
-                1,
-                new BlockKey(row.chunk(), row.version(), step[0]),
-                mirror.group(1).members()[step[0]],
-                SalvageResult.of(step[1]),
-                mirror.tables(t -> LossRow.of(t, row).gains()));
-        StateFixture.done(mirror.apply(new ContentLogCommand.BlockSalvaged(report)));
-      }
+      ChunkRow row = mirror.chunk(file, 0);
+      salvaged(mirror, row, 0, 2);
+      salvaged(mirror, row, 1, 2);
+      salvaged(mirror, row, 0, 1);
+      salvaged(mirror, row, 1, 1);
       assertEquals(0, mirror.chunk(file, 0).missing());
     }
   }
@@ -186,6 +184,32 @@ final class LossRowTest {
   }
 
   @Test
+  void everyOpenLossIsRetriedInItsTurn() {
+    try (StateFixture many =
+        new StateFixture(new MemoryStore(), "mirror-2", FeatureLevel.INITIAL).withGroup()) {
+      long file = many.file(Attr.ROOT, "file", 120, 1);
+      List<ChunkRow> rows = IntStream.range(0, 120).mapToObj(i -> many.chunk(file, i)).toList();
+      many.raiseLevel(FeatureLevel.SALVAGE);
+      many.settle();
+      for (ChunkRow row : rows) {
+        salvaged(many, row, 0, 1);
+        salvaged(many, row, 1, 1);
+      }
+      LossPatrol patrol = new LossPatrol();
+      Set<LogCommand.DiskBlock> retried = new HashSet<>();
+      List<Integer> counts = new ArrayList<>();
+      for (int halfHours = 0; halfHours <= 8; halfHours++) {
+        long nowNs = TimeUnit.MINUTES.toNanos(30L * halfHours);
+        List<LogCommand.DiskBlock> blocks = many.tables(t -> patrol.next(t, view, nowNs));
+        retried.addAll(blocks);
+        counts.add(blocks.size());
+      }
+      assertEquals(240, retried.size());
+      assertEquals(List.of(0, 0, 100, 0, 100, 0, 40, 0, 100), counts);
+    }
+  }
+
+  @Test
   void theLossGoesWithItsChunk() {
     salvaged(0, 2);
     salvaged(2, 2);
@@ -200,7 +224,18 @@ final class LossRowTest {
   }
 
   private void salvaged(int index, int lostSlices) {
-    salvaged(index, disk(index), SalvageResult.of(lostSlices), loss().gains());
+    salvaged(world, chunk, index, lostSlices);
+  }
+
+  private static void salvaged(StateFixture state, ChunkRow row, int index, int lostSlices) {
+    var report =
+        new LossRequest.Salvaged(
+            1,
+            new BlockKey(row.chunk(), row.version(), index),
+            state.group(1).members()[index],
+            SalvageResult.of(lostSlices),
+            state.tables(t -> LossRow.of(t, row).gains()));
+    StateFixture.done(state.apply(new ContentLogCommand.BlockSalvaged(report)));
   }
 
   private void salvaged(int index, long disk, SalvageResult result, long gains) {
