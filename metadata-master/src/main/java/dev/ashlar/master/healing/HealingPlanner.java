@@ -147,6 +147,7 @@ public final class HealingPlanner {
   private final RebuildQueue backlog;
   private final RebuildQueue backgroundBacklog;
   private final PlacementSettings settings;
+  private final SpaceWait spaceWait = new SpaceWait();
   private final Map<String, ByteRateLimit> balanceLimits = new HashMap<>();
 
   /** Failed disks that are still being replaced: moving off one stays a rebuild if it returns. */
@@ -250,11 +251,13 @@ public final class HealingPlanner {
       }
       commands.addAll(moves.commands());
     }
+    boolean advancing =
+        rebuilding || running.stream().anyMatch(task -> !task.purpose().background());
     return new Plan(
         commands,
         tasks,
         totals(topology, OpenLosses.read(t)),
-        stalls.found(),
+        spaceWait.filter(stalls.found(), advancing, nowNs),
         movement(degraded, topology),
         settled);
   }

@@ -1,6 +1,7 @@
 package dev.ashlar.master.state;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.master.healing.HealingPlanner;
@@ -38,6 +39,18 @@ final class RebuildOrderTest {
         List.of(Stall.Reason.NO_SPACE), stalled.stalls().stream().map(Stall::reason).toList());
     assertEquals(stalled.totals().missingBlocks() * c.world.policy.blockBytes(), stall.bytes());
     assertEquals("Bring back h1, or add a host with 4 disks of at least 4.29 GB", stall.remedy());
+  }
+
+  @Test
+  void blocksThatWaitForTheirTurnAreNotStalled() throws AshlarException {
+    PlannedCluster c = PlannedCluster.of("rs-4-2", "2222 9222 2222");
+    c.fillTo(60);
+    c.setHost("h1", Health.LOST);
+    assertFalse(c.step().commands().isEmpty());
+    HealingPlanner.Plan first = c.step();
+    assertFalse(first.tasks().isEmpty());
+    assertEquals(List.of(), first.stalls());
+    assertEquals(Stall.Reason.NO_SPACE, c.settle().stalls().getFirst().reason());
   }
 
   @ParameterizedTest
