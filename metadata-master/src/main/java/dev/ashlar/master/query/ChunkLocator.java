@@ -74,6 +74,14 @@ public final class ChunkLocator {
         token);
   }
 
+  /** Whether readers are told that the chunk has {@linkplain ChunkPlace#lostBlocks lost blocks}. */
+  static boolean isLost(ChunkRow stored, LossRow loss, GroupRow group, ClusterView view) {
+    ChunkRow row = loss.intact(stored, group);
+    Policy policy = Policies.of(group.policy());
+    long absent = Chunks.all(policy) & ~Chunks.stored(row, policy);
+    return lostBlocks(places(row, group, policy, view, _ -> true), policy, absent) != 0;
+  }
+
   /** What is left of a lost block on a silent disk is away, and readers must not give it up. */
   private static void addSilent(
       List<BlockPlace> blocks, long lost, GroupRow group, ClusterView view) {

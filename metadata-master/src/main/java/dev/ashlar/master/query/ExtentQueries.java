@@ -177,7 +177,7 @@ public final class ExtentQueries {
           entry.cloned()
               ? extents.liveRanges(chunk).stream().mapToLong(Range::length).sum()
               : entry.referencedBytes();
-      if (entry.isCandidate(live, Policies.of(policy))) {
+      if (entry.isCandidate(live, Policies.of(policy)) && !isLost(group, chunk)) {
         found.add(
             new ChunkCandidate(
                 group,
@@ -196,9 +196,19 @@ public final class ExtentQueries {
     return new ChunkCandidates(found, keys.size() < m.limit() ? 0 : Keys.number(keys.getLast(), 0));
   }
 
+  /** A chunk that cannot be decoded is no candidate until it is repaired. */
+  private boolean isLost(long group, long chunk) {
+    ChunkRow row = t.chunkById(group, chunk);
+    return row != null
+        && ChunkLocator.isLost(
+            row, LossRow.of(t, row), groups.computeIfAbsent(group, _ -> t.groupOf(row)), view);
+  }
+
   public ChunkCandidates frozenNarrowChunks(ExtentRequest.ListFrozenNarrowChunks m) {
     QueryLimits.require(m.limit(), ExtentRequest.MAX_LIMIT);
-    return new FrozenNarrowChunks(t).page(Math.max(0, m.after()), m.limit());
+    ChunkCandidates page = new FrozenNarrowChunks(t).page(Math.max(0, m.after()), m.limit());
+    return new ChunkCandidates(
+        page.chunks().stream().filter(c -> !isLost(c.group(), c.chunk())).toList(), page.next());
   }
 
   private List<byte[]> keysAfter(Table table, long after, int limit) {

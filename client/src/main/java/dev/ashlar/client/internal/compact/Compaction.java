@@ -227,6 +227,10 @@ public final class Compaction {
     Predicate<Extent> hasOtherPolicy = extent -> !extent.chunk().policy().equals(policy);
     Predicate<Extent> narrow =
         hasOtherPolicy.and(extent -> NarrowPolicy.isNarrow(extent.chunk().policy()));
+    Predicate<Extent> selected =
+        narrowOnly
+            ? narrow.and(extent -> isSmall(file) || inShare.test(extent.chunk().id()))
+            : narrow.negate().and(hasOtherPolicy.or(extent -> extent.length() < large));
     long from = Objects.requireNonNullElse(cursors.remove(file.inode()), 0L);
     RunScanner scanner =
         new RunScanner(
@@ -234,9 +238,7 @@ public final class Compaction {
             file.inode(),
             policy,
             from,
-            narrowOnly
-                ? narrow.and(extent -> isSmall(file) || inShare.test(extent.chunk().id()))
-                : narrow.negate().and(hasOtherPolicy.or(extent -> extent.length() < large)));
+            selected.and(extent -> !extent.chunk().isLost()));
     for (List<Extent> run = scanner.next(); !run.isEmpty(); run = scanner.next()) {
       if (!proceed.getAsBoolean() || relocator.movedBytes() >= MAX_BYTES_PER_FILE) {
         cursors.putLast(file.inode(), run.getFirst().offset());

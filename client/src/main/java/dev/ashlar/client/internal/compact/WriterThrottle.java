@@ -79,7 +79,8 @@ public final class WriterThrottle implements MutableFile.Throttle {
             attr.inode(),
             policy,
             cursor,
-            extent -> extent.length() < large && !extent.chunk().shared());
+            extent ->
+                extent.length() < large && !extent.chunk().shared() && !extent.chunk().isLost());
     Relocator relocator = new Relocator(services, policy, false, _ -> {}).allowNarrow();
     long merged = 0;
     while (merged < goal && relocator.stalls() == 0) {

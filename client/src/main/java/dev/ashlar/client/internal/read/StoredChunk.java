@@ -26,6 +26,11 @@ public record StoredChunk(Policy policy, ChunkPlace place, boolean shared) {
     return place.chunk();
   }
 
+  /** Whether the masters know that it cannot be decoded. Parts of it may still be readable. */
+  public boolean isLost() {
+    return place.lostBlocks() != 0;
+  }
+
   /** How many more blocks could become unreachable without making the chunk unreadable. */
   public int spareBlocks() {
     long stored = BlockLayout.storedMask(policy, place.storedLength());
