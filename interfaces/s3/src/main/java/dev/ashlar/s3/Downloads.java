@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** GetObject, HeadObject and GetObjectAttributes. */
-record Downloads(Storage storage, Expirations expirations) {
+record Downloads(Storage storage, Expirations expirations, KnownLosses losses) {
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d*)-(\\d*)");
 
   /** Up to this size, a body is read before the response starts. */
@@ -184,15 +184,20 @@ record Downloads(Storage storage, Expirations expirations) {
     return new BigInteger(digits).min(BigInteger.valueOf(Long.MAX_VALUE)).longValue();
   }
 
-  private static void send(Call call, int status, FileReader reader, Part range)
-      throws IOException {
+  private void send(Call call, int status, FileReader reader, Part range) throws IOException {
     if (range.size() <= BUFFERED_BYTES) {
       ByteBuffer bytes = ByteBuffer.allocate((int) range.size());
       var _ = reader.read(range.offset(), bytes);
       call.response().send(status, bytes.array());
     } else {
+      losses.requireReadable(reader, range);
       ResponseChannel body = new ResponseChannel(call.response(), status, range.size());
-      Transfer.run(call, reader, range.offset(), range.size(), body);
+      try {
+        Transfer.run(call, reader, range.offset(), range.size(), body);
+      } catch (IOException e) {
+        losses.note(reader, e);
+        throw e;
+      }
     }
     call.response().count(range.size());
   }

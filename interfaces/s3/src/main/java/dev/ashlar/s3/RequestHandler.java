@@ -120,7 +120,8 @@ final class RequestHandler implements HttpServer.Handler {
     Throwable cause = failure.getCause();
     if (cause instanceof RuntimeException && failure.error() == S3Error.INTERNAL_ERROR) {
       LOG.error("{} failed", operation, cause);
-    } else if (cause != null && failure.error().status() >= 500) {
+    } else if (cause != null
+        && (failure.error().status() >= 500 || failure.error() == S3Error.DATA_LOST)) {
       LOG.warn(
           "{} failed: {}",
           operation,

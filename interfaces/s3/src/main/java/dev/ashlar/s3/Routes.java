@@ -133,7 +133,7 @@ final class Routes {
           add("PUT " + path + "?acl", "Put" + noun + "Acl", acls::put);
         });
 
-    Downloads downloads = new Downloads(storage, expirations);
+    Downloads downloads = new Downloads(storage, expirations, new KnownLosses());
     add("GET /bucket/key", "GetObject", downloads::get);
     add("HEAD /bucket/key", "HeadObject", downloads::get);
     add("GET /bucket/key?attributes", "GetObjectAttributes", downloads::attributes);

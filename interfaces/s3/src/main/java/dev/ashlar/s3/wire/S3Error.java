@@ -11,6 +11,7 @@ public enum S3Error {
   BUCKET_ALREADY_EXISTS("BucketAlreadyExists", 409),
   BUCKET_NOT_EMPTY("BucketNotEmpty", 409),
   CONDITIONAL_REQUEST_CONFLICT("ConditionalRequestConflict", 409),
+  DATA_LOST("DataLost", 409),
   ENTITY_TOO_LARGE("EntityTooLarge", 400),
   ENTITY_TOO_SMALL("EntityTooSmall", 400),
   INCOMPLETE_BODY("IncompleteBody", 400),

@@ -33,7 +33,8 @@ public final class S3Exception extends IOException {
           case PERMISSION -> S3Error.ACCESS_DENIED;
           case NO_SPACE ->
               DirectoryQuotas.isExceeded(e) ? S3Error.QUOTA_EXCEEDED : S3Error.INSUFFICIENT_STORAGE;
-          case INTERNAL, CORRUPT, DATA_LOST -> S3Error.INTERNAL_ERROR;
+          case INTERNAL, CORRUPT -> S3Error.INTERNAL_ERROR;
+          case DATA_LOST -> S3Error.DATA_LOST; // clients would retry a 5xx
           default -> S3Error.SERVICE_UNAVAILABLE;
         };
     return error.because(String.valueOf(e.getMessage()), e);
