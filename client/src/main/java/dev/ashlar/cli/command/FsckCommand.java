@@ -84,7 +84,7 @@ public final class FsckCommand extends DescribedCommand {
       Iterable<VolumeLoss> losses =
           volumes == null
               ? List.of()
-              : VolumeLoss.find(connection.fs(), report.damaged(), fsck::lostRanges, volumes);
+              : VolumeLoss.find(connection.fs(), report.damaged(), fsck, volumes);
       progress.stop(); // the lists are printed while they are made
       if (in.has("json")) {
         Map<String, @Nullable Object> fields = new LinkedHashMap<>(Json.fields(report));
@@ -101,6 +101,9 @@ public final class FsckCommand extends DescribedCommand {
         }
         losses.forEach(printer::print);
         printer.printAdvice(report, fsck.hasAcceptedLosses());
+        printer.printTotal(
+            fsck.distinctBytes(
+                visitor -> report.damaged().forEach(file -> file.pieces().forEach(visitor))));
         print(report, terminal.out());
         RollbackFindings.print(connection.fs(), report, terminal.out());
       }
@@ -151,8 +154,11 @@ public final class FsckCommand extends DescribedCommand {
 
   /** The inodes of the files at and below a path. */
   static LongPredicate inodesBelow(Fsck fsck, RemoteFiles files, String path) throws IOException {
-    Attr top = files.resolve(Paths.normalize(path), true).attr();
-    return fsck.select(inodes -> collect(files, top, inodes));
+    return inodesBelow(fsck, files, List.of(files.resolve(Paths.normalize(path), true).attr()));
+  }
+
+  static LongPredicate inodesBelow(Fsck fsck, RemoteFiles files, List<Attr> tops) {
+    return fsck.select(inodes -> tops.forEach(top -> collect(files, top, inodes)));
   }
 
   private static void collect(RemoteFiles files, @Nullable Attr attr, LongConsumer inodes) {

@@ -5,6 +5,7 @@ import dev.ashlar.cli.fsck.DamagedFile;
 import dev.ashlar.cli.fsck.FsckReport;
 import dev.ashlar.cli.fsck.Problem;
 import dev.ashlar.cli.fsck.VolumeLoss;
+import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.ExtentReply;
 import java.io.PrintStream;
@@ -59,15 +60,22 @@ record LossPrinter(PrintStream out) {
 
   void print(VolumeLoss loss) {
     String subject = "volume " + loss.name() + ": ";
+    String mark = loss.accepted() ? " (accepted)" : "";
     loss.lost().stream()
         .limit(PRINTED_RANGES)
         .map(range -> "volume bytes " + range.offset() + " to " + (range.offset() + range.length()))
-        .forEach(range -> line(subject + range + " are lost"));
+        .forEach(range -> line(subject + range + " are lost" + mark));
     if (loss.lost().size() > PRINTED_RANGES) {
       line(subject + moreRanges(loss.lost().size()));
     }
     if (!loss.detail().isEmpty()) {
-      line(subject + loss.detail());
+      line(subject + loss.detail() + mark);
+    }
+  }
+
+  void printTotal(long lostBytes) {
+    if (lostBytes > 0) {
+      out.println("unreadable  " + Plural.of(lostBytes, "byte") + ", counting shared bytes once");
     }
   }
 

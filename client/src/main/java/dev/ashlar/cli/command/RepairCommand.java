@@ -15,11 +15,13 @@ import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.repair.Acceptance;
 import dev.ashlar.cli.internal.repair.GoodCopies;
 import dev.ashlar.cli.internal.repair.LocalCopies;
+import dev.ashlar.cli.internal.repair.OldVersions;
 import dev.ashlar.cli.internal.repair.Repair;
 import dev.ashlar.cli.internal.repair.RepairReport;
 import dev.ashlar.cli.internal.repair.SiteCopies;
 import dev.ashlar.cli.internal.repair.Subjects;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Paths;
@@ -27,6 +29,8 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.LossReply;
 import dev.ashlar.protocol.message.LossRequest;
 import dev.ashlar.protocol.security.Credentials;
@@ -36,6 +40,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongPredicate;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
 
@@ -49,7 +54,7 @@ final class RepairCommand extends DescribedCommand {
         "heal damaged files and volumes from good copies, or accept their loss",
         """
         LOCAL is a good copy of the file or directory REMOTE, and IMAGE is a raw image of a volume.
-        --from takes the copies from another cluster and its snapshots: for everything, for REMOTE or for --volume.
+        --from takes the copies from another cluster and its snapshots: for everything, for REMOTE with its old S3 versions, or for --volume.
         Only bytes that cannot be read change, and only to bytes that have the original checksums. So a repair also heals snapshots, clones and locked data.
         Unless the damage is slight, the copy must also be the same version.
         --accept-loss gives up all that 'ashlar fsck' lists. Health returns to OK, and reads of those bytes still fail. They can still be repaired later.
@@ -99,7 +104,7 @@ final class RepairCommand extends DescribedCommand {
       FsckReport report =
           fsck.run(
               path,
-              path.equals("/") ? null : FsckCommand.inodesBelow(fsck, connection.files(), path),
+              path.equals("/") ? null : select(fsck, connection.files(), path, site != null),
               in.has("verify"));
       Subjects subjects =
           new Subjects(fs, fsck, copies, volume != null ? List.of() : report.damaged());
@@ -126,6 +131,25 @@ final class RepairCommand extends DescribedCommand {
       progress.stop();
       return outcome.printRepaired(obstacles) ? ExitCode.GOOD : ExitCode.FAILED;
     }
+  }
+
+  /** Only another cluster has the old versions of an S3 key, which may have no current one. */
+  private static LongPredicate select(
+      Fsck fsck, RemoteFiles files, String path, boolean withVersions) throws IOException {
+    List<Attr> tops = new ArrayList<>();
+    for (String directory : withVersions ? OldVersions.directories(path) : List.<String>of()) {
+      var _ =
+          Calls.attempt(
+              () -> tops.add(files.resolve(directory, true).attr()),
+              ErrorCode.NOT_FOUND,
+              ErrorCode.NOT_DIRECTORY,
+              ErrorCode.NAME_TOO_LONG);
+    }
+    if (tops.isEmpty()) {
+      return FsckCommand.inodesBelow(fsck, files, path);
+    }
+    var _ = Calls.attempt(() -> tops.add(files.resolve(path, true).attr()), ErrorCode.NOT_FOUND);
+    return FsckCommand.inodesBelow(fsck, files, tops);
   }
 
   /** Fails before the long check if the cluster's level or the caller's role does not suffice. */

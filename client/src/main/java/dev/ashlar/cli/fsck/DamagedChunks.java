@@ -70,6 +70,10 @@ final class DamagedChunks {
     suspicions.set(chunk, scratch.write(new Suspicion(earlier.blocks | blocks, first)));
   }
 
+  synchronized int count() {
+    return all.size();
+  }
+
   synchronized boolean contains(long chunk) {
     return suspicions.get(chunk) != 0;
   }

@@ -151,6 +151,16 @@ public final class Fsck implements AutoCloseable {
     return damagedChunks.lost(chunk);
   }
 
+  /** The same, but none for a chunk whose loss is accepted. */
+  List<ExtentReply.Range> openLostRanges(long chunk) {
+    return findings.isAccepted(chunk) ? List.of() : lostRanges(chunk);
+  }
+
+  /** The number of stored bytes in some lost pieces, which may overlap. */
+  public long distinctBytes(DistinctBytes.Pieces pieces) throws IOException {
+    return DistinctBytes.of(pieces, damagedChunks.count());
+  }
+
   /** Replaces them after a repair. The pieces of the report's damaged files follow. */
   public void setLostRanges(long chunk, List<ExtentReply.Range> ranges) {
     damagedChunks.setLost(chunk, ranges);
@@ -192,9 +202,12 @@ public final class Fsck implements AutoCloseable {
   }
 
   private void checkFile(FileContent file, @Nullable ContentVerifier verifier) throws IOException {
+    // A snapshot shares most bytes with other versions, and adds only the chunks that they lack.
+    boolean frozen =
+        SnapshotIds.isFrozen(file.attr().inode()) || VolumeLoss.isSnapshot(file.path());
     if (!file.continued()) {
       files++;
-      bytes += file.attr().size();
+      bytes += frozen ? 0 : file.attr().size();
       progress.expect(1, 0);
     }
     for (Chunk chunk : file.chunks()) {
@@ -204,6 +217,7 @@ public final class Fsck implements AutoCloseable {
               file.path(), place.index(), policies.computeIfAbsent(chunk.policy(), Policy::parse));
       Problem loss = unreadable.visit(place.chunk(), file.attr().inode());
       if (checked.add(place.chunk())) {
+        bytes += frozen ? Math.min(place.storedLength(), file.attr().size()) : 0;
         checkChunk(file.attr().inode(), use, place);
         if (verifier != null) {
           verifier.start(use, place);

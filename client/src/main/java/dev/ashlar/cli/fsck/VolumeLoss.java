@@ -21,14 +21,22 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 
 /**
  * The effect of lost chunks on a volume or snapshot.
  *
  * @param lost unreadable ranges, in offsets of the volume and not of its log
  * @param detail other consequences, or empty
+ * @param accepted whether an admin has accepted all of its loss
  */
-public record VolumeLoss(String name, List<Range> lost, String detail) {
+public record VolumeLoss(String name, List<Range> lost, String detail, boolean accepted) {
+  public VolumeLoss(String name, List<Range> lost, String detail) {
+    this(name, lost, detail, false);
+  }
+
   /** The detail of a volume that has lost nothing that it needs. */
   public static final String OBSOLETE = "Only obsolete data is lost";
 
@@ -108,6 +116,14 @@ public record VolumeLoss(String name, List<Range> lost, String detail) {
         && (VolumeFiles.isReserved(entry.group(4)) || nameOf(entry, entry.group(4)).isPresent());
   }
 
+  /** Whether the file with this path is the log of a volume's snapshot. */
+  static boolean isSnapshot(String path) {
+    Matcher entry = ENTRY.matcher(path);
+    return entry.matches()
+        && !VolumeFiles.isLive(entry.group(4))
+        && !VolumeFiles.isReserved(entry.group(4));
+  }
+
   /** One element for each volume and snapshot that needs any byte of the problems' lost chunks. */
   public static List<VolumeLoss> find(
       AshlarFileSystem fs, List<Problem> problems, Locator locator) {
@@ -131,10 +147,34 @@ public record VolumeLoss(String name, List<Range> lost, String detail) {
    */
   public static Iterable<VolumeLoss> find(
       AshlarFileSystem fs, List<DamagedFile> files, LostChunks chunks, Locator locator) {
-    Set<String> paths = new TreeSet<>();
-    files.forEach(
-        file -> file.paths().stream().filter(ENTRY.asMatchPredicate()).forEach(paths::add));
+    Set<String> paths = entryPaths(files.stream());
     return find(fs, paths, chunks, locator, name -> locator.locate(fs, name, chunks));
+  }
+
+  /** The same for the result of a run, with the accepted losses marked. */
+  public static Iterable<VolumeLoss> find(
+      AshlarFileSystem fs, List<DamagedFile> files, Fsck fsck, Locator locator) {
+    Iterable<VolumeLoss> all = find(fs, files, fsck::lostRanges, locator);
+    if (!fsck.hasAcceptedLosses()) {
+      return all;
+    }
+    Set<String> paths = entryPaths(files.stream().filter(file -> !file.accepted()));
+    LostChunks unaccepted = fsck::openLostRanges;
+    Set<String> open = new HashSet<>();
+    find(fs, paths, unaccepted, locator, name -> locator.locate(fs, name, unaccepted))
+        .forEach(loss -> open.add(loss.name));
+    return () ->
+        StreamSupport.stream(all.spliterator(), false)
+            .map(loss ->
+                new VolumeLoss(loss.name, loss.lost, loss.detail, !open.contains(loss.name)))
+            .iterator();
+  }
+
+  private static Set<String> entryPaths(Stream<DamagedFile> files) {
+    return files
+        .flatMap(file -> file.paths().stream())
+        .filter(ENTRY.asMatchPredicate())
+        .collect(Collectors.toCollection(TreeSet::new));
   }
 
   private static Iterable<VolumeLoss> find(

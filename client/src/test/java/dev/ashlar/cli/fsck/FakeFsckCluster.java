@@ -8,6 +8,7 @@ import dev.ashlar.protocol.BlockToken;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
+import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
@@ -95,6 +96,16 @@ final class FakeFsckCluster implements FsckCluster {
     Attr attr = new Attr(inode, FileType.FILE, 0644, 0, 0, 1, size, 1, 0, 0, 0, POLICY.toString());
     List<ChunkPlace> all = IntStream.range(0, chunks).mapToObj(i -> chunk(i, inode)).toList();
     files.put(inode, new MasterReply.FileChunks(attr, "/f" + inode, all, 0));
+  }
+
+  /** Adds a version in a snapshot, which has the file's chunks and one of its own. */
+  void olderVersion(long inode) {
+    List<ChunkPlace> all = new ArrayList<>(Objects.requireNonNull(files.get(inode)).chunks());
+    all.add(chunk(all.size(), inode));
+    long id = SnapshotIds.of(1, inode);
+    long size = (long) all.size() * LENGTH;
+    Attr attr = new Attr(id, FileType.FILE, 0644, 0, 0, 1, size, 1, 0, 0, 0, POLICY.toString());
+    files.put(id, new MasterReply.FileChunks(attr, "/.snapshots/s/f" + inode, all, 0));
   }
 
   private ChunkPlace chunk(int index, long inode) {

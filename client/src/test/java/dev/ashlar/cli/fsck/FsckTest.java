@@ -68,6 +68,12 @@ class FsckTest {
     assertEquals(5L * FakeFsckCluster.LENGTH, r.bytes());
   }
 
+  @Test
+  void bytesThatASnapshotSharesCountOnce() throws IOException {
+    cluster.olderVersion(1);
+    assertEquals(6L * FakeFsckCluster.LENGTH, run(false).bytes());
+  }
+
   /** The masters send the chunks of a large file in parts. */
   @Test
   void aLargeFileIsCheckedToItsEnd() throws IOException {

@@ -198,9 +198,20 @@ class RepairTest extends DamageFixture {
     cluster.run("volume", "snapshot", "v@s").mustSucceed();
     spoil(chunkAt("/.volumes/v", 500_000), List.of(0, 1), 20);
 
+    String open = cluster.run("fsck").out();
+    assertFalse(open.contains("(accepted)") || open.contains("salvage"), open);
+    cluster.run("repair", "--accept-loss").mustSucceed();
+    String accepted = cluster.run("fsck").mustSucceed().out();
+    assertEquals(
+        2,
+        accepted.lines().filter(line -> line.endsWith(" are lost (accepted)")).count(),
+        accepted);
+    assertTrue(accepted.contains("unreadable  16384 bytes"), accepted);
+
     Shell.Result repair =
         cluster.run("repair", "--volume", "v", local("v.raw", image)).mustSucceed();
     assertTrue(repair.out().contains("repaired: volume v@s: 16384 bytes"), repair.out());
+    assertTrue(repair.out().contains("Repaired 16384 bytes."), repair.out());
     assertArrayEquals(image, export("v"));
     assertArrayEquals(image, export("v@s"));
   }

@@ -16,22 +16,26 @@ public final class RepairReport {
       """
       What is still lost was not changed, because there is no proof that a copy has the original bytes. Even a good
       copy has none if a checksum also covers bytes that it lacks, such as those of a neighbouring or deleted file.
-      Try another copy, or store the data again with 'ashlar put' or 'ashlar volume import'.
+      Small files prove each other, so repair their whole directory in one command. If that does not help, store the
+      data again from your copy with 'ashlar put' or 'ashlar volume import'. That makes a new version: snapshots, clones
+      and old S3 versions keep the damaged one until they are deleted.
       To give up the rest, run 'ashlar repair --accept-loss'.\
       """;
 
   private final AshlarFileSystem fs;
   private final PrintStream out;
   private final Subjects subjects;
-  private long bytes;
+  private final long lostAtStart;
   private long changed;
   private long stillLost;
   private String first = "";
 
-  public RepairReport(AshlarFileSystem fs, PrintStream out, Subjects subjects) {
+  /** To be created before the repair. */
+  public RepairReport(AshlarFileSystem fs, PrintStream out, Subjects subjects) throws IOException {
     this.fs = fs;
     this.out = out;
     this.subjects = subjects;
+    lostAtStart = subjects.lostBytes();
   }
 
   /** Returns whether everything is repaired. */
@@ -46,8 +50,9 @@ public final class RepairReport {
         line("still lost: " + subject.label() + ": " + Plural.of(left, "byte"));
       }
     });
+    long bytes = lostAtStart - subjects.lostBytes();
     if (changed > 0) {
-      note(false);
+      note(false, bytes);
     }
     obstacles.forEach(this::line);
     if (changed + stillLost == 0 && obstacles.isEmpty()) {
@@ -83,7 +88,7 @@ public final class RepairReport {
         add("accepted", subject, subject.lostAtStart());
       }
     });
-    note(true);
+    note(true, lostAtStart);
     out.println(
         "Accepted the loss in "
             + Plural.of(chunks, "chunk")
@@ -95,11 +100,11 @@ public final class RepairReport {
 
   private void add(String verb, Subject subject, long count) {
     first = changed++ == 0 ? subject.label() : first;
-    bytes += count;
+
     line(verb + ": " + subject.label() + ": " + Plural.of(count, "byte"));
   }
 
-  private void note(boolean accepted) throws AshlarException {
+  private void note(boolean accepted, long bytes) throws AshlarException {
     var note = new LossRequest.NoteOutcome(accepted, bytes, changed, first);
     var _ = fs.admin().losses(note, MasterReply.Done.class);
   }

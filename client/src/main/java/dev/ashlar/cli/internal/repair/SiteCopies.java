@@ -49,7 +49,7 @@ public final class SiteCopies implements GoodCopies {
   public List<Opener> ofFile(String path) {
     String rest = GoodCopies.below(here, path);
     if (rest == null) {
-      return List.of();
+      return ofOldVersion(path);
     }
     String live = Paths.normalize(there + rest);
     List<Opener> copies = new ArrayList<>(List.of(() -> open(live)));
@@ -61,6 +61,24 @@ public final class SiteCopies implements GoodCopies {
       }
     }
     return copies;
+  }
+
+  /** The old versions of a key are not below its path. */
+  private List<Opener> ofOldVersion(String path) {
+    String rest = GoodCopies.below(here, Subjects.livePath(path));
+    if (rest == null) {
+      return List.of();
+    }
+    List<String> directories = OldVersions.directories(Paths.normalize(there + rest));
+    return List.of(() -> {
+      for (String directory : directories) {
+        GoodCopy copy = open(directory + "/" + Paths.name(path));
+        if (copy != null) {
+          return copy;
+        }
+      }
+      return null;
+    });
   }
 
   @Override

@@ -1,9 +1,8 @@
 package dev.ashlar.cli.internal.repair;
 
-import dev.ashlar.protocol.internal.LostPiece;
+import dev.ashlar.cli.fsck.DistinctBytes;
 import java.io.IOException;
 import java.util.List;
-import java.util.function.Consumer;
 
 /**
  * A version of a file, or a volume or one of its snapshots, that has lost bytes.
@@ -17,14 +16,9 @@ import java.util.function.Consumer;
 public record Subject(
     String label,
     long lostAtStart,
-    Pieces pieces,
+    DistinctBytes.Pieces pieces,
     Original original,
     List<GoodCopies.Opener> copies) {
-  /** Visits lost pieces. */
-  @FunctionalInterface
-  public interface Pieces {
-    void forEach(Consumer<LostPiece> visitor) throws IOException;
-  }
 
   public long lostBytes() throws IOException {
     long[] sum = {0};

@@ -70,6 +70,11 @@ public final class Subjects {
     return mapped && loss.lost().stream().mapToLong(VolumeLoss.Range::length).sum() <= bytes;
   }
 
+  /** The bytes that the subjects lack now. Shared bytes count once. */
+  long lostBytes() throws IOException {
+    return fsck.distinctBytes(visitor -> forEach(subject -> subject.pieces().forEach(visitor)));
+  }
+
   public void forEach(Snapshots.Visitor<Subject> visitor) throws IOException {
     for (DamagedFile file : files) {
       if (!VolumeLoss.describes(file.path())) {

@@ -38,8 +38,7 @@ import org.jspecify.annotations.Nullable;
 public final class VolumeLossLocator implements VolumeLoss.Locator {
   private static final long COPY_MEMORY_BYTES = 16 << 20;
   private static final String DATA =
-      "Its store has lost chunks. Do not delete the store's files: the cluster frees these chunks"
-          + " once the affected volumes are salvaged and the affected snapshots are removed";
+      "Its store has lost bytes, which 'ashlar repair' can heal. Do not delete the store's files";
   private static final String ONE_INDEX_COPY =
       "One copy of its index has lost chunks. This affects no data, and the cluster rewrites the"
           + " index by itself";

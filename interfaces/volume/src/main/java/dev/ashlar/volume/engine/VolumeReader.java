@@ -115,7 +115,7 @@ record VolumeReader(VolumeState state) {
     String reason =
         switch (e.code()) {
           case DATA_LOST ->
-              "data in this range is lost. Bring back the failed disks if you can; otherwise use"
+              "data in this range is lost. Bring back the failed disks or run 'ashlar repair'; otherwise use"
                   + " 'ashlar volume export --skip-errors' or 'ashlar volume salvage'";
           case DATA_AWAY ->
               "too many servers do not answer. Nothing is lost: bring them back ('ashlar status')";
