@@ -9,7 +9,9 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.placement.Health;
 import dev.ashlar.master.query.BlockQueries;
+import dev.ashlar.master.query.ExtentQueries;
 import dev.ashlar.master.query.FixedChunkQueries;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
@@ -50,6 +52,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
@@ -278,6 +281,26 @@ final class ExtentCommandsTest {
         x.query(q -> q.chunkCandidates(new ListChunkCandidates(0, 10))).chunks().stream()
             .map(ChunkCandidate::liveBytes)
             .toList());
+  }
+
+  @Test
+  void aLostChunkIsNoCandidateForCompaction() {
+    x.upgrade();
+    write(0, 16);
+    write(0, 9);
+    x.reclaim();
+    Function<Health, Integer> candidates =
+        health -> {
+          TestView view = new TestView();
+          view.set(health, w.group(1).members());
+          return w.tables(t ->
+              new ExtentQueries(t, view, StateFixture.TOKENS)
+                  .chunkCandidates(new ListChunkCandidates(0, 10))
+                  .chunks()
+                  .size());
+        };
+    assertEquals(1, candidates.apply(Health.DOWN));
+    assertEquals(0, candidates.apply(Health.LOST));
   }
 
   @Test

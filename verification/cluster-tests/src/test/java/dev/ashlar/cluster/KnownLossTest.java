@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.Compactor;
-import dev.ashlar.client.FileBatch;
 import dev.ashlar.s3.S3Gateway;
 import java.time.Duration;
 import java.util.List;
@@ -55,19 +54,11 @@ class KnownLossTest extends DamageFixture {
   @Test
   void theCompactorLeavesALostChunkAlone() throws Exception {
     start(1, "mirror-2");
-    long directory = fs.mkdirs("/in", 0755).inode();
-    FileBatch pack = new FileBatch(fs, directory, 0644);
-    pack.add("small", bytes(SLICE));
-    pack.add("garbage", bytes(5 * SLICE));
-    pack.commit();
-    int slice = (int) (extentAt("/in/small", 0).extents().getFirst().chunkOffset() / SLICE);
-    spoil(chunkOf("/in/small"), List.of(0, 1), slice);
-    fs.unlink(directory, "garbage");
-    fs.setPolicy(fs.resolve("/in/small").attr().inode(), "mirror-3");
-    InProcessCluster.await(
-        "the garbage to be released", () -> !extentAt("/in/small", 0).chunks().getFirst().shared());
+    put(fs, "/f", "mirror-2", bytes(SLICE));
+    spoil(chunkOf("/f"), List.of(0, 1), 0);
+    fs.setPolicy(fs.resolve("/f").attr().inode(), "mirror-3");
 
     assertEquals(0, new Compactor(fs, Duration.ZERO).round(() -> true));
-    assertNull(read("/in/small"));
+    assertNull(read("/f"));
   }
 }
