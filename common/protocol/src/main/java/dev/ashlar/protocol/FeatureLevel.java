@@ -183,6 +183,9 @@ public final class FeatureLevel {
   /** Blocks of undecodable chunks are stored incompletely, and can be repaired or given up. */
   public static final int SALVAGE = 7;
 
+  /** Bucket policies can have the actions for versions, tags, ACLs and attributes. */
+  public static final int POLICY_ACTIONS = 7;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 7;
 

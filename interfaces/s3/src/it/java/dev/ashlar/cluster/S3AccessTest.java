@@ -20,6 +20,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Test;
@@ -38,11 +42,13 @@ class S3AccessTest extends S3Fixture {
   }
 
   private int status(String method, String target) throws IOException {
+    return statusOfPath(method, "/" + bucket + target);
+  }
+
+  private int statusOfPath(String method, String path) throws IOException {
     HttpURLConnection http =
         (HttpURLConnection)
-            URI.create("http://" + endpoint + "/" + bucket + target)
-                .toURL()
-                .openConnection(Proxy.NO_PROXY);
+            URI.create("http://" + endpoint + path).toURL().openConnection(Proxy.NO_PROXY);
     try {
       http.setRequestMethod(method);
       return http.getResponseCode();
@@ -145,6 +151,153 @@ class S3AccessTest extends S3Fixture {
   }
 
   @Test
+  void leadingSlashesAreNoPartOfAKey() {
+    put("/d/a", "text");
+    s3.copyObject(b ->
+        b.sourceBucket(bucket).sourceKey("//d/a").destinationBucket(bucket).destinationKey("/d/b"));
+    assertEquals(List.of("text", "text"), List.of(get("d/a", null), get("/d/b", null)));
+    for (String prefix : List.of("d/", "/d/")) {
+      List<String> keys = List.of(prefix + "a", prefix + "b");
+      assertEquals(
+          keys,
+          s3
+              .listObjectsV2Paginator(b -> b.bucket(bucket).prefix(prefix).maxKeys(1))
+              .contents()
+              .stream()
+              .limit(3)
+              .map(o -> o.key())
+              .toList());
+      assertEquals(
+          keys,
+          s3
+              .listObjectVersionsPaginator(b -> b.bucket(bucket).prefix(prefix).maxKeys(1))
+              .versions()
+              .stream()
+              .limit(3)
+              .map(o -> o.key())
+              .toList());
+      String next = s3.listObjects(b -> b.bucket(bucket).prefix(prefix).maxKeys(1)).nextMarker();
+      assertEquals(
+          keys,
+          List.of(
+              next,
+              s3.listObjects(b -> b.bucket(bucket).prefix(prefix).marker(next))
+                  .contents()
+                  .getFirst()
+                  .key()));
+    }
+    String upload = s3.createMultipartUpload(b -> b.bucket(bucket).key("/u")).uploadId();
+    assertEquals(
+        "/u",
+        s3.listMultipartUploads(b -> b.bucket(bucket).prefix("/u")).uploads().getFirst().key());
+    s3.abortMultipartUpload(b -> b.bucket(bucket).key("u").uploadId(upload));
+    assertEquals(0, s3.listObjectsV2(b -> b.bucket(bucket).prefix("/")).keyCount());
+
+    s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(o -> o.key("/d/a"))));
+    delete("/d/b", null);
+    fails("InvalidKey", () -> delete("/", null));
+    assertEquals(0, s3.listObjectsV2(b -> b.bucket(bucket)).keyCount());
+  }
+
+  @Test
+  void limitsAndPoliciesHoldForBothSpellingsOfAKey() throws IOException {
+    put("other", "text");
+    try (S3Client limited = connect(new KeyLimits("mine/", true, 0, ""))) {
+      limited.putObject(b -> b.bucket(bucket).key("/mine/k"), TEXT);
+      assertEquals(1, limited.listObjectsV2(b -> b.bucket(bucket).prefix("/mine/")).keyCount());
+      fails("AccessDenied", () -> limited.putObject(b -> b.bucket(bucket).key("//mine/k"), TEXT));
+      fails("AccessDenied", () -> limited.getObjectAsBytes(b -> b.bucket(bucket).key("/other")));
+      fails("AccessDenied", () -> limited.listObjectsV2(b -> b.bucket(bucket).prefix("/o")));
+    }
+    policy(
+        "'Effect': 'Allow', 'Principal': '*', 'Action': 's3:GetObject', 'Resource': ['ARN//mine/*', 'ARN//*']}, {'Effect': 'Allow', 'Principal': '*', 'Action': 's3:ListBucket', 'Resource': 'ARN', 'Condition': {'StringLike': {'s3:prefix': ['/mine/*', '/*']}}");
+    for (String target : List.of("/mine/k", "//mine/k", "?prefix=mine/", "?prefix=/mine/")) {
+      assertEquals(200, status("GET", target), target);
+    }
+    for (String target : List.of("/other", "//other", "", "?prefix=/o")) {
+      assertEquals(403, status("GET", target), target);
+    }
+  }
+
+  @Test
+  void eachActionOfAPolicyOpensOnlyItsOwnRequests() throws IOException {
+    versioning("Enabled");
+    String old = "versionId=" + put("p/k", "old");
+    put("p/k", "new");
+    String other = "versionId=" + put("other", "text");
+    Map<String, List<String>> opened = new TreeMap<>();
+    opened.put("'s3:GetObject'", List.of("/p/k"));
+    opened.put("'s3:GetObjectVersion'", List.of("/p/k?" + old));
+    opened.put("'s3:GetObjectTagging'", List.of("/p/k?tagging"));
+    opened.put("'s3:GetObjectVersionTagging'", List.of("/p/k?tagging&" + old));
+    opened.put("'s3:GetObjectAcl'", List.of("/p/k?acl"));
+    opened.put("'s3:GetObjectVersionAcl'", List.of("/p/k?acl&" + old));
+    opened.put("'s3:GetObjectAttributes', 's3:GetObjectVersionAttributes'", List.of());
+    opened.put("'s3:GetObjectAttributes', 's3:GetObject'", List.of("/p/k", "/p/k?attributes"));
+    opened.put(
+        "'s3:GetObjectVersionAttributes', 's3:GetObjectVersion'",
+        List.of("/p/k?" + old, "/p/k?attributes&" + old));
+    opened.put("'s3:ListBucketVersions'", List.of("?versions"));
+    opened.put("'s3:GetBucketVersioning'", List.of("?versioning"));
+    Set<String> targets =
+        new TreeSet<>(List.of("", "/other?" + other, "/p/missing?" + old, "/p/missing?tagging"));
+    opened.values().forEach(targets::addAll);
+    for (var entry : opened.entrySet()) {
+      policy(
+          "'Effect': 'Allow', 'Principal': '*', 'Resource': ['ARN', 'ARN/p/*'], 'Action': ["
+              + entry.getKey()
+              + "]");
+      for (String target : targets) {
+        assertEquals(
+            entry.getValue().contains(target) ? 200 : 403,
+            status("GET", target),
+            entry.getKey() + " " + target);
+      }
+    }
+    policy(
+        "'Effect': 'Allow', 'Principal': '*', 'Resource': 'ARN', 'Action': 's3:ListBucketVersions', 'Condition': {'StringLike': {'s3:prefix': 'p/*'}}");
+    assertEquals(
+        List.of(200, 403),
+        List.of(status("GET", "?versions&prefix=p/"), status("GET", "?versions")));
+    assertTrue(s3.getBucketPolicyStatus(b -> b.bucket(bucket)).policyStatus().isPublic());
+  }
+
+  @Test
+  void unsetSettingsAnswerAsOnS3() {
+    assertEquals(null, s3.getBucketAccelerateConfiguration(b -> b.bucket(bucket)).status());
+    assertEquals(null, s3.getBucketLogging(b -> b.bucket(bucket)).loggingEnabled());
+    assertEquals("BucketOwner", s3.getBucketRequestPayment(b -> b.bucket(bucket)).payerAsString());
+    assertEquals(
+        List.of(),
+        s3.getBucketNotificationConfiguration(b -> b.bucket(bucket)).queueConfigurations());
+    assertEquals(false, s3.listBucketMetricsConfigurations(b -> b.bucket(bucket)).isTruncated());
+    fails(
+        "NoSuchConfiguration",
+        () -> s3.getBucketInventoryConfiguration(b -> b.bucket(bucket).id("i")));
+    fails("NoSuchWebsiteConfiguration", () -> s3.getBucketWebsite(b -> b.bucket(bucket)));
+    fails(
+        "ReplicationConfigurationNotFoundError",
+        () -> s3.getBucketReplication(b -> b.bucket(bucket)));
+    fails(
+        "OwnershipControlsNotFoundError",
+        () -> s3.getBucketOwnershipControls(b -> b.bucket(bucket)));
+    fails("NoSuchBucketPolicy", () -> s3.getBucketPolicyStatus(b -> b.bucket(bucket)));
+    fails("NoSuchBucket", () -> s3.getBucketWebsite(b -> b.bucket("missing")));
+    fails("NoSuchBucket", () -> s3.getBucketLogging(b -> b.bucket("missing")));
+  }
+
+  @Test
+  void healthProbesOfMinioNeedNoKeyAndHideNoObject() throws IOException {
+    for (String probe : List.of("live", "ready", "cluster", "cluster/read")) {
+      assertEquals(200, statusOfPath("GET", "/minio/health/" + probe), probe);
+    }
+    bucket = "minio";
+    s3.createBucket(b -> b.bucket(bucket));
+    put("health/live", "text");
+    assertEquals("text", get("health/live", null));
+  }
+
+  @Test
   void unsupportedStatementsAreRefused() {
     String valid =
         "'Effect': 'Allow', 'Principal': '*', 'Action': 's3:GetObject', 'Resource': 'ARN/*'";
@@ -154,6 +307,7 @@ class S3AccessTest extends S3Fixture {
             valid.replace("Allow", "Deny"),
             valid.replace("'*'", "'someone'"),
             valid.replace("GetObject", "PutObject"),
+            valid.replace("GetObject", "DeleteObjectVersion"),
             valid.replace("/*", "/*.jpg"),
             valid.replace("ARN", "ARN2"),
             valid.replace("Action", "NotAction"),
@@ -241,13 +395,19 @@ class S3AccessTest extends S3Fixture {
       limited.putObject(b -> b.bucket(bucket).key("k"), TEXT);
       limited.putObjectRetention(b ->
           b.bucket(bucket).key("k").retention(r -> r.mode("COMPLIANCE").retainUntilDate(month)));
-      fails(
-          "InvalidRequest",
-          () ->
-              limited.putObjectRetention(b ->
-                  b.bucket(bucket)
-                      .key("k")
-                      .retention(r -> r.mode("COMPLIANCE").retainUntilDate(later))));
+      var refusal =
+          assertThrows(
+                  S3Exception.class,
+                  () ->
+                      limited.putObjectRetention(b ->
+                          b.bucket(bucket)
+                              .key("k")
+                              .retention(r -> r.mode("COMPLIANCE").retainUntilDate(later))))
+              .awsErrorDetails();
+      assertEquals("InvalidRequest", refusal.errorCode());
+      assertTrue(
+          refusal.errorMessage().matches(".*--bucket.*raise --max-limited-lock.*"),
+          refusal.errorMessage());
       fails(
           "InvalidRequest",
           () ->
@@ -356,7 +516,7 @@ class S3AccessTest extends S3Fixture {
                 .acl("public-read")
                 .overrideConfiguration(c -> c.putRawQueryParameter("any", "1")),
         TEXT);
-    assertEquals(200, status("GET", "/k?download&session=1"));
+    assertEquals(200, status("GET", "/k?download&session=1&website=a"));
     assertEquals(501, status("GET", "/k?torrent"));
     fails("NotImplemented", () -> s3.deleteBucketWebsite(b -> b.bucket(bucket)));
     fails(

@@ -305,7 +305,7 @@ class S3GatewayTest {
             s3.putObject(
                 b -> b.bucket(bucket).key("k").serverSideEncryption("AES256"),
                 RequestBody.fromString("x")));
-    fails("NotImplemented", () -> s3.getBucketWebsite(b -> b.bucket(bucket)));
+    fails("NotImplemented", () -> s3.deleteBucketWebsite(b -> b.bucket(bucket)));
     fails("InvalidKey", () -> put("a//b", "x"));
     fails("InvalidKey", () -> put("a/.s3-uploads/b", "x"));
     assertEquals(0, s3.listObjectsV2(b -> b.bucket(bucket)).keyCount());

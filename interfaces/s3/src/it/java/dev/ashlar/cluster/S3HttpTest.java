@@ -268,6 +268,14 @@ class S3HttpTest {
   }
 
   @Test
+  void presignedUrlIsValidOnlyInTheSpellingThatWasSigned() throws IOException {
+    String url = presign("PUT", "/k");
+    expect("SignatureDoesNotMatch", send("PUT", url.replaceFirst("^/(/|%2F)", "/"), DATA));
+    expect("200 OK", send("PUT", url, DATA));
+    assertEquals(List.of("k"), keys());
+  }
+
+  @Test
   void headerCannotOverrideThePayloadHashOfAPresignedUrl() throws Exception {
     String hash = HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(DATA));
     String time = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");

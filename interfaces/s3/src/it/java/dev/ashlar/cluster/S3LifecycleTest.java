@@ -246,7 +246,24 @@ class S3LifecycleTest extends S3Fixture {
     assertEquals("rs-2-1", attr("k").policy());
     fails(
         "InvalidStorageClass",
-        () -> s3.createMultipartUpload(b -> b.bucket(bucket).key("k").storageClass("GLACIER")));
+        () -> s3.createMultipartUpload(b -> b.bucket(bucket).key("k").storageClass("UNKNOWN")));
+    for (String name : List.of("REDUCED_REDUNDANCY", "GLACIER")) {
+      s3.putObject(
+          b -> b.bucket(bucket).key(name).storageClass(name), RequestBody.fromString("text"));
+      assertEquals("rs-2-1", attr(name).policy());
+    }
+  }
+
+  @Test
+  void prefixWithLeadingSlashExpiresItsKeysButOneOfOnlySlashesNone() throws IOException {
+    put("/tmp/k", "text");
+    put("/k", "text");
+    for (String prefix : List.of("/", "/tmp/")) {
+      rule(r -> r.filter(f -> f.prefix(prefix)).expiration(e -> e.days(1)));
+      after(2);
+      assertEquals(prefix.equals("/") ? 2 : 1, s3.listObjectsV2(b -> b.bucket(bucket)).keyCount());
+    }
+    assertEquals("text", get("k", null));
   }
 
   @Test

@@ -43,7 +43,7 @@ record Access(AccessKey key, KeyLimits limits, boolean needsPublicAcl, boolean s
     if (!request.key().isEmpty()) {
       requireKey(request.key());
     } else if (operation.startsWith("List")) {
-      requirePrefix(request.parameter("prefix"));
+      requirePrefix(ListingPrefix.of(request).stored());
     } else if (writes && !operation.equals("CreateBucket") && !operation.equals("DeleteObjects")) {
       requireWholeBucket();
     }

@@ -151,12 +151,6 @@ record Buckets(Storage storage) {
     call.response().send(200);
   }
 
-  /** Answers with a configuration that has only defaults. */
-  void sendEmpty(Call call, String root) throws IOException {
-    var _ = storage.bucket(call.request().bucket());
-    call.response().send(new XmlWriter(root));
-  }
-
   /** DeleteBucket. Also removes empty directories, because object listings do not show them. */
   void delete(Call call) throws IOException {
     String name = call.request().bucket();

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.s3.rules.StorageClasses;
 import dev.ashlar.s3.wire.Algorithm;
 import dev.ashlar.s3.wire.Checksum;
+import dev.ashlar.s3.wire.LeadingSlashes;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -136,8 +137,9 @@ record Copies(Storage storage) {
       throw S3Error.INVALID_ARGUMENT.because(SOURCE + " must be BUCKET/KEY");
     }
     call.access().requireBucket(path[0], false);
-    call.access().requireKey(path[1]);
-    return new Source(path[0], path[1], version);
+    String key = LeadingSlashes.drop(path[1]);
+    call.access().requireKey(key);
+    return new Source(path[0], key, version);
   }
 
   private static StoredObject checked(Call call, Source name, ObjectStore.Opened opened)

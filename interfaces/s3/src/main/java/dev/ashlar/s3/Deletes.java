@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.s3.wire.LeadingSlashes;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -162,11 +163,12 @@ record Deletes(Storage storage) {
   }
 
   private ObjectReply.Deleted delete(Call call, long bucket, XmlElement object) throws IOException {
-    call.access().requireKey(object.required("Key"));
+    String key = LeadingSlashes.drop(object.required("Key"));
+    call.access().requireKey(key);
     return delete(
         call,
         bucket,
-        object.required("Key"),
+        key,
         Versioning.id(object.optional("VersionId")),
         new Expected(
             object.optional("ETag"), object.optional("Size"), object.optional("LastModifiedTime")));

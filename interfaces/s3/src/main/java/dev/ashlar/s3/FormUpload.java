@@ -7,6 +7,7 @@ import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.auth.Payload;
 import dev.ashlar.s3.auth.PostPolicy;
 import dev.ashlar.s3.wire.FormReader;
+import dev.ashlar.s3.wire.LeadingSlashes;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -131,7 +132,7 @@ final class FormUpload {
             "",
             "",
             bucket,
-            form.getOrDefault("key", ""),
+            LeadingSlashes.drop(form.getOrDefault("key", "")),
             new TreeMap<>(),
             new DefaultHttpHeaders());
     for (Map.Entry<String, String> field : form.entrySet()) {

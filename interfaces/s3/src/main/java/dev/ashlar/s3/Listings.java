@@ -35,7 +35,7 @@ record Listings(Storage storage) {
   void listV1(Call call) throws IOException {
     Request request = call.request();
     UnaryOperator<String> encode = encoding(request);
-    Page page = fetch(call, request.parameter("marker"));
+    Page page = fetch(call, ListingPrefix.of(request).position(request.parameter("marker")));
     // Only some clients decode this prefix, so it gets only the escapes that those need.
     String prefix = request.parameter("prefix");
     if (!request.parameter("encoding-type").isEmpty()) {
@@ -45,7 +45,7 @@ record Listings(Storage storage) {
         head("ListBucketResult", request, page)
             .addDisplayed("Prefix", prefix)
             .add("Marker", encode.apply(request.parameter("marker")))
-            .add("NextMarker", page.next == null ? null : encode.apply(page.next));
+            .add("NextMarker", page.next == null ? null : keyEncoding(request).apply(page.next));
     send(call, xml, page, "Contents", true);
   }
 
@@ -57,7 +57,10 @@ record Listings(Storage storage) {
     }
     String token = request.parameter("continuation-token");
     String startAfter = request.parameter("start-after");
-    Page page = fetch(call, token.isEmpty() ? startAfter : fromToken(token));
+    Page page =
+        fetch(
+            call,
+            token.isEmpty() ? ListingPrefix.of(request).position(startAfter) : fromToken(token));
     XmlWriter xml =
         head("ListBucketResult", request, page)
             .add("Prefix", encode.apply(request.parameter("prefix")))
@@ -71,7 +74,7 @@ record Listings(Storage storage) {
   void listVersions(Call call) throws IOException {
     Request request = call.request();
     UnaryOperator<String> encode = encoding(request);
-    String after = request.parameter("key-marker");
+    String after = ListingPrefix.of(request).position(request.parameter("key-marker"));
     long afterId = markerId(request, after);
     Page page =
         fetch(
@@ -87,7 +90,7 @@ record Listings(Storage storage) {
       // A null version is continued from by its position, since it may be deleted meanwhile.
       ObjectReply.Node last = page.items.getLast().node();
       long id = last == null ? 0 : StoredObject.version(last).id();
-      xml.add("NextKeyMarker", encode.apply(page.next))
+      xml.add("NextKeyMarker", keyEncoding(request).apply(page.next))
           .add("NextVersionIdMarker", id == 0 ? ObjectVersion.NULL : ObjectVersion.format(id));
     }
     send(call, xml, page, "Version", true);
@@ -122,7 +125,8 @@ record Listings(Storage storage) {
     }
     call.takeDocumentSlot();
     List<ObjectReply.Item> items =
-        source.list(bucket, request.parameter("prefix"), request.parameter("delimiter"), limit + 1);
+        source.list(
+            bucket, ListingPrefix.of(request).stored(), request.parameter("delimiter"), limit + 1);
     return items.size() > limit
         ? new Page(items.subList(0, limit), limit, items.get(limit - 1).key())
         : new Page(items, limit, null);
@@ -142,7 +146,7 @@ record Listings(Storage storage) {
 
   private void send(Call call, XmlWriter xml, Page page, String element, boolean withOwner)
       throws IOException {
-    UnaryOperator<String> encode = encoding(call.request());
+    UnaryOperator<String> encode = keyEncoding(call.request());
     for (ObjectReply.Item item : page.items) {
       ObjectReply.Node node = item.node();
       if (node != null) {
@@ -167,6 +171,13 @@ record Listings(Storage storage) {
         .filter(item -> item.node() == null)
         .forEach(item -> xml.start("CommonPrefixes").add("Prefix", encode.apply(item.key())).end());
     call.response().send(xml);
+  }
+
+  /** Returns the form in which a listing shows stored keys. */
+  static UnaryOperator<String> keyEncoding(Request request) throws S3Exception {
+    UnaryOperator<String> encode = encoding(request);
+    ListingPrefix prefix = ListingPrefix.of(request);
+    return key -> encode.apply(prefix.show(key));
   }
 
   /** Returns the encoding of keys that the client has requested. */

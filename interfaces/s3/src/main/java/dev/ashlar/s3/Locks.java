@@ -171,7 +171,7 @@ record Locks(Storage storage) {
       throw S3Error.INVALID_REQUEST.because(
           "A retention in compliance mode can last "
               + Duration.ofMillis(target.maxComplianceMs()).toDays()
-              + " days at most; the masters' setting is --max-lock");
+              + " days at most: choose an earlier date, or raise --max-lock on all masters");
     }
     return allowed(call, new ObjectLock(retention.mode(), retention.untilMs(), held));
   }
@@ -185,7 +185,19 @@ record Locks(Storage storage) {
   /** Applies --max-limited-lock. The masters apply --max-lock to all keys themselves. */
   private void requireAllowed(Call call, Mode mode, long termMs) throws AshlarException {
     if (mode == Mode.COMPLIANCE && call.access().isLimited()) {
-      storage.versions().checkLimitedTerm(termMs);
+      try {
+        storage.versions().checkLimitedTerm(termMs);
+      } catch (AshlarException e) {
+        throw e.code() == ErrorCode.INVALID
+            ? new AshlarException(
+                ErrorCode.INVALID,
+                "The key '"
+                    + call.access().key().name()
+                    + "' is limited by --bucket or --prefix. "
+                    + e.getMessage(),
+                e)
+            : e;
+      }
     }
   }
 

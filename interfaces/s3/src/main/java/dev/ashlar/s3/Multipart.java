@@ -153,6 +153,7 @@ record Multipart(Storage storage) {
   void listUploads(Call call) throws IOException {
     Request request = call.request();
     UnaryOperator<String> encode = Listings.encoding(request);
+    UnaryOperator<String> show = Listings.keyEncoding(request);
     int limit = Math.clamp(request.count("max-uploads", Listings.MAX_KEYS), 1, Listings.MAX_KEYS);
     call.takeDocumentSlot();
     NavigableSet<Uploads.Summary> page = firstUploads(request, limit + 1);
@@ -167,7 +168,7 @@ record Multipart(Storage storage) {
             .add("MaxUploads", limit)
             .add("IsTruncated", truncated);
     if (truncated) {
-      xml.add("NextKeyMarker", encode.apply(page.last().key()))
+      xml.add("NextKeyMarker", show.apply(page.last().key()))
           .add("NextUploadIdMarker", page.last().id());
     }
     page.stream()
@@ -177,7 +178,7 @@ record Multipart(Storage storage) {
                 .describe(
                     addOwners(
                         xml.start("Upload")
-                            .add("Key", encode.apply(upload.key()))
+                            .add("Key", show.apply(upload.key()))
                             .add("UploadId", upload.id())),
                     storage.classes())
                 .addTime("Initiated", upload.started())
@@ -185,19 +186,21 @@ record Multipart(Storage storage) {
     page.stream()
         .filter(upload -> upload.id().isEmpty())
         .forEach(
-            common -> xml.start("CommonPrefixes").add("Prefix", encode.apply(common.key())).end());
+            common -> xml.start("CommonPrefixes").add("Prefix", show.apply(common.key())).end());
     call.response().send(xml);
   }
 
   /** Returns the first uploads after the marker. A common prefix is an entry without an id. */
   private NavigableSet<Uploads.Summary> firstUploads(Request request, int limit)
       throws IOException {
-    String prefix = request.parameter("prefix");
+    ListingPrefix listed = ListingPrefix.of(request);
+    String prefix = listed.stored();
     String delimiter = request.parameter("delimiter");
     String idMarker = request.parameter("upload-id-marker");
     Uploads.Summary marker =
         new Uploads.Summary(
-            request.parameter("key-marker"), idMarker.isEmpty() ? "~" : idMarker); // after all ids
+            listed.position(request.parameter("key-marker")),
+            idMarker.isEmpty() ? "~" : idMarker); // after all ids
     NavigableSet<Uploads.Summary> first = new TreeSet<>(ORDER);
     new Uploads(storage)
         .forEach(

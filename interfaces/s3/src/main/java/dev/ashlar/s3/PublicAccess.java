@@ -1,11 +1,14 @@
 package dev.ashlar.s3;
 
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.rules.BucketPolicy;
+import dev.ashlar.s3.rules.PolicyAction;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.XmlWriter;
 import java.io.IOException;
 import java.util.List;
 
@@ -15,15 +18,24 @@ record PublicAccess(Storage storage) {
 
   /** Refuses to make anything public if the gateway, or this setting of the block, forbids it. */
   void requireAllowed(Call call, String setting) throws IOException {
+    String alternative =
+        setting.equals(PublicAccessBlock.BLOCK_ACLS)
+            ? ", or have the application send the ACL 'private' or none instead of 'public-read'"
+            : "";
     if (!storage.allowsPublic()) {
       throw S3Error.ACCESS_DENIED.because(
-          "This gateway makes nothing public: start it with --allow-public");
+          "This gateway makes nothing public: add --allow-public to its options and restart it"
+              + alternative);
     }
     String bucket = call.request().bucket();
     if (PublicAccessBlock.has(
         storage.objects().find(bucket, "", List.of(Xattrs.PUBLIC_ACCESS_BLOCK)).object(),
         setting)) {
-      throw S3Error.ACCESS_DENIED.because("The public access block of the bucket has " + setting);
+      throw S3Error.ACCESS_DENIED.because(
+          "The public access block of the bucket has "
+              + setting
+              + ": turn that off with PutPublicAccessBlock"
+              + alternative);
     }
   }
 
@@ -31,13 +43,17 @@ record PublicAccess(Storage storage) {
     return request.method().equals("GET") || request.method().equals("HEAD");
   }
 
-  /** Old versions, snapshots and changed response headers are never public. */
+  /**
+   * Snapshots and changed response headers are never public. Only the policy's actions for versions
+   * open a request with a version id.
+   */
   Access authorize(String operation, Request request) throws IOException {
-    String path = request.key().isEmpty() ? request.parameter("prefix") : request.key();
+    String path = request.key().isEmpty() ? ListingPrefix.of(request).stored() : request.key();
+    boolean ofVersion = request.query().containsKey("versionId");
     if (!S3Names.isBucket(request.bucket())
         || List.of(path.split("/", -1)).contains(SnapshotIds.DIRECTORY)
-        || request.query().keySet().stream()
-            .anyMatch(name -> name.equals("versionId") || name.startsWith("response-"))) {
+        || (ofVersion && request.key().isEmpty())
+        || request.query().keySet().stream().anyMatch(name -> name.startsWith("response-"))) {
       throw Authenticator.anonymous();
     }
     ObjectReply.Node bucket =
@@ -49,35 +65,68 @@ record PublicAccess(Storage storage) {
             .object();
     boolean usesPolicy = !PublicAccessBlock.has(bucket, PublicAccessBlock.RESTRICT_BUCKETS);
     boolean usesAcls = !PublicAccessBlock.has(bucket, PublicAccessBlock.IGNORE_ACLS);
-    boolean listable = usesAcls && Acls.isPublic(bucket);
     BucketPolicy policy =
         BucketPolicy.stored(
             bucket != null && usesPolicy ? bucket.xattr(Xattrs.POLICY) : null, request.bucket());
-    switch (operation) {
-      case "GetObject", "HeadObject" -> {
-        boolean readable = policy.allowsRead(request.key());
-        if (readable || usesAcls) {
-          return Access.anonymous(
-              request.bucket(), !readable, listable || policy.allowsListing(request.key()));
-        }
+    boolean listable =
+        (usesAcls && Acls.isPublic(bucket)) || policy.allows(PolicyAction.LIST_BUCKET, path);
+    boolean readable =
+        policy.allows(ofVersion ? PolicyAction.GET_OBJECT_VERSION : PolicyAction.GET_OBJECT, path);
+    if (!ofVersion && (operation.equals("GetObject") || operation.equals("HeadObject"))) {
+      if (readable || usesAcls) {
+        return Access.anonymous(request.bucket(), !readable, readable || listable);
       }
-      case "ListObjects", "ListObjectsV2", "HeadBucket", "GetBucketLocation" -> {
-        if (listable
-            || policy.allowsListing(request.parameter("prefix"))
-            || (policy.showsLocation() && operation.equals("GetBucketLocation"))) {
-          return Access.anonymous(request.bucket(), true, true);
-        }
-      }
-      default -> {}
+      throw Authenticator.anonymous();
     }
-    throw Authenticator.anonymous();
+    boolean allowed =
+        switch (operation) {
+          case "GetObject", "HeadObject" -> readable;
+          case "GetObjectAcl" ->
+              policy.allows(
+                  ofVersion ? PolicyAction.GET_OBJECT_VERSION_ACL : PolicyAction.GET_OBJECT_ACL,
+                  path);
+          case "GetObjectTagging" ->
+              policy.allows(
+                  ofVersion
+                      ? PolicyAction.GET_OBJECT_VERSION_TAGGING
+                      : PolicyAction.GET_OBJECT_TAGGING,
+                  path);
+          case "GetObjectAttributes" ->
+              readable
+                  && policy.allows(
+                      ofVersion
+                          ? PolicyAction.GET_OBJECT_VERSION_ATTRIBUTES
+                          : PolicyAction.GET_OBJECT_ATTRIBUTES,
+                      path);
+          case "ListObjects", "ListObjectsV2", "HeadBucket" -> listable;
+          case "ListObjectVersions" -> policy.allows(PolicyAction.LIST_BUCKET_VERSIONS, path);
+          case "GetBucketLocation" ->
+              listable || policy.allows(PolicyAction.GET_BUCKET_LOCATION, path);
+          case "GetBucketVersioning" -> policy.allows(PolicyAction.GET_BUCKET_VERSIONING, path);
+          default -> false;
+        };
+    if (!allowed) {
+      throw Authenticator.anonymous();
+    }
+    return Access.anonymous(request.bucket(), false, listable);
   }
 
-  void get(Call call) throws IOException {
+  private byte[] require(Call call) throws IOException {
     byte[] policy = storage.require(call, List.of(Xattrs.POLICY)).node().xattr(Xattrs.POLICY);
     if (policy == null) {
       throw S3Error.NO_SUCH_BUCKET_POLICY.because("The bucket has no policy");
     }
+    return policy;
+  }
+
+  void status(Call call) throws IOException {
+    BucketPolicy policy = BucketPolicy.stored(require(call), call.request().bucket());
+    call.response()
+        .send(new XmlWriter("PolicyStatus").add("IsPublic", !policy.patterns().isEmpty()));
+  }
+
+  void get(Call call) throws IOException {
+    byte[] policy = require(call);
     call.response().headers().set("Content-Type", "application/json");
     call.response().send(200, policy);
   }
@@ -86,9 +135,16 @@ record PublicAccess(Storage storage) {
     long bucket = storage.bucket(call.request().bucket());
     var _ = call.payload().withChecksum(null);
     byte[] policy = call.body(MAX_POLICY_BYTES);
-    var _ = BucketPolicy.parse(policy, call.request().bucket());
+    BucketPolicy parsed = BucketPolicy.parse(policy, call.request().bucket());
     requireAllowed(call, PublicAccessBlock.BLOCK_POLICY);
-    storage.setXattr(call, bucket, Xattrs.POLICY, policy);
+    for (PolicyAction action : parsed.patterns().keySet()) {
+      if (!action.isKnownToOlderGateways()) {
+        FeatureLevel.require(
+            storage.fs().featureLevel(), FeatureLevel.POLICY_ACTIONS, "The action " + action);
+      }
+    }
+    storage.setXattr(
+        call, bucket, Xattrs.POLICY, BucketPolicy.toStored(policy, call.request().bucket()));
     call.response().send(204);
   }
 

@@ -68,6 +68,11 @@ final class RequestHandler implements HttpServer.Handler {
         return;
       }
       Signature signature = authenticator.authenticate(request);
+      if (signature == null && MinioHealth.matches(request)) {
+        operation = "Health";
+        new MinioHealth(storage).answer(request, response);
+        return;
+      }
       if (signature == null && (!storage.allowsPublic() || !PublicAccess.isRead(request))) {
         throw Authenticator.anonymous();
       }

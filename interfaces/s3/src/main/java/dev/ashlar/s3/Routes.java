@@ -31,7 +31,10 @@ final class Routes {
           "x-amz-bucket-object-lock-enabled", Set.of("false", "true"),
           "x-amz-object-ownership", Set.of("bucketownerenforced"));
 
-  /** The query parameters that select an operation of S3 or MinIO which the gateway lacks. */
+  /**
+   * The query parameters that select a feature of S3 or MinIO which the gateway lacks. The table
+   * has at most their GET.
+   */
   private static final Set<String> UNIMPLEMENTED =
       Set.of(
           """
@@ -81,15 +84,13 @@ final class Routes {
     add("PUT /bucket", "CreateBucket", buckets::create);
     add("HEAD /bucket", "HeadBucket", buckets::head);
     add("DELETE /bucket", "DeleteBucket", buckets::delete);
-    add(
-        "GET /bucket?location",
-        "GetBucketLocation",
-        call -> buckets.sendEmpty(call, "LocationConstraint"));
+    addUnsetSettings(new UnsetSettings(storage));
     Versioning versioning = new Versioning(storage);
     add("GET /bucket?versioning", "GetBucketVersioning", versioning::get);
     add("PUT /bucket?versioning", "PutBucketVersioning", versioning::put);
     PublicAccess policies = new PublicAccess(storage);
     add("GET /bucket?policy", "GetBucketPolicy", policies::get);
+    add("GET /bucket?policyStatus", "GetBucketPolicyStatus", policies::status);
     add("PUT /bucket?policy", "PutBucketPolicy", policies::put);
     add("DELETE /bucket?policy", "DeleteBucketPolicy", policies::delete);
     PublicAccessBlock block = new PublicAccessBlock(storage);
@@ -152,10 +153,57 @@ final class Routes {
     add("GET /bucket?uploads", "ListMultipartUploads", multipart::listUploads);
   }
 
+  private void addUnsetSettings(UnsetSettings unset) {
+    add("GET /bucket?location", "GetBucketLocation", unset.empty("LocationConstraint"));
+    add("GET /bucket?abac", "GetBucketAbac", unset.withDefault("AbacStatus", "Status", "Disabled"));
+    add(
+        "GET /bucket?accelerate",
+        "GetBucketAccelerateConfiguration",
+        unset.empty("AccelerateConfiguration"));
+    add("GET /bucket?logging", "GetBucketLogging", unset.empty("BucketLoggingStatus"));
+    add(
+        "GET /bucket?notification",
+        "GetBucketNotificationConfiguration",
+        unset.empty("NotificationConfiguration"));
+    add(
+        "GET /bucket?requestPayment",
+        "GetBucketRequestPayment",
+        unset.withDefault("RequestPaymentConfiguration", "Payer", "BucketOwner"));
+    add(
+        "GET /bucket?ownershipControls",
+        "GetBucketOwnershipControls",
+        unset.missing(S3Error.NO_SUCH_OWNERSHIP_CONTROLS, "ownership controls"));
+    add(
+        "GET /bucket?replication",
+        "GetBucketReplication",
+        unset.missing(S3Error.NO_SUCH_REPLICATION, "replication rules"));
+    add(
+        "GET /bucket?website",
+        "GetBucketWebsite",
+        unset.missing(S3Error.NO_SUCH_WEBSITE, "website configuration"));
+    add(
+        "GET /bucket?analytics",
+        "GetBucketAnalyticsConfiguration",
+        unset.emptyList("ListBucketAnalyticsConfigurationResult"));
+    add(
+        "GET /bucket?intelligent-tiering",
+        "GetBucketIntelligentTieringConfiguration",
+        unset.emptyList("ListBucketIntelligentTieringConfigurationsOutput"));
+    add(
+        "GET /bucket?inventory",
+        "GetBucketInventoryConfiguration",
+        unset.emptyList("ListInventoryConfigurationsResult"));
+    add(
+        "GET /bucket?metrics",
+        "GetBucketMetricsConfiguration",
+        unset.emptyList("ListMetricsConfigurationsResult"));
+  }
+
   private void add(String pattern, String name, Operation operation) {
     table.put(pattern, new Route(name, operation));
-    if (pattern.contains("?")) {
-      subresources.add(pattern.substring(pattern.indexOf('?') + 1));
+    String[] parts = pattern.split("\\?", 2);
+    if (parts.length == 2 && !UNIMPLEMENTED.contains(parts[1])) {
+      subresources.add(parts[1]);
     }
   }
 

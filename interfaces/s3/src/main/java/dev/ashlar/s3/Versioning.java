@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ObjectReply;
 import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.s3.auth.Authenticator;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -74,6 +75,11 @@ record Versioning(Storage storage) {
   /** The version that a request names, which must have data. The response gets its id. */
   static StoredObject require(Call call, ObjectReply.Found found) throws S3Exception {
     ObjectReply.Node node = Storage.requireBucket(found).object();
+    String id = id(call.request());
+    if (!call.access().seesMissing()
+        && (id.isEmpty() ? StoredObject.of(found) == null : node == null)) {
+      throw Authenticator.anonymous();
+    }
     HttpHeaders headers = call.response().commonHeaders();
     if (node != null && node.xattr(ObjectVersion.XATTR) != null) {
       headers.set(ID_HEADER, StoredObject.version(node).name());
@@ -82,7 +88,6 @@ record Versioning(Storage storage) {
     if (node == null || marker) {
       headers.set(MARKER_HEADER, marker);
     }
-    String id = id(call.request());
     if (node != null && marker && !id.isEmpty()) {
       headers.set("Last-Modified", Response.date(new StoredObject(node).modified()));
       throw S3Error.METHOD_NOT_ALLOWED.because("The version is a delete marker");

@@ -76,13 +76,15 @@ public final class LockService {
     boolean lower = restricted && timing.maxLimitedLock().compareTo(timing.maxLock()) < 0;
     Duration max = lower ? timing.maxLimitedLock() : timing.maxLock();
     if (termMs < MIN_TERM_MS || termMs > max.toMillis()) {
+      String remedy =
+          lower
+              ? " for limited credentials and keys: choose a shorter term, use credentials or a key without limits, or raise --max-limited-lock on all masters"
+              : ": choose a shorter term, or raise --max-lock on all masters";
       throw new Refusal(
           ErrorCode.INVALID,
           "The term of a lock must be between 1s and "
               + (max.toSeconds() % 86_400 == 0 ? max.toDays() + "d" : max.toSeconds() + "s")
-              + (lower
-                  ? " for limited credentials and keys; the masters' setting is --max-limited-lock"
-                  : "; the masters' setting is --max-lock"));
+              + (termMs < MIN_TERM_MS ? "" : remedy));
     }
   }
 

@@ -40,6 +40,19 @@ public record SignatureV2(KeyCache keys, Instant now) {
           "versioning",
           "versions");
 
+  /** Clients sign these too. In a link to an object, they are parameters without a meaning. */
+  private static final Set<String> SIGNED_FOR_BUCKETS =
+      Set.of(
+          "accelerate",
+          "analytics",
+          "inventory",
+          "logging",
+          "metrics",
+          "notification",
+          "replication",
+          "requestPayment",
+          "website");
+
   /** Clients leave these unsigned, so a signature for a plain PUT would also serve for them. */
   private static final Set<String> NEEDS_VERSION_4 =
       Set.of("legal-hold", "retention", "publicAccessBlock", "encryption");
@@ -102,7 +115,9 @@ public record SignatureV2(KeyCache keys, Instant now) {
 
     char separator = '?';
     for (Map.Entry<String, String> parameter : request.query().entrySet()) {
-      if (SIGNED.contains(parameter.getKey()) || parameter.getKey().startsWith("response-")) {
+      if (SIGNED.contains(parameter.getKey())
+          || (request.key().isEmpty() && SIGNED_FOR_BUCKETS.contains(parameter.getKey()))
+          || parameter.getKey().startsWith("response-")) {
         String value = new String(parameter.getValue().getBytes(UTF_8), ISO_8859_1);
         query
             .append(separator)

@@ -12,6 +12,7 @@ import dev.ashlar.client.AccessKeys;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.s3.S3Names;
+import dev.ashlar.s3.wire.LeadingSlashes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -117,7 +118,7 @@ final class S3Keys {
   }
 
   private static KeyLimits limits(Invocation in) throws UsageException {
-    String prefix = in.text("prefix", "");
+    String prefix = LeadingSlashes.drop(in.text("prefix", ""));
     if (in.has("prefix") && (prefix.isEmpty() || prefix.startsWith("/") || prefix.contains("*"))) {
       throw new UsageException(
           "--prefix takes the start of keys without a wildcard, such as backups/");

@@ -1,14 +1,18 @@
 package dev.ashlar.s3.rules;
 
 import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadFeature;
+import dev.ashlar.s3.wire.LeadingSlashes;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -18,15 +22,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * What a bucket's policy allows everyone. It can have nothing else, so no statement is ignored.
  *
- * @param readable patterns of keys, which may end with an asterisk
- * @param listable patterns of the prefixes of listings
+ * @param patterns for each action, the keys or the prefixes of listings that it is allowed for.
+ *     They may end with an asterisk
  */
-public record BucketPolicy(List<String> readable, List<String> listable, boolean showsLocation) {
+public record BucketPolicy(Map<PolicyAction, List<String>> patterns) {
   private static final JsonFactory JSON =
       JsonFactory.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
-  private static final BucketPolicy NONE = new BucketPolicy(List.of(), List.of(), false);
+  private static final BucketPolicy NONE = new BucketPolicy(Map.of());
   private static final Pattern KEYS = Pattern.compile("(?!.*\\$\\{)[^*?]*\\*?", Pattern.DOTALL);
   private static final int MAX_DEPTH = 8;
+  private static final String ARN = "arn:aws:s3:::";
 
   /** Users can write the attribute, so a policy that is not valid allows nothing. */
   public static BucketPolicy stored(byte @Nullable [] document, String bucket) {
@@ -37,16 +42,11 @@ public record BucketPolicy(List<String> readable, List<String> listable, boolean
     }
   }
 
-  public boolean allowsRead(String key) {
-    return matches(readable, key);
-  }
-
-  public boolean allowsListing(String prefix) {
-    return matches(listable, prefix);
-  }
-
-  private static boolean matches(List<String> patterns, String text) {
-    return patterns.stream()
+  /**
+   * @param text a key, or the prefix of a listing
+   */
+  public boolean allows(PolicyAction action, String text) {
+    return patterns.getOrDefault(action, List.of()).stream()
         .anyMatch(pattern ->
             pattern.endsWith("*")
                 ? text.regionMatches(0, pattern, 0, pattern.length() - 1)
@@ -79,10 +79,8 @@ public record BucketPolicy(List<String> readable, List<String> listable, boolean
               : "";
       throw S3Error.MALFORMED_POLICY.because("The policy is not valid JSON" + position, e);
     }
-    List<String> readable = new ArrayList<>();
-    List<String> listable = new ArrayList<>();
-    boolean location = false;
-    String arn = "arn:aws:s3:::" + bucket;
+    Map<PolicyAction, List<String>> patterns = new EnumMap<>(PolicyAction.class);
+    String arn = ARN + bucket;
     for (Object item : list(fields(root, "Version", "Id", "Statement").get("Statement"))) {
       Map<?, ?> statement =
           fields(item, "Sid", "Effect", "Principal", "Action", "Resource", "Condition");
@@ -92,38 +90,83 @@ public record BucketPolicy(List<String> readable, List<String> listable, boolean
           list(principal instanceof Map ? fields(principal, "AWS").get("AWS") : principal)
               .equals(List.of("*")),
           "its principal is not *");
-      List<String> actions = texts(statement.get("Action"));
-      require(
-          List.of("s3:GetObject", "s3:ListBucket", "s3:GetBucketLocation").containsAll(actions),
-          "it has the actions " + actions);
+      List<PolicyAction> actions = actions(statement.get("Action"));
       Object condition = statement.get("Condition");
       require(
-          condition == null || actions.equals(List.of("s3:ListBucket")),
-          "only s3:ListBucket can have a condition");
+          condition == null || actions.stream().allMatch(PolicyAction::lists),
+          "only s3:ListBucket and s3:ListBucketVersions can have a condition");
       List<String> prefixes = condition == null ? List.of("*") : prefixes(condition);
       List<String> resources = texts(statement.get("Resource"));
-      for (String action : isNew ? actions : List.<String>of()) {
-        boolean onBucket = !action.equals("s3:GetObject");
+      for (PolicyAction action : isNew ? actions : List.<PolicyAction>of()) {
+        boolean onBucket = action.isOnBucket();
         require(
             resources.stream().anyMatch(resource -> resource.equals(arn) == onBucket),
             action + " has no effect without a resource such as " + arn + (onBucket ? "" : "/*"));
       }
       for (String resource : resources) {
-        if (resource.equals(arn)) {
-          listable.addAll(actions.contains("s3:ListBucket") ? prefixes : List.of());
-          location |= actions.contains("s3:GetBucketLocation");
-        } else {
-          require(
-              resource.startsWith(arn + "/") && KEYS.matcher(resource).matches(),
-              "it has the resource " + resource);
-          readable.addAll(
-              actions.contains("s3:GetObject")
-                  ? List.of(resource.substring(arn.length() + 1))
-                  : List.of());
+        boolean onBucket = resource.equals(arn);
+        require(
+            onBucket || (resource.startsWith(arn + "/") && KEYS.matcher(resource).matches()),
+            "it has the resource " + resource);
+        for (PolicyAction action : actions) {
+          if (action.isOnBucket() == onBucket) {
+            patterns
+                .computeIfAbsent(action, _ -> new ArrayList<>())
+                .addAll(onBucket ? prefixes : List.of(resource.substring(arn.length() + 1)));
+          }
         }
       }
     }
-    return new BucketPolicy(readable, listable, location);
+    return new BucketPolicy(patterns);
+  }
+
+  private static List<PolicyAction> actions(@Nullable Object value) throws S3Exception {
+    List<PolicyAction> actions = new ArrayList<>();
+    for (String text : texts(value)) {
+      PolicyAction action = PolicyAction.named(text);
+      if (action == null) {
+        throw refusal("it has the action " + text);
+      }
+      actions.add(action);
+    }
+    return actions;
+  }
+
+  /**
+   * Drops the {@link LeadingSlashes} of the keys and prefixes in a valid document. This happens
+   * before it is stored, so that an update makes nothing public through a policy that exists.
+   */
+  public static byte[] toStored(byte[] document, String bucket) throws IOException {
+    String objects = ARN + bucket + "/";
+    ByteArrayOutputStream stored = new ByteArrayOutputStream();
+    boolean changed = false;
+    try (JsonParser in = JSON.createParser(document);
+        JsonGenerator out = JSON.createGenerator(stored)) {
+      String field = "";
+      while (in.nextToken() != null) {
+        String text = in.getText();
+        if (in.hasToken(JsonToken.VALUE_STRING)) {
+          String wanted = text;
+          if (field.equals("s3:prefix")) {
+            wanted = storedPattern(text);
+          } else if (field.equals("Resource") && text.startsWith(objects)) {
+            wanted = objects + storedPattern(text.substring(objects.length()));
+          }
+          changed |= !wanted.equals(text);
+          out.writeString(wanted);
+        } else {
+          field = in.hasToken(JsonToken.FIELD_NAME) ? text : field;
+          out.copyCurrentEvent(in);
+        }
+      }
+    }
+    return changed ? stored.toByteArray() : document;
+  }
+
+  private static String storedPattern(String pattern) {
+    return pattern.endsWith("*")
+        ? LeadingSlashes.drop(pattern.substring(0, pattern.length() - 1)) + "*"
+        : LeadingSlashes.drop(pattern);
   }
 
   private static List<String> prefixes(Object condition) throws S3Exception {
@@ -194,6 +237,8 @@ public record BucketPolicy(List<String> readable, List<String> listable, boolean
     return S3Error.MALFORMED_POLICY.because(
         "The policy is not supported: "
             + problem
-            + ". A policy can only allow the principal * to do s3:GetObject, s3:ListBucket and s3:GetBucketLocation in this bucket; use keys for other limits");
+            + ". A policy can only allow the principal * these actions in this bucket: "
+            + List.of(PolicyAction.values())
+            + "; use keys for other limits");
   }
 }

@@ -2,6 +2,7 @@ package dev.ashlar.s3.rules;
 
 import dev.ashlar.s3.rules.LifecycleRule.Action;
 import dev.ashlar.s3.rules.LifecycleRule.Filter;
+import dev.ashlar.s3.wire.LeadingSlashes;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -40,7 +41,11 @@ public record LifecycleDocument(XmlElement root) {
     return new LifecycleDocument(XmlElement.parse(bytes, ROOT));
   }
 
-  /** Checks a client's document, and adds the missing ids and the policies. */
+  /**
+   * Checks a client's document, and adds the missing ids and the policies. Prefixes are stored
+   * without {@link LeadingSlashes}, so that an older job applies them too, and an update does not
+   * make a stored rule delete more.
+   */
   public static LifecycleDocument accept(
       XmlElement given, @Nullable String minSize, StorageClasses classes) throws S3Exception {
     allow(given, "Rule");
@@ -54,9 +59,9 @@ public record LifecycleDocument(XmlElement root) {
       for (XmlElement part : rule.children()) {
         check(part.optional(POLICY) == null, POLICY + " is reserved");
         boolean moves = part.name().endsWith("Transition");
-        String policy = moves ? classes.policy(part.required("StorageClass")) : "";
+        String policy = moves ? classes.transitionPolicy(part.required("StorageClass")) : "";
         check(!moves || !policy.isEmpty(), "A transition needs a class other than STANDARD");
-        parts.add(moves ? part.with(POLICY, policy) : part);
+        parts.add(moves ? part.with(POLICY, policy) : withStoredPrefixes(part));
       }
       String id = rule.optional("ID");
       check(
@@ -70,6 +75,13 @@ public record LifecycleDocument(XmlElement root) {
         new LifecycleDocument(minSize == null ? root : root.with(MIN_SIZE, minSize));
     var _ = document.rules();
     return document;
+  }
+
+  private static XmlElement withStoredPrefixes(XmlElement element) {
+    return new XmlElement(
+        element.name(),
+        element.name().equals("Prefix") ? LeadingSlashes.drop(element.text()) : element.text(),
+        element.children().stream().map(LifecycleDocument::withStoredPrefixes).toList());
   }
 
   public byte[] toStored() {

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param resource the path as it was sent, after the bucket if the host names that
  * @param bucket empty for the service
- * @param key empty for a bucket
+ * @param key without {@link LeadingSlashes}; empty for a bucket
  */
 public record Request(
     String method,
@@ -45,7 +45,7 @@ public record Request(
         path,
         hosted.isEmpty() ? target[0] : "/" + hosted + target[0],
         parts[0],
-        parts.length == 1 ? "" : parts[1],
+        parts.length == 1 ? "" : LeadingSlashes.drop(parts[1]),
         Uris.parseQuery(target.length == 1 ? "" : target[1]),
         http.headers());
   }

@@ -1,0 +1,47 @@
+package dev.ashlar.s3;
+
+import dev.ashlar.s3.wire.S3Error;
+import dev.ashlar.s3.wire.XmlWriter;
+import java.io.IOException;
+import java.util.function.Supplier;
+
+/**
+ * The settings of a bucket that cannot be made here. Tools read them all when they inspect a
+ * bucket, and get the answer of S3 for a bucket in which they were never made.
+ */
+record UnsetSettings(Storage storage) {
+  Routes.Operation empty(String root) {
+    return answer(() -> new XmlWriter(root));
+  }
+
+  Routes.Operation withDefault(String root, String element, String value) {
+    return answer(() -> new XmlWriter(root).add(element, value));
+  }
+
+  Routes.Operation missing(S3Error error, String setting) {
+    return call -> {
+      requireBucket(call);
+      throw error.because("The bucket has no " + setting);
+    };
+  }
+
+  /** For configurations that are listed, or fetched by their id. */
+  Routes.Operation emptyList(String root) {
+    return call ->
+        (call.request().query().containsKey("id")
+                ? missing(S3Error.NO_SUCH_CONFIGURATION, "configuration with this id")
+                : withDefault(root, "IsTruncated", "false"))
+            .run(call);
+  }
+
+  private Routes.Operation answer(Supplier<XmlWriter> document) {
+    return call -> {
+      requireBucket(call);
+      call.response().send(document.get());
+    };
+  }
+
+  private void requireBucket(Call call) throws IOException {
+    var _ = storage.bucket(call.request().bucket());
+  }
+}
