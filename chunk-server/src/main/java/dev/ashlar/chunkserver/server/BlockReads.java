@@ -257,10 +257,32 @@ final class BlockReads {
       }
       return copy.retain();
     } catch (IOException e) {
+      if (!(e instanceof ClosedChannelException) && copyUncached(block, bytes, copy.clear())) {
+        return copy.retain();
+      }
       throw failure(block, e);
     } finally {
       copy.release();
     }
+  }
+
+  /**
+   * The page cache reads in large units, so one bad sector also fails the sound slices around it.
+   * Direct I/O reads only the wanted pages.
+   */
+  private boolean copyUncached(DiskBlock block, BlockBytes bytes, ByteBuf copy)
+      throws AshlarException {
+    ByteBuffer into = copy.nioBuffer(0, bytes.length());
+    ChunkReply.BlockData data =
+        disks
+            .serving(block.disk())
+            .readUncached(block.block(), bytes.offset(), bytes.length(), into);
+    if (data == null || !Arrays.equals(data.crcs(), bytes.crcs())) {
+      return false;
+    }
+    copy.writerIndex(bytes.length());
+    suspects.accept(block);
+    return true;
   }
 
   private AshlarException failure(DiskBlock block, IOException e) {

@@ -108,7 +108,8 @@ public interface BlockStore extends AutoCloseable {
   /**
    * Copies bytes of a sealed block from the device, bypassing the page cache. Blocks.
    *
-   * @param into direct and page-aligned; its position advances past the bytes
+   * @param into direct, and page-aligned unless the range is small; its position advances past the
+   *     bytes
    * @return null if direct I/O cannot deliver the range: use {@link #locate} then
    */
   default @Nullable BlockData readUncached(BlockKey block, long offset, int length, ByteBuffer into)

@@ -4,7 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import dev.ashlar.chunkserver.store.BlockBytes;
+import dev.ashlar.chunkserver.store.BlockStore;
+import dev.ashlar.chunkserver.store.FileExtent;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.BlockLayout;
@@ -24,7 +28,11 @@ import dev.ashlar.protocol.message.RecordCodec;
 import dev.ashlar.protocol.message.ReplicaRequest;
 import dev.ashlar.protocol.rpc.RpcReply;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -33,6 +41,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
@@ -162,6 +171,54 @@ class RequestsTest {
     refused(ErrorCode.VERSION_GONE, () -> f.client.read(server, disk, block, token, 0, SLICE));
     f.client.call(server, new ChunkRequest.SealBlock(block, disk, GROUP, token, 0, 0, SLICE), null);
     assertArrayEquals(bytes, f.client.read(server, disk, block, token, 0, SLICE));
+  }
+
+  /** Read-ahead makes the page cache fail for the sound slices around a bad sector. */
+  @Test
+  void sliceThatThePageCacheCannotReadIsReadDirectly() throws Exception {
+    AtomicBoolean noDirectIo = new AtomicBoolean();
+    try (FileChannel failing = FileChannel.open(dir)) {
+      ChunkServer ailing =
+          f.start(f.config("s2", 1), store -> withoutPageCache(store, failing, noDirectIo));
+      long id = ServerFixture.disk(ailing);
+      BlockKey block = new BlockKey(1, 1, 0);
+      BlockToken token = f.master.token(1, 1, 7, GROUP);
+      byte[] bytes = f.bytes(2 * SLICE + 50);
+      f.client.put(ailing, id, block, token, bytes, SLICE);
+      try {
+        assertArrayEquals(
+            Arrays.copyOfRange(bytes, SLICE, bytes.length),
+            f.client.read(ailing, id, block, token, SLICE + 5, SLICE));
+      } catch (AshlarException e) {
+        assumeFalse(noDirectIo.get(), "The file system has no direct I/O");
+        throw e;
+      }
+    }
+  }
+
+  private static BlockStore withoutPageCache(
+      BlockStore store, FileChannel failing, AtomicBoolean noDirectIo) {
+    InvocationHandler handler =
+        (_, method, arguments) -> {
+          Object result;
+          try {
+            result = method.getName().equals("readNow") ? null : method.invoke(store, arguments);
+          } catch (InvocationTargetException e) {
+            throw e.getCause();
+          }
+          if (method.getName().equals("readUncached")) {
+            noDirectIo.set(result == null);
+          }
+          if (result instanceof BlockBytes b) {
+            List<FileExtent> extents = List.of(new FileExtent(failing, 0, b.length()));
+            return new BlockBytes(
+                b.offset(), b.length(), b.blockLength(), b.crcs(), extents, b.release());
+          }
+          return result;
+        };
+    return (BlockStore)
+        Proxy.newProxyInstance(
+            BlockStore.class.getClassLoader(), new Class<?>[] {BlockStore.class}, handler);
   }
 
   @Test
