@@ -30,7 +30,7 @@ public final class Repair {
   private static final int MAX_PIECES = 100_000;
 
   private static final String DOUBT =
-      "A copy has bytes with the right checksums, but is another version of the data. That is no proof, because records with a checksum of their own, as in ext4, pass in every version. Use a copy of the same version, or add --any-version to take the risk";
+      "A copy has bytes with the right checksums, but is another version of the data, or could not be compared with it. That is no proof, because records with a checksum of their own, as in ext4, pass in every version. Use a copy of the same version, or add --any-version to take the risk";
 
   private final AshlarFileSystem fs;
   private final Fsck fsck;

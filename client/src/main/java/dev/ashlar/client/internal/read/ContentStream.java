@@ -252,7 +252,7 @@ public final class ContentStream implements AutoCloseable {
     String message =
         String.format(
             Locale.ROOT,
-            "Bytes %d to %d of %s cannot be read: fewer than %d of the %d blocks of chunk %d are readable (%s). ",
+            "Bytes %d to %d of %s cannot be read: fewer than %d of the %d blocks of chunk %x are readable (%s). ",
             inFile.offset(),
             inFile.offset() + inFile.length(),
             name,
