@@ -32,6 +32,9 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
   /** A unit is fragmented from this many jumps in the log; one overwritten block causes two. */
   private static final int MIN_JUMPS = 16;
 
+  /** Like a sequential writer's, so that a window of read-ahead has one request for each disk. */
+  private static final int CHUNK_BYTES = 4 << 20;
+
   /** About one request for each disk. Concurrent requests would make it seek between them. */
   private static final int FRAGMENTS_PER_READ = 96;
 
@@ -137,7 +140,13 @@ record Defragmenter(VolumeState state, LongSupplier sharedEnd) {
       }
     }
     fragments.removeIf(part -> isShared(part.logOffset() / BLOCK_BYTES)); // by a new snapshot
+    long unflushed = 0;
     for (Fragment part : fragments) {
+      if (unflushed >= CHUNK_BYTES) {
+        writer.flush();
+        unflushed = 0;
+      }
+      unflushed += part.target().capacity();
       writer.makeRoom();
       var _ =
           state.locked(() ->
