@@ -67,6 +67,16 @@ final class ReadAheadTest {
   }
 
   @Test
+  void readAheadFollowsAJumpInTheLog() throws AshlarException {
+    write(18 * MIB, 14 * MIB);
+    for (int offset = 0; offset < 32 * MIB; offset += READ_BYTES) {
+      reads.set(offset == 18 * MIB ? 0 : reads.get());
+      check(offset);
+    }
+    assertTrue(reads.get() < 14 * MIB / READ_BYTES / 3, reads + " reads");
+  }
+
+  @Test
   void windowsAreAlignedWithStoredPieces() throws AshlarException {
     log.pieceBytes = 700 << 10;
     for (int offset = 0; offset < SIZE; offset += READ_BYTES) {

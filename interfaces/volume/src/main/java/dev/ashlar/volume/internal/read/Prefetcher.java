@@ -40,6 +40,9 @@ public final class Prefetcher {
   /** Read-ahead starts once a run has read so much more than it skipped. */
   private static final long MIN_CREDIT_BYTES = 1 << 20;
 
+  /** The run moves to where so much was read in a row, as at the end of a defragmented range. */
+  private static final long JUMP_BYTES = 2 << 20;
+
   /** A failed window has made its readers wait in vain, so read-ahead pauses. */
   private static final long PAUSE_NS = 30_000_000_000L;
 
@@ -74,6 +77,13 @@ public final class Prefetcher {
    * The bytes that the run has read, less half of those that it skipped and those read elsewhere.
    */
   private long credit;
+
+  /**
+   * The latest reads far from the run, if they are near each other and the run has not advanced.
+   */
+  private long strayBytes;
+
+  private long strayEnd;
 
   private long idleFrontier;
 
@@ -204,7 +214,14 @@ public final class Prefetcher {
   private boolean extendsRun(long offset, int length) {
     long end = offset + length;
     if (Math.abs(offset - frontier) > NEAR_BYTES) {
+      strayBytes = length + (Math.abs(offset - strayEnd) <= NEAR_BYTES ? strayBytes : 0);
+      strayEnd = end;
       credit -= length;
+      if (strayBytes >= JUMP_BYTES && credit > 0) { // the reader goes on elsewhere in the log
+        strayBytes = 0;
+        frontier = end;
+        return credit >= MIN_CREDIT_BYTES;
+      }
       if (credit <= 0) {
         credit = 0;
         frontier = end;
@@ -212,6 +229,7 @@ public final class Prefetcher {
       return false;
     }
     boolean advances = end > frontier;
+    strayBytes = advances ? 0 : strayBytes;
     credit = Math.clamp(credit + length - Math.max(0, offset - frontier) / 2, 0, NEAR_BYTES);
     frontier = Math.max(frontier, end);
     return advances && credit >= MIN_CREDIT_BYTES;
