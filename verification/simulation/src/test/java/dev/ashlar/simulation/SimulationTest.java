@@ -19,7 +19,7 @@ class SimulationTest {
   private static final long BROADEST_SEED = 9;
 
   /** These add write-back, shared files, a loss of data, and a volume without snapshots. */
-  static final List<Long> FURTHER_SEEDS = List.of(2L, 4L, 13L);
+  private static final List<Long> FURTHER_SEEDS = List.of(2L, 4L, 13L);
 
   private static final Map<Long, Simulation.Outcome> OUTCOMES = new HashMap<>();
 

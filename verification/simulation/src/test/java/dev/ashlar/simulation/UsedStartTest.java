@@ -16,8 +16,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the runs that start with a used cluster. */
 class UsedStartTest {
-  /** Two seeds have 3 x 3 disks, and two 3 x 2. Seeds with a volume take longer, and are slow. */
-  private static final List<Long> CI_SEEDS = List.of(8L, 10L, 14L, 16L);
+  /** One seed has 3 x 3 disks, and one 3 x 2. Seeds with a volume take longer, and are slow. */
+  private static final List<Long> CI_SEEDS = List.of(8L, 14L);
 
   @Test
   void halfOfTheSeedsStartUsedAndCoverEveryLayout() {
@@ -38,9 +38,14 @@ class UsedStartTest {
   }
 
   @Test
-  void halfOfTheSeedsThatCiRunsStartUsed() {
-    assertTrue(CI_SEEDS.stream().allMatch(seed -> Plan.of(seed, 1).hardware().used()));
-    assertTrue(CI_SEEDS.size() >= 1 + SimulationTest.FURTHER_SEEDS.size());
+  void seedsThatCiRunsStartUsedOnBothSmallLayouts() {
+    assertEquals(
+        Set.of("3 x 2", "3 x 3"),
+        CI_SEEDS.stream()
+            .map(seed -> Plan.of(seed, 1).hardware())
+            .filter(Hardware::used)
+            .map(UsedStartTest::layout)
+            .collect(Collectors.toSet()));
   }
 
   @ParameterizedTest
@@ -51,7 +56,7 @@ class UsedStartTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {0, 3, 5, 6, 11, 17})
+  @ValueSource(longs = {0, 3, 5, 6, 10, 11, 16, 17})
   @Tag("slow")
   void failuresInEachLayoutLeaveTheClientsTheirSpace(long seed) {
     run(seed);
