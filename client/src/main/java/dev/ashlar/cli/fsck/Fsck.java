@@ -202,12 +202,10 @@ public final class Fsck implements AutoCloseable {
   }
 
   private void checkFile(FileContent file, @Nullable ContentVerifier verifier) throws IOException {
-    // A snapshot shares most bytes with other versions, and adds only the chunks that they lack.
-    boolean frozen =
-        SnapshotIds.isFrozen(file.attr().inode()) || VolumeLoss.isSnapshot(file.path());
+
     if (!file.continued()) {
       files++;
-      bytes += frozen ? 0 : file.attr().size();
+      bytes += file.attr().size();
       progress.expect(1, 0);
     }
     for (Chunk chunk : file.chunks()) {
@@ -217,7 +215,7 @@ public final class Fsck implements AutoCloseable {
               file.path(), place.index(), policies.computeIfAbsent(chunk.policy(), Policy::parse));
       Problem loss = unreadable.visit(place.chunk(), file.attr().inode());
       if (checked.add(place.chunk())) {
-        bytes += frozen ? Math.min(place.storedLength(), file.attr().size()) : 0;
+
         checkChunk(file.attr().inode(), use, place);
         if (verifier != null) {
           verifier.start(use, place);

@@ -9,7 +9,7 @@ import java.util.Map;
  * @param clean whether no problem was found
  * @param path the path that was checked
  * @param blocks the number of blocks found on disks
- * @param bytes the total size of the checked files, without the bytes that snapshots share
+ * @param bytes the total size of the checked files
  * @param staged blocks of writes in progress; not a problem
  * @param pendingDeletion blocks that are about to be deleted; not a problem
  * @param verifiedChunks chunks that --verify read and compared with their parity

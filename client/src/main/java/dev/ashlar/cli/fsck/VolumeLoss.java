@@ -116,14 +116,6 @@ public record VolumeLoss(String name, List<Range> lost, String detail, boolean a
         && (VolumeFiles.isReserved(entry.group(4)) || nameOf(entry, entry.group(4)).isPresent());
   }
 
-  /** Whether the file with this path is the log of a volume's snapshot. */
-  static boolean isSnapshot(String path) {
-    Matcher entry = ENTRY.matcher(path);
-    return entry.matches()
-        && !VolumeFiles.isLive(entry.group(4))
-        && !VolumeFiles.isReserved(entry.group(4));
-  }
-
   /** One element for each volume and snapshot that needs any byte of the problems' lost chunks. */
   public static List<VolumeLoss> find(
       AshlarFileSystem fs, List<Problem> problems, Locator locator) {

@@ -69,9 +69,9 @@ class FsckTest {
   }
 
   @Test
-  void bytesThatASnapshotSharesCountOnce() throws IOException {
+  void bytesAreTheSumOfTheSizesOfAllCheckedVersions() throws IOException {
     cluster.olderVersion(1);
-    assertEquals(6L * FakeFsckCluster.LENGTH, run(false).bytes());
+    assertEquals(7L * FakeFsckCluster.LENGTH, run(false).bytes());
   }
 
   /** The masters send the chunks of a large file in parts. */
