@@ -11,7 +11,6 @@ import dev.ashlar.cli.fsck.ClusterFsck;
 import dev.ashlar.cli.fsck.DamagedFile;
 import dev.ashlar.cli.fsck.Fsck;
 import dev.ashlar.cli.fsck.FsckReport;
-import dev.ashlar.cli.fsck.Problem;
 import dev.ashlar.cli.fsck.RollbackFindings;
 import dev.ashlar.cli.fsck.VolumeLoss;
 import dev.ashlar.cli.internal.CommandOptions;
@@ -71,10 +70,15 @@ public final class FsckCommand extends DescribedCommand {
     List<String> operands = in.operands(0, 1, "at most one REMOTE");
     String path = operands.isEmpty() ? "/" : CommandOptions.remote(operands.getFirst());
     Terminal terminal = in.terminal();
+    ProblemPrinter problems = new ProblemPrinter();
     try (Connection connection = Connection.open(in);
         ClusterFsck cluster = new ClusterFsck(connection.fs());
         Progress progress = Progress.start("fsck", terminal);
-        Fsck fsck = new Fsck(cluster, progress, p -> printProblem(in, progress, p))) {
+        Fsck fsck =
+            new Fsck(
+                cluster,
+                progress,
+                in.has("json") ? _ -> {} : p -> problems.print(p, progress::say))) {
       FsckReport report =
           fsck.run(
               Paths.normalize(path),
@@ -95,6 +99,7 @@ public final class FsckCommand extends DescribedCommand {
         fields.put("changedSinceBackup", RollbackFindings.changed(connection.fs()));
         Json.printPretty(fields, terminal.out());
       } else {
+        problems.printOmitted(report.counts(), progress::say);
         LossPrinter printer = new LossPrinter(terminal.out());
         for (DamagedFile file : report.damaged()) {
           printer.print(file, each -> volumes == null || !VolumeLoss.describes(each));
@@ -109,27 +114,6 @@ public final class FsckCommand extends DescribedCommand {
       }
       return report.clean() ? ExitCode.GOOD : ExitCode.FAILED;
     }
-  }
-
-  private static void printProblem(Invocation in, Progress progress, Problem p) {
-    if (in.has("json") || p.kind() == Problem.Kind.LOST) { // losses are listed with their ranges
-      return;
-    }
-    StringBuilder line = new StringBuilder(p.kind().name().toLowerCase(Locale.ROOT)).append(": ");
-    if (!p.path().isEmpty()) {
-      line.append(p.path())
-          .append(p.index() < 0 ? "" : ", chunk " + p.index() + " (" + p.chunk() + ")")
-          .append(p.block() < 0 ? "" : ", block " + p.block())
-          .append(": ");
-    }
-    line.append(p.detail());
-    if (!p.server().isEmpty()) {
-      line.append(" (")
-          .append(p.server())
-          .append(p.disk().isEmpty() ? "" : ", disk " + p.disk())
-          .append(')');
-    }
-    progress.say(Terminal.harmless(line.toString()));
   }
 
   static void print(FsckReport r, PrintStream out) {
