@@ -1,7 +1,9 @@
 package dev.ashlar.chunkserver.server;
 
 import dev.ashlar.chunkserver.store.BlockBytes;
+import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.FileExtent;
+import dev.ashlar.chunkserver.store.UnreadableRanges;
 import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.BlockKey;
@@ -93,6 +95,9 @@ final class BlockReads {
     BatchedRead.Admission admission =
         read -> {
           admitRead(read);
+          if (hasBadSector(read)) {
+            throw new AshlarException(ErrorCode.CORRUPT, read.block() + " must be read by itself");
+          }
           recordLoad(read);
         };
     BatchedRead batch = new BatchedRead(request, r, disk, disks.serving(disk), admission);
@@ -122,6 +127,9 @@ final class BlockReads {
       return false;
     }
     admitRead(r);
+    if (hasBadSector(r)) {
+      return false; // a miss in the page cache would start its read-ahead
+    }
     int capacity = r.length() + 2 * BlockLayout.SLICE_BYTES;
     ByteBuf copy = PooledByteBufAllocator.DEFAULT.directBuffer(capacity);
     try {
@@ -137,6 +145,24 @@ final class BlockReads {
       return true;
     } finally {
       copy.release();
+    }
+  }
+
+  private boolean hasBadSector(ChunkRequest.ReadBlock r) throws AshlarException {
+    return !isJournalRecord(r) && disks.serving(r.disk()).unreadable().contains(r.block());
+  }
+
+  /** Fails a read that would only make the drive try a bad sector again. */
+  private void refuseBadSector(ChunkRequest.ReadBlock r) throws AshlarException {
+    if (!hasBadSector(r)) {
+      return;
+    }
+    BlockStore store = disks.serving(r.disk());
+    try (BlockBytes bytes = store.locate(r.block(), r.offset(), r.length())) {
+      if (store.unreadable().wouldFail(r.block(), bytes.offset(), bytes.end(), isBackground(r))) {
+        throw new AshlarException(
+            ErrorCode.CORRUPT, cannotRead(r.disk(), r.block()) + "it has a bad sector");
+      }
     }
   }
 
@@ -189,6 +215,7 @@ final class BlockReads {
     } else if (masked.needsOtherBlocks()) {
       runner.run(request, MASKED_PARITY, () -> masked.replyWithParity(request, servers, world));
     } else {
+      refuseBadSector(r);
       try (BlockBytes bytes = disks.serving(r.disk()).locate(r.block(), r.offset(), r.length())) {
         masked.replyWithCopy(
             request, copy(new DiskBlock(r.disk(), r.block()), bytes), bytes.crcs());
@@ -199,8 +226,9 @@ final class BlockReads {
   private void read(RpcRequest request, ChunkRequest.ReadBlock r) throws AshlarException {
     admitRead(r);
     recordLoad(r);
+    refuseBadSector(r);
     if (!isJournalRecord(r)
-        && (isBackground(r) || directReads.isFirstLargeRead(r))
+        && (isBackground(r) || hasBadSector(r) || directReads.isFirstLargeRead(r))
         && DirectReads.reply(request, r, disks.serving(r.disk()))) {
       return;
     }
@@ -245,24 +273,42 @@ final class BlockReads {
         PageCache.fill(e);
       }
     } catch (IOException e) {
-      throw failure(block, e);
+      throw failure(block, bytes, e);
     }
+    disks.serving(block.disk()).unreadable().read(block.block(), bytes.offset(), bytes.end());
   }
 
   private ByteBuf copy(DiskBlock block, BlockBytes bytes) throws AshlarException {
+    UnreadableRanges unreadable = disks.serving(block.disk()).unreadable();
     ByteBuf copy = PooledByteBufAllocator.DEFAULT.directBuffer(bytes.length());
+    try {
+      boolean directFirst = unreadable.contains(block.block());
+      if (!directFirst || !copyUncached(block, bytes, copy)) {
+        copyCached(block, bytes, copy, !directFirst);
+      }
+      unreadable.read(block.block(), bytes.offset(), bytes.end());
+      return copy.retain();
+    } finally {
+      copy.release();
+    }
+  }
+
+  /**
+   * @param orDirect whether to repeat a failed read with direct I/O
+   */
+  private void copyCached(DiskBlock block, BlockBytes bytes, ByteBuf copy, boolean orDirect)
+      throws AshlarException {
     try {
       for (FileExtent e : bytes.extents()) {
         PageCache.copy(e, copy);
       }
-      return copy.retain();
     } catch (IOException e) {
-      if (!(e instanceof ClosedChannelException) && copyUncached(block, bytes, copy.clear())) {
-        return copy.retain();
+      if (e instanceof ClosedChannelException
+          || !orDirect
+          || !copyUncached(block, bytes, copy.clear())) {
+        throw failure(block, bytes, e);
       }
-      throw failure(block, e);
-    } finally {
-      copy.release();
+      suspects.accept(block);
     }
   }
 
@@ -281,26 +327,24 @@ final class BlockReads {
       return false;
     }
     copy.writerIndex(bytes.length());
-    suspects.accept(block);
     return true;
   }
 
-  private AshlarException failure(DiskBlock block, IOException e) {
+  private AshlarException failure(DiskBlock block, BlockBytes bytes, IOException e)
+      throws AshlarException {
     if (e instanceof ClosedChannelException) {
       return new AshlarException(
           ErrorCode.RETRY, "The read of " + block.block() + " was interrupted: try again", e);
     }
-    suspects.accept(block);
     meters(block.disk()).forEach(meter -> meter.failed(block.block()));
+    disks.serving(block.disk()).unreadable().failed(block.block(), bytes.offset(), bytes.end());
+    suspects.accept(block);
     return new AshlarException(
-        ErrorCode.CORRUPT,
-        "Disk "
-            + DiskName.id(block.disk())
-            + " cannot read "
-            + block.block()
-            + ": "
-            + e.getMessage(),
-        e);
+        ErrorCode.CORRUPT, cannotRead(block.disk(), block.block()) + e.getMessage(), e);
+  }
+
+  private static String cannotRead(long disk, BlockKey block) {
+    return "Disk " + DiskName.id(disk) + " cannot read " + block + ": ";
   }
 
   /** Whether a reply failed because of the connection rather than the disk. */

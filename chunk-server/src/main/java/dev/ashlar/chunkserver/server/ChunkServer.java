@@ -5,6 +5,7 @@ import dev.ashlar.chunkserver.scrub.ParityRepair;
 import dev.ashlar.chunkserver.scrub.ParityVerifier;
 import dev.ashlar.chunkserver.scrub.ScrubSettings;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.DiskName;
 import dev.ashlar.protocol.ErrorCode;
@@ -550,7 +551,11 @@ public final class ChunkServer implements AutoCloseable {
   }
 
   private void verify(BlockReads.DiskBlock b) throws AshlarException {
-    for (BadBlock found : disks.serving(b.disk()).verify(List.of(b.block()))) {
+    BlockStore store = disks.serving(b.disk());
+    if (store.unreadable().isConfirmed(b.block())) {
+      return;
+    }
+    for (BadBlock found : store.verify(List.of(b.block()))) {
       outbox.bad(found);
       disks.damaged(found);
     }

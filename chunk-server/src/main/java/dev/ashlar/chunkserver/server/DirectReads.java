@@ -64,6 +64,7 @@ final class DirectReads {
       ByteBuffer into = buffer.nioBuffer(0, read.length());
       BlockData data = store.readUncached(read.block(), read.offset(), read.length(), into);
       if (data != null) {
+        store.unreadable().read(read.block(), data.offset(), data.offset() + into.position());
         request.reply(data, buffer.writerIndex(into.position()).retain());
       }
       return data != null;

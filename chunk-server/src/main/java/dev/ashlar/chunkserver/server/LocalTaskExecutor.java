@@ -248,6 +248,8 @@ final class LocalTaskExecutor implements TaskRunner.TaskExecutor {
       } else if (!info.sealed()) {
         outbox.bad(new BadBlock(block, task.disk(), "was never sealed"));
         bad++;
+      } else if (disk.unreadable().isConfirmed(block)) {
+        bad++; // it was reported, and the scrub repeats that
       } else {
         List<BadBlock> damaged = disk.verify(List.of(block));
         damaged.forEach(this::damaged);

@@ -21,6 +21,11 @@ public record BlockBytes(
     List<FileExtent> extents,
     Runnable release)
     implements AutoCloseable {
+  /** The offset in the block after the last byte. */
+  public long end() {
+    return offset + length;
+  }
+
   /** The reply that precedes these bytes. */
   public BlockData header() {
     return new BlockData(offset, crcs, blockLength);

@@ -184,6 +184,9 @@ public interface BlockStore extends AutoCloseable {
   /** Measures the disk. Work outside the store that waits for the disk registers with it too. */
   DiskMeter meter();
 
+  /** The ranges that reads have failed on. Readers note them, and the store forgets them. */
+  UnreadableRanges unreadable();
+
   /**
    * Writes and reads a few bytes if the {@link #meter} needs that, so that the condition of a disk
    * that gets no requests is known too. Blocks for the read.

@@ -88,7 +88,7 @@ final class UnreferencedBlocks {
     }
     for (int i = 0; i < blocks.size(); i++) {
       switch (fates.get(i)) {
-        case NEEDED -> {} // committed since, or a second copy while its disk is being replaced
+        case NEEDED -> {} // committed since, or a second copy that the leader keeps
         case STAGED -> staged++;
         case DELETING -> pendingDeletion++;
         case GARBAGE -> addSuspect(new Suspect(disk, blocks.get(i)));

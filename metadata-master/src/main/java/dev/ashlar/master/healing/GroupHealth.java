@@ -158,10 +158,11 @@ public final class GroupHealth {
     return replacing(index) && group.target(index) == group.replacements()[index];
   }
 
-  /** Returns a readable disk that holds a misplaced copy of the block, or 0 if none is known. */
-  long misplacedCopy(ChunkRow row, int index) {
-    long disk = view.misplacedCopy(new BlockKey(row.chunk(), row.version(), index));
-    return disk != 0 && view.disk(disk).health().readable() ? disk : 0;
+  /** Returns the readable disks that hold a misplaced copy of the block. */
+  private LongStream misplacedCopies(ChunkRow row, int index) {
+    return view.misplacedCopies(new BlockKey(row.chunk(), row.version(), index)).stream()
+        .mapToLong(disk -> disk)
+        .filter(disk -> view.disk(disk).health().readable());
   }
 
   /**
@@ -169,7 +170,7 @@ public final class GroupHealth {
    * missing, or 0 if there is none.
    */
   long unverifiedCopy(ChunkRow row, int index) {
-    long misplaced = misplacedCopy(row, index);
+    long misplaced = misplacedCopies(row, index).findFirst().orElse(0);
     return misplaced == 0 && member(index).readable() ? group.members()[index] : misplaced;
   }
 
@@ -187,10 +188,11 @@ public final class GroupHealth {
 
   /** The readable disks that may have a part of a block. */
   long[] possibleHolders(ChunkRow row, int index) {
-    return LongStream.of(
-            misplacedCopy(row, index),
-            member(index).readable() ? group.members()[index] : 0,
-            replacement(index).readable() ? group.replacements()[index] : 0)
+    return LongStream.concat(
+            misplacedCopies(row, index),
+            LongStream.of(
+                member(index).readable() ? group.members()[index] : 0,
+                replacement(index).readable() ? group.replacements()[index] : 0))
         .filter(d -> d != 0)
         .toArray();
   }

@@ -34,31 +34,36 @@ public final class LossPatrol {
   private int retries;
 
   /** Returns the blocks that are to be marked as missing. */
-  public List<DiskBlock> next(Tables t, ClusterView view, long nowNs) {
-    if (nowNs >= periodEndNs) {
-      retries = periodEndNs == Long.MIN_VALUE ? 0 : RETRIES;
-      periodEndNs = nowNs + RETRY_PERIOD_NS;
-    }
-
+  public List<DiskBlock> outdated(Tables t, ClusterView view) {
     List<byte[]> keys = t.keysFrom(Table.LOSSES.key(), cursor, PAGE);
     List<DiskBlock> outdated = new ArrayList<>();
     keys.forEach(key -> outdated.addAll(examine(t, key, view, false)));
     cursor = keys.size() < PAGE ? Table.LOSSES.key() : Keys.next(keys.getLast());
-    if (retries > 0) {
-      retry(t, view, outdated);
-    }
     return outdated;
   }
 
+  /** Returns the blocks whose turn it is to be salvaged again. */
+  public List<DiskBlock> retries(Tables t, ClusterView view, long nowNs) {
+    if (nowNs >= periodEndNs) {
+      retries = periodEndNs == Long.MIN_VALUE ? 0 : RETRIES;
+      periodEndNs = nowNs + RETRY_PERIOD_NS;
+    }
+    List<DiskBlock> due = new ArrayList<>();
+    if (retries > 0) {
+      retry(t, view, due);
+    }
+    return due;
+  }
+
   /** Continues after the chunk that was retried last. A period ends with the last chunk. */
-  private void retry(Tables t, ClusterView view, List<DiskBlock> outdated) {
+  private void retry(Tables t, ClusterView view, List<DiskBlock> due) {
     List<byte[]> keys = t.keysFrom(Table.LOSSES.key(), retryCursor, PAGE);
     for (byte[] key : keys) {
       if (retries <= 0) {
         return;
       }
       List<DiskBlock> blocks = examine(t, key, view, true);
-      outdated.addAll(blocks);
+      due.addAll(blocks);
       retries -= blocks.size();
       retryCursor = Keys.next(key);
     }

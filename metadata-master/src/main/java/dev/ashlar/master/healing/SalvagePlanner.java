@@ -1,5 +1,6 @@
 package dev.ashlar.master.healing;
 
+import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.state.Tokens;
 import dev.ashlar.master.state.table.Chunks;
@@ -19,6 +20,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Finds the remains of one chunk, and the disks for them. Valid for one read transaction. */
 public final class SalvagePlanner {
@@ -30,7 +32,8 @@ public final class SalvagePlanner {
   public SalvagePlanner(Tables t, ChunkRow row, ClusterView view) {
     this.row = row;
     this.view = view;
-    group = new GroupHealth(t.groupOf(row), Counts.none(row.roots().length), view);
+    group =
+        new GroupHealth(t.groupOf(row), Counts.none(row.roots().length), view).atLevel(t.level());
     chunk = ChunkHealth.of(row, LossRow.of(t, row), group);
   }
 
@@ -39,6 +42,21 @@ public final class SalvagePlanner {
     return chunk.decodable(group) || group.silentDisk(chunk.stored()) != 0
         ? 0
         : chunk.stored() & ~chunk.available();
+  }
+
+  /** Whether the remains of a block are in place, so that no rebuild or move will salvage it. */
+  public boolean isSettled(BlockKey block) {
+    return block.version() == row.version()
+        && chunk.loss().lostSlices(block.index()) > 0
+        && !chunk.decodable(group)
+        && !Chunks.has(chunk.needed(), block.index());
+  }
+
+  /** The task that salvages a settled block again; null while a disk of the chunk is silent. */
+  public @Nullable RebuildTask retry(int index) {
+    return Chunks.has(chunk.salvageable(), index)
+        ? chunk.task(group, index, 0, Purpose.REBUILD)
+        : null;
   }
 
   public LossReply.Located locate(Tokens tokens) throws AshlarException {

@@ -18,6 +18,7 @@ import dev.ashlar.master.leader.blocks.DigestAudit;
 import dev.ashlar.master.leader.blocks.HealingService;
 import dev.ashlar.master.leader.blocks.LossService;
 import dev.ashlar.master.leader.blocks.MisplacedBlocks;
+import dev.ashlar.master.leader.blocks.SalvageRetries;
 import dev.ashlar.master.leader.blocks.TaskDispatcher;
 import dev.ashlar.master.leader.content.ContentMaintenance;
 import dev.ashlar.master.leader.content.ContentService;
@@ -269,12 +270,14 @@ public final class Leader {
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
     MisplacedBlocks misplaced = new MisplacedBlocks();
+    SalvageRetries salvageRetries = new SalvageRetries();
     reports =
         new BlockReportProcessor(
             metadata,
             liveness,
             dispatcher,
             misplaced,
+            salvageRetries,
             rollback::mayDelete,
             archive::beforeDeletion,
             term << 36);
@@ -285,6 +288,7 @@ public final class Leader {
             liveness,
             dispatcher,
             misplaced,
+            salvageRetries,
             tokenIssuer,
             config.placement(),
             clock,

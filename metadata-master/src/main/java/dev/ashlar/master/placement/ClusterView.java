@@ -1,6 +1,7 @@
 package dev.ashlar.master.placement;
 
 import dev.ashlar.protocol.BlockKey;
+import java.util.List;
 
 /**
  * The leader's soft state about disks: their health, address and free space. Implementations are
@@ -15,9 +16,9 @@ public interface ClusterView {
     return this;
   }
 
-  /** Returns the disk that last reported a misplaced copy of this block, or 0 if none is known. */
-  default long misplacedCopy(BlockKey block) {
-    return 0;
+  /** Returns the disks that have reported a misplaced copy of this block, the latest first. */
+  default List<Long> misplacedCopies(BlockKey block) {
+    return List.of();
   }
 
   /** Whether the disk is an SSD with space for a journal, which other data may not use. */

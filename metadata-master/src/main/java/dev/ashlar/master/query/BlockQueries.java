@@ -72,7 +72,7 @@ public record BlockQueries(Tables t) {
    * @param found blocks with the right checksum that are recorded as missing
    * @param wrong sealed blocks whose checksum differs from the committed one
    * @param misplaced valid blocks on a disk that has left their slot, of chunks without redundancy.
-   *     They must be kept; see {@link ClusterView#misplacedCopy}
+   *     They must be kept; see {@link ClusterView#misplacedCopies}
    */
   public record ReportDiff(
       List<BlockKey> delete,
@@ -84,14 +84,20 @@ public record BlockQueries(Tables t) {
   /** Whether a committed chunk needs this sealed block on this disk. */
   public boolean isNeeded(DiskBlock b) {
     BlockEntry sealed = new BlockEntry(b.block(), b.group(), 0, 0, 0, true);
-    return new BlockReportChecker(t).classify(b.disk(), sealed) == BlockFate.NEEDED;
+    return classify(b.disk(), sealed) == BlockFate.NEEDED;
+  }
+
+  /** The fate of a block by the metadata alone, for which every misplaced copy is garbage. */
+  public BlockFate classify(long disk, BlockEntry block) {
+    return new BlockReportChecker(t).classify(disk, block);
   }
 
   /** Classifies up to {@value #MAX_EXPLAINED} blocks on a disk, for diagnostics. */
-  public MasterReply.Explained explain(long disk, List<BlockEntry> blocks) {
+  public MasterReply.Explained explain(long disk, List<BlockEntry> blocks, ClusterView view) {
     QueryLimits.require(blocks.size() + 1, MAX_EXPLAINED + 1);
     BlockReportChecker reports = new BlockReportChecker(t);
-    return new MasterReply.Explained(blocks.stream().map(b -> reports.classify(disk, b)).toList());
+    return new MasterReply.Explained(
+        blocks.stream().map(b -> reports.explain(disk, b, view)).toList());
   }
 
   /**

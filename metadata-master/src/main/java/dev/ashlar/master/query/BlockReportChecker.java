@@ -45,13 +45,7 @@ public record BlockReportChecker(Tables t) {
 
   public ReportDiff compare(
       long disk, long groupId, List<BlockEntry> blocks, long from, long to, ClusterView view) {
-    ReportDiff j =
-        new ReportDiff(
-            new ArrayList<>(),
-            new ArrayList<>(),
-            new ArrayList<>(),
-            new ArrayList<>(),
-            new ArrayList<>());
+    ReportDiff j = emptyDiff();
     Set<BlockKey> sealed = new HashSet<>();
     for (BlockEntry b : blocks) {
       if (b.sealed()) {
@@ -122,6 +116,26 @@ public record BlockReportChecker(Tables t) {
     } else if (!good) {
       j.wrong().add(key);
     }
+  }
+
+  private static ReportDiff emptyDiff() {
+    return new ReportDiff(
+        new ArrayList<>(),
+        new ArrayList<>(),
+        new ArrayList<>(),
+        new ArrayList<>(),
+        new ArrayList<>());
+  }
+
+  /** Like {@link #classify}, but a misplaced copy that a comparison would keep is needed. */
+  BlockFate explain(long disk, BlockEntry b, ClusterView view) {
+    BlockFate fate = classify(disk, b);
+    if (fate != BlockFate.GARBAGE) {
+      return fate;
+    }
+    ReportDiff diff = emptyDiff();
+    compare(disk, b.group(), b, view, diff);
+    return diff.misplaced().isEmpty() ? fate : BlockFate.NEEDED;
   }
 
   /** Classifies a block on a disk as needed, staged, being deleted or garbage. */

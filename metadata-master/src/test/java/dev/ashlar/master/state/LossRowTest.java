@@ -200,7 +200,7 @@ final class LossRowTest {
       List<Integer> counts = new ArrayList<>();
       for (int halfHours = 0; halfHours <= 8; halfHours++) {
         long nowNs = TimeUnit.MINUTES.toNanos(30L * halfHours);
-        List<LogCommand.DiskBlock> blocks = many.tables(t -> patrol.next(t, view, nowNs));
+        List<LogCommand.DiskBlock> blocks = many.tables(t -> patrol.retries(t, view, nowNs));
         retried.addAll(blocks);
         counts.add(blocks.size());
       }

@@ -21,6 +21,7 @@ import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommittedChunk;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterReply.BlockFate;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
 import dev.ashlar.protocol.message.MasterRequest.GroupDigest;
 import dev.ashlar.protocol.message.MasterRequest.ScanFiles;
@@ -135,6 +136,10 @@ final class ReportTest {
     view.set(Health.SUSPECT, 103);
     ReportDiff j = judge(999, entry(good, true), entry(noSuch, true));
     assertEquals(List.of(good), j.misplaced());
+    assertEquals(
+        List.of(BlockFate.NEEDED, BlockFate.GARBAGE),
+        w.query(BlockQueries::new, q -> q.explain(999, List.of(entry(good, true), bad), view))
+            .fates());
     assertEquals(List.of(noSuch), j.delete());
     assertEquals(List.of(good), judge(999, bad).delete());
     assertEquals(List.of(good), judge(999, entry(good, false)).delete());

@@ -5,7 +5,9 @@ import dev.ashlar.master.placement.ClusterView;
 import dev.ashlar.master.placement.Health;
 import dev.ashlar.protocol.BlockKey;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Disk health and free space as set by a test. By default, every disk is up and half empty. */
 final class TestView implements ClusterView {
@@ -20,8 +22,8 @@ final class TestView implements ClusterView {
   }
 
   @Override
-  public long misplacedCopy(BlockKey block) {
-    return astray.getOrDefault(block, 0L);
+  public List<Long> misplacedCopies(BlockKey block) {
+    return Stream.ofNullable(astray.get(block)).toList();
   }
 
   TestView astray(BlockKey block, long disk) {

@@ -12,6 +12,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
 import dev.ashlar.protocol.message.ExtentRequest;
+import dev.ashlar.protocol.message.MasterRequest.BadBlock;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.lang.reflect.Field;
@@ -129,6 +130,16 @@ record ChunkLoss(InProcessCluster cluster, AshlarFileSystem fs) {
     fs.admin().reportBad(key(chunk, index), chunk.blocks().get(index).disk(), "damaged by a test");
   }
 
+  /** Has a block's server report what it reports about a bad sector. */
+  void reportUnreadable(ChunkPlace chunk, int index) throws ReflectiveOperationException {
+    BlockPlace place = chunk.blocks().get(index);
+    storeOf(place).meter().failed(key(chunk, index));
+    Object outbox = partOf(place, "outbox");
+    Method bad = outbox.getClass().getDeclaredMethod("bad", BadBlock.class);
+    bad.setAccessible(true);
+    bad.invoke(outbox, new BadBlock(key(chunk, index), place.disk(), "its bytes cannot be read"));
+  }
+
   long lostChunks() throws AshlarException {
     return fs.admin().status().redundancy().lost();
   }
@@ -138,15 +149,20 @@ record ChunkLoss(InProcessCluster cluster, AshlarFileSystem fs) {
   }
 
   private BlockStore storeOf(BlockPlace block) throws ReflectiveOperationException {
+    Object disks = partOf(block, "disks");
+    Method serving = disks.getClass().getDeclaredMethod("serving", long.class);
+    serving.setAccessible(true);
+    return (BlockStore) serving.invoke(disks, block.disk());
+  }
+
+  private Object partOf(BlockPlace block, String name) throws ReflectiveOperationException {
     ChunkServer server =
         cluster.servers().stream()
             .filter(each -> each.advertised().equals(block.server()))
             .findFirst()
             .orElseThrow();
-    Field disks = ChunkServer.class.getDeclaredField("disks");
-    disks.setAccessible(true);
-    Method serving = disks.getType().getDeclaredMethod("serving", long.class);
-    serving.setAccessible(true);
-    return (BlockStore) serving.invoke(disks.get(server), block.disk());
+    Field part = ChunkServer.class.getDeclaredField(name);
+    part.setAccessible(true);
+    return part.get(server);
   }
 }

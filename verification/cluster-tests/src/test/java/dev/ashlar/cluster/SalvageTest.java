@@ -9,11 +9,14 @@ import dev.ashlar.client.FileBatch;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.BlockPlace;
 import dev.ashlar.protocol.message.ChunkPlace;
+import dev.ashlar.torture.Await;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -193,6 +196,55 @@ class SalvageTest extends DamageFixture {
     cluster.startServer(server);
     InProcessCluster.await(
         "both copies", () -> cluster.run("fsck").out().contains("; 2 blocks on disks"));
+  }
+
+  /** Gives /f a slice that both of its copies have lost. */
+  private ChunkPlace salvagedMirror() throws Exception {
+    start(2, "mirror-2");
+    put(fs, "/f", "mirror-2", bytes(200_000));
+    ChunkPlace chunk = chunkOf("/f");
+    spoil(chunk, List.of(0, 1), 2);
+    InProcessCluster.await("the salvage", () -> hasSalvaged(2));
+    awaitRest();
+    return chunk;
+  }
+
+  /** Fails if a block counts as missing before the condition holds. */
+  private void awaitWithAllBlocks(String what, Await.Condition condition) {
+    AtomicLong missing = new AtomicLong();
+    InProcessCluster.await(
+        what,
+        () -> {
+          missing.addAndGet(fs.admin().status().redundancy().missingBlocks());
+          return condition.holds();
+        });
+    assertEquals(0, missing.get());
+  }
+
+  @Test
+  void theCopyThatAMoveLeavesBehindIsNeitherUnexpectedNorASignOfDamage() throws Exception {
+    ChunkPlace chunk = salvagedMirror();
+    int salvages = (int) fs.admin().status().rebuild().doneBlocks();
+    var draining = CompletableFuture.runAsync(() -> drain(disk(chunk, 0)));
+    awaitWithAllBlocks("the move, and a look at the old copy", () -> hasSalvaged(salvages + 2));
+    draining.join();
+
+    String fsck = cluster.run("fsck").out();
+    assertTrue(fsck.endsWith("; 3 blocks on disks\nproblems    1 lost\n"), fsck);
+  }
+
+  @Test
+  void anUnreadableSalvagedBlockCountsWhileItIsExamined() throws Exception {
+    ChunkPlace chunk = salvagedMirror();
+    cluster.run("repair", "--accept-loss").mustSucceed();
+    awaitProblems();
+    for (int block : List.of(0, 1)) {
+      loss.spoil(chunk, block, 5);
+    }
+    for (int block : List.of(0, 1)) {
+      loss.reportUnreadable(chunk, block);
+    }
+    awaitWithAllBlocks("the new loss", () -> problems().contains("DATA_LOST"));
   }
 
   private int serverOf(ChunkPlace chunk, int index) {

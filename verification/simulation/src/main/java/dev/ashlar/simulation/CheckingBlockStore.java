@@ -4,6 +4,7 @@ import dev.ashlar.chunkserver.store.BlockBytes;
 import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.JournalStore;
+import dev.ashlar.chunkserver.store.UnreadableRanges;
 import dev.ashlar.chunkserver.store.directory.ArchiveFolder;
 import dev.ashlar.chunkserver.store.io.DiskMeter;
 import dev.ashlar.master.placement.ClusterView.DiskView;
@@ -182,7 +183,7 @@ final class CheckingBlockStore implements BlockStore {
       boolean counted;
       try (ReadTxn txn = metadata.get().store().read()) {
         BlockQueries queries = new BlockQueries(new Tables(txn));
-        fate = queries.explain(store.diskId(), List.of(entry)).fates().getFirst();
+        fate = queries.classify(store.diskId(), entry);
         counted =
             !queries
                 .compareReport(
@@ -364,6 +365,11 @@ final class CheckingBlockStore implements BlockStore {
   @Override
   public DiskMeter meter() {
     return store.meter();
+  }
+
+  @Override
+  public UnreadableRanges unreadable() {
+    return store.unreadable();
   }
 
   @Override

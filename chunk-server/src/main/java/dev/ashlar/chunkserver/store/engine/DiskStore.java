@@ -5,6 +5,7 @@ import dev.ashlar.chunkserver.store.BlockStore;
 import dev.ashlar.chunkserver.store.BlockWrite;
 import dev.ashlar.chunkserver.store.DiskOptions;
 import dev.ashlar.chunkserver.store.JournalStore;
+import dev.ashlar.chunkserver.store.UnreadableRanges;
 import dev.ashlar.chunkserver.store.directory.ArchiveFolder;
 import dev.ashlar.chunkserver.store.directory.DiskDirectory;
 import dev.ashlar.chunkserver.store.directory.DiskHome;
@@ -70,6 +71,7 @@ public final class DiskStore implements BlockStore {
   private final JournalStore journals;
   private final DiskLoop loop;
   private final Mount mount;
+  private final UnreadableRanges unreadable;
   private volatile byte[] stamp;
   private final WorkerThread thread;
   private final WorkerThread closer;
@@ -93,6 +95,7 @@ public final class DiskStore implements BlockStore {
     writer.capacity.measure();
     this.reader = new StoreReader(state);
     this.options = options;
+    this.unreadable = new UnreadableRanges(world::nanoTime);
     this.queue = new DiskQueue(world, options.queueBytes(), options.queueOperations());
     this.journals = new DiskJournals(queue, state);
     this.loop = new DiskLoop(this::fail, queue, state, writer, world);
@@ -284,7 +287,8 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public CompletableFuture<Sealed> replace(BlockWrite write, ByteBuffer... payload) {
-    return store(write, c -> c.replace(write, payload), payload);
+    return store(write, c -> c.replace(write, payload), payload)
+        .whenComplete((_, _) -> unreadable.forget(write.block()));
   }
 
   /**
@@ -303,7 +307,8 @@ public final class DiskStore implements BlockStore {
   @Override
   public CompletableFuture<Void> delete(List<BlockKey> blocks) {
     List<BlockKey> keys = List.copyOf(blocks);
-    return change(() -> writer.delete(keys), true);
+    return change(() -> writer.delete(keys), true)
+        .whenComplete((_, _) -> keys.forEach(unreadable::forget));
   }
 
   @Override
@@ -367,7 +372,12 @@ public final class DiskStore implements BlockStore {
 
   @Override
   public List<BadBlock> verify(List<BlockKey> blocks) throws AshlarException {
-    return reading(() -> reader.verify(blocks));
+    List<BadBlock> bad = reading(() -> reader.verify(blocks));
+    for (BlockKey block : blocks) {
+      unreadable.verified(
+          block, bad.stream().noneMatch(b -> b.block().equals(block) && b.wrongSlices() == 0));
+    }
+    return bad;
   }
 
   @Override
@@ -430,6 +440,11 @@ public final class DiskStore implements BlockStore {
   @Override
   public DiskMeter meter() {
     return state.log.meter();
+  }
+
+  @Override
+  public UnreadableRanges unreadable() {
+    return unreadable;
   }
 
   @Override

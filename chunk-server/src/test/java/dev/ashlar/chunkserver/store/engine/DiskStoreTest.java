@@ -9,6 +9,7 @@ import static dev.ashlar.chunkserver.store.engine.Bytes.read;
 import static dev.ashlar.chunkserver.store.engine.Bytes.write;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -68,6 +69,23 @@ class DiskStoreTest {
   private static void refused(String why, Executable what) {
     IOException e = assertThrows(IOException.class, what);
     assertTrue(String.valueOf(e.getMessage()).contains(why), e.getMessage());
+  }
+
+  @Test
+  void failedReadIsForgottenOnceItsBlockIsReadableReplacedOrDeleted() throws IOException {
+    byte[] bytes = Bytes.random(1, SLICE);
+    Bytes.put(store, A1, bytes);
+    store.unreadable().failed(A1, 0, SLICE);
+    assertEquals(List.of(), store.verify(List.of(A1)));
+    assertFalse(store.unreadable().contains(A1));
+
+    store.unreadable().failed(A1, 0, SLICE);
+    Bytes.get(store.replace(Bytes.write(A1, 1, 0, 0, 0, bytes), Bytes.direct(bytes)));
+    assertFalse(store.unreadable().contains(A1));
+
+    store.unreadable().failed(A1, 0, SLICE);
+    Bytes.get(store.delete(List.of(A1)));
+    assertFalse(store.unreadable().contains(A1));
   }
 
   /** A new file system has a lost+found directory, which must not count as foreign content. */

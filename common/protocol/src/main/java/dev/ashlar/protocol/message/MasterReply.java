@@ -255,7 +255,7 @@ public sealed interface MasterReply extends Message {
   enum BlockFate {
     /**
      * A file's committed version needs it there, or it is a second copy while its disk is being
-     * replaced.
+     * replaced or its chunk has no redundancy.
      */
     NEEDED,
     /** Part of a write or a rebuild under way. */

@@ -31,6 +31,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -55,6 +56,7 @@ public final class BlockReportProcessor {
   private final LivenessTracker liveness;
   private final TaskDispatcher dispatcher;
   private final MisplacedBlocks misplaced;
+  private final SalvageRetries salvageRetries;
   private final Predicate<BlockKey> mayDelete;
   private final Supplier<CompletableFuture<Boolean>> archived;
   private final FoundBlockVerifier foundBlocks;
@@ -84,6 +86,7 @@ public final class BlockReportProcessor {
       LivenessTracker liveness,
       TaskDispatcher dispatcher,
       MisplacedBlocks misplaced,
+      SalvageRetries salvageRetries,
       Predicate<BlockKey> mayDelete,
       Supplier<CompletableFuture<Boolean>> archived,
       long firstNumber) {
@@ -94,6 +97,7 @@ public final class BlockReportProcessor {
     this.liveness = liveness;
     this.dispatcher = dispatcher;
     this.misplaced = misplaced;
+    this.salvageRetries = salvageRetries;
     foundBlocks =
         new FoundBlockVerifier(
             liveness,
@@ -168,7 +172,8 @@ public final class BlockReportProcessor {
                 .compareReport(
                     r.disk(), r.group(), r.blocks(), r.from(), r.to(), liveness.snapshot()));
     j.delete().removeIf(mayDelete.negate());
-    salvageAgain(diskBlocks(r, misplaced.update(r.disk(), r.blocks(), j)));
+    // A copy on a disk that has left its slot may have the slices that a salvaged block lacks.
+    var _ = retrySalvaged(diskBlocks(r, misplaced.update(r.disk(), r.blocks(), j)));
     if (!j.found().isEmpty()) {
       Set<BlockKey> found = new HashSet<>(j.found());
       foundBlocks.add(
@@ -201,7 +206,8 @@ public final class BlockReportProcessor {
    */
   public MasterReply.Explained explain(MasterRequest.ExplainBlocks request) {
     MasterReply.Explained reply =
-        metadata.read(t -> new BlockQueries(t).explain(request.disk(), request.blocks()));
+        metadata.read(t ->
+            new BlockQueries(t).explain(request.disk(), request.blocks(), liveness.snapshot()));
     if (reply.fates().contains(MasterReply.BlockFate.GARBAGE)) {
       liveness.compareSoon(request.disk());
     }
@@ -258,7 +264,8 @@ public final class BlockReportProcessor {
       return;
     }
     List<DiskBlock> wrong = committed(server, blocks, false);
-    List<DiskBlock> unreadable = committed(server, blocks, true);
+    // A read error does not say how many slices are lost, so only a salvage can tell if it is news.
+    List<DiskBlock> unreadable = retrySalvaged(committed(server, blocks, true));
     if (!wrong.isEmpty() || !unreadable.isEmpty()) {
       LOG.warn(
           "{} reports {} bad blocks, the first {}: {}",
@@ -289,19 +296,18 @@ public final class BlockReportProcessor {
             .toList());
   }
 
-  /** A copy on a disk that has left its slot may have the slices that a salvaged block lacks. */
-  private void salvageAgain(List<DiskBlock> copies) {
-    List<DiskBlock> targets =
-        metadata.read(t ->
-            copies.stream()
-                .filter(b -> isIncomplete(t, b))
-                .map(b ->
-                    new DiskBlock(
-                        b.group(), b.block(), t.existingGroup(b.group()).target(b.block().index())))
-                .toList());
-    if (!targets.isEmpty()) {
-      var _ = metadata.propose(new LogCommand.BlocksMissing(targets));
+  /** Has the salvaged ones among these blocks salvaged again, and returns the others. */
+  private List<DiskBlock> retrySalvaged(List<DiskBlock> blocks) {
+    if (blocks.isEmpty()) {
+      return blocks;
     }
+    Set<DiskBlock> salvaged =
+        metadata.read(
+            t -> blocks.stream().filter(b -> isSalvaged(t, b)).collect(Collectors.toSet()));
+    blocks.stream()
+        .filter(salvaged::contains)
+        .forEach(b -> salvageRetries.add(b.group(), b.block()));
+    return blocks.stream().filter(b -> !salvaged.contains(b)).toList();
   }
 
   /** Each read of a lost slice and each scrub reports a salvaged block again. */
@@ -317,9 +323,9 @@ public final class BlockReportProcessor {
             || loss.isEmpty(row, Policies.of(t.policyOf(b.group())), index));
   }
 
-  private static boolean isIncomplete(Tables t, DiskBlock b) {
+  private static boolean isSalvaged(Tables t, DiskBlock b) {
     ChunkRow row = t.chunkById(b.group(), b.block().chunk());
-    return row != null && LossRow.of(t, row).lostSlices(b.block().index()) != 0;
+    return row != null && LossRow.of(t, row).lostSlices(b.block().index()) > 0;
   }
 
   private static List<DiskBlock> committed(Tables t, Topology topology, BadBlock b) {

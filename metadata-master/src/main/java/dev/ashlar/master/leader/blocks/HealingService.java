@@ -5,6 +5,7 @@ import dev.ashlar.master.healing.HealingPlanner;
 import dev.ashlar.master.healing.HealingPlanner.RebuildTask;
 import dev.ashlar.master.healing.LossPatrol;
 import dev.ashlar.master.healing.Movement;
+import dev.ashlar.master.healing.SalvagePlanner;
 import dev.ashlar.master.healing.Stall;
 import dev.ashlar.master.health.Problem;
 import dev.ashlar.master.leader.content.TokenIssuer;
@@ -46,6 +47,7 @@ import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -76,10 +78,14 @@ public final class HealingService {
   /** The maximum number of rebuilt blocks in one log command. */
   private static final int MAX_BATCH = 256;
 
+  /** The most {@link SalvageRetries} that one round examines. */
+  private static final int RETRIES_PER_ROUND = 200;
+
   private final Metadata metadata;
   private final LivenessTracker liveness;
   private final TaskDispatcher dispatcher;
   private final MisplacedBlocks misplaced;
+  private final SalvageRetries salvageRetries;
   private final TokenIssuer tokenIssuer;
   private final LongSupplier clock;
   private final Runnable wakeUp;
@@ -120,6 +126,7 @@ public final class HealingService {
       LivenessTracker liveness,
       TaskDispatcher dispatcher,
       MisplacedBlocks misplaced,
+      SalvageRetries salvageRetries,
       TokenIssuer tokenIssuer,
       PlacementSettings settings,
       LongSupplier clock,
@@ -130,6 +137,7 @@ public final class HealingService {
     this.liveness = liveness;
     this.dispatcher = dispatcher;
     this.misplaced = misplaced;
+    this.salvageRetries = salvageRetries;
     this.tokenIssuer = tokenIssuer;
     this.clock = clock;
     this.wakeUp = wakeUp;
@@ -157,20 +165,18 @@ public final class HealingService {
     ClusterView view = misplaced.addTo(liveness.snapshot());
     long now = clock.getAsLong();
     expireFailures(now);
-    List<DiskBlock> outdated = metadata.read(t -> losses.next(t, view, now));
+    List<DiskBlock> outdated = metadata.read(t -> losses.outdated(t, view));
     if (!outdated.isEmpty()) {
       var _ = metadata.propose(new LogCommand.BlocksMissing(outdated));
     }
+    metadata
+        .read(t -> losses.retries(t, view, now))
+        .forEach(b -> salvageRetries.add(b.group(), b.block()));
+    LongPredicate slots = slotReserver(view);
     HealingPlanner.Plan plan =
         metadata.read(t ->
             planner.plan(
-                t,
-                topology,
-                view,
-                running(),
-                task -> isBusyOrBackingOff(task, now),
-                slotReserver(view),
-                now));
+                t, topology, view, running(), task -> isBusyOrBackingOff(task, now), slots, now));
     totals = plan.totals();
     movement = plan.movement();
     stalls = Stream.concat(plan.stalls().stream(), failingTasks(topology, now).stream()).toList();
@@ -190,6 +196,43 @@ public final class HealingService {
       Tokens tokens = tokenIssuer.tokens(now);
       plan.tasks().forEach(t -> offer(t, topology, view, tokens));
     }
+    for (SalvageRetries.Retry retry : salvageRetries.take(RETRIES_PER_ROUND)) {
+      if (!trySalvage(retry, topology, view, slots, now)) {
+        salvageRetries.add(retry.group(), retry.block());
+      }
+    }
+  }
+
+  /** Salvages a block again, unless that is no longer needed. Returns false if it has to wait. */
+  private boolean trySalvage(
+      SalvageRetries.Retry retry,
+      Topology topology,
+      ClusterView view,
+      LongPredicate slots,
+      long now) {
+    BlockKey block = retry.block();
+    if (isBusy(block)) {
+      return false; // the running task may have begun before the reason for this one
+    }
+    record Step(boolean wanted, @Nullable RebuildTask task) {}
+    Step step =
+        metadata.read(t -> {
+          ChunkRow row = t.chunkById(retry.group(), block.chunk());
+          SalvagePlanner salvage = row == null ? null : new SalvagePlanner(t, row, view);
+          return salvage != null && salvage.isSettled(block)
+              ? new Step(true, salvage.retry(block.index()))
+              : new Step(false, null);
+        });
+    RebuildTask task = step.task();
+    if (task == null || isBusyOrBackingOff(task, now) || !slots.test(task.disk())) {
+      return !step.wanted();
+    }
+    offer(task, topology, view, tokenIssuer.tokens(now));
+    return true;
+  }
+
+  private synchronized boolean isBusy(BlockKey block) {
+    return busy.containsKey(block);
   }
 
   /** Blocks that failed more than once and are still being retried. */
@@ -256,6 +299,9 @@ public final class HealingService {
   }
 
   private void offer(RebuildTask t, Topology topology, ClusterView view, Tokens tokens) {
+    if (t.salvage()) {
+      salvageRetries.remove(t.block());
+    }
     String server = liveness.liveServer(t.disk());
     if (server == null) {
       fail(t, "its server is unavailable");
@@ -377,7 +423,7 @@ public final class HealingService {
       }
     }
     if (complete) {
-      batch.forEach(rebuilt -> liveness.compareSoon(misplaced.remove(rebuilt.block())));
+      batch.forEach(rebuilt -> misplaced.remove(rebuilt.block()).forEach(liveness::compareSoon));
     }
     // A task still runs after its disk has left the group, or its chunk was deleted.
     metadata
@@ -390,6 +436,9 @@ public final class HealingService {
   }
 
   private void fail(RebuildTask t, String reason) {
+    if (t.salvage()) {
+      salvageRetries.add(t.group(), t.block());
+    }
     LOG.debug(
         "Rebuilding {} on disk {} failed, will retry: {}",
         t.block(),

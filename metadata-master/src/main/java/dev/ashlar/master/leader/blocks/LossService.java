@@ -55,7 +55,7 @@ public final class LossService {
       case LossRequest.Salvaged m -> {
         Message reply = metadata.proposeAndWait(new ContentLogCommand.BlockSalvaged(m));
         if (m.result().lostSlices() == 0) {
-          liveness.compareSoon(misplaced.remove(m.block()));
+          misplaced.remove(m.block()).forEach(liveness::compareSoon);
         }
         yield reply;
       }

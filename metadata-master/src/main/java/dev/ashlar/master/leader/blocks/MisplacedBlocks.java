@@ -5,10 +5,13 @@ import dev.ashlar.master.placement.ClusterView.DiskView;
 import dev.ashlar.master.query.BlockQueries.ReportDiff;
 import dev.ashlar.protocol.BlockKey;
 import dev.ashlar.protocol.message.MasterRequest.BlockEntry;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 /**
  * Tracks usable blocks on disks that were replaced and have returned, for chunks that have no
@@ -18,32 +21,37 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class MisplacedBlocks {
   private static final int MAX_BLOCKS = 100_000;
 
-  private final Map<BlockKey, Long> disks = new ConcurrentHashMap<>();
+  /** Each copy that a salvage reads costs memory. */
+  private static final int MAX_COPIES = 8;
+
+  /** The disks of each block, the latest first. */
+  private final Map<BlockKey, List<Long>> disks = new ConcurrentHashMap<>();
 
   /**
    * Updates the entries of a disk from the result of its block report.
    *
    * @return the blocks that were not known to be on this disk
    */
-  List<BlockKey> update(long disk, List<BlockEntry> reported, ReportDiff diff) {
-    List<BlockKey> unknown =
-        diff.misplaced().stream().filter(block -> !Objects.equals(disks.get(block), disk)).toList();
-    reported.forEach(b -> disks.remove(b.block(), disk));
-    for (BlockKey block : diff.misplaced()) {
-      if (disks.size() < MAX_BLOCKS) {
-        disks.put(block, disk);
+  synchronized List<BlockKey> update(long disk, List<BlockEntry> reported, ReportDiff diff) {
+    Set<BlockKey> kept = Set.copyOf(diff.misplaced());
+    List<BlockKey> unknown = new ArrayList<>();
+    for (BlockEntry entry : reported) {
+      BlockKey block = entry.block();
+      List<Long> known = disks.getOrDefault(block, List.of());
+      if (!kept.contains(block)) {
+        List<Long> others = known.stream().filter(other -> other != disk).toList();
+        disks.compute(block, (_, _) -> others.isEmpty() ? null : others);
+      } else if (!known.contains(disk) && disks.size() < MAX_BLOCKS) {
+        disks.put(block, Stream.concat(Stream.of(disk), known.stream()).limit(MAX_COPIES).toList());
+        unknown.add(block);
       }
     }
-    return unknown.stream().filter(disks::containsKey).toList();
+    return unknown;
   }
 
-  /**
-   * Forgets a block that was rebuilt. Returns the disk with the surplus copy, or 0 if none is
-   * known.
-   */
-  long remove(BlockKey block) {
-    Long disk = disks.remove(block);
-    return disk == null ? 0 : disk;
+  /** Forgets a block that was rebuilt. Returns the disks with surplus copies. */
+  synchronized List<Long> remove(BlockKey block) {
+    return Objects.requireNonNullElse(disks.remove(block), List.of());
   }
 
   /** Returns a view that also knows the misplaced blocks. */
@@ -55,8 +63,8 @@ public final class MisplacedBlocks {
       }
 
       @Override
-      public long misplacedCopy(BlockKey block) {
-        return disks.getOrDefault(block, 0L);
+      public List<Long> misplacedCopies(BlockKey block) {
+        return disks.getOrDefault(block, List.of());
       }
     };
   }
