@@ -125,14 +125,14 @@ class BadSectorTest {
 
   private void assertUnreadable(BlockToken reader, int slice, int slices) {
     Executable read =
-        () -> f.client.read(server, disk, BLOCK, reader, slice * SLICE, slices * SLICE);
+        () -> f.client.read(server, disk, BLOCK, reader, (long) slice * SLICE, slices * SLICE);
     assertEquals(ErrorCode.CORRUPT, assertThrows(AshlarException.class, read).code());
   }
 
   private void assertReadable(BlockToken reader, int slice) throws AshlarException {
     assertArrayEquals(
         Arrays.copyOfRange(bytes, slice * SLICE, (slice + 1) * SLICE),
-        f.client.read(server, disk, BLOCK, reader, slice * SLICE, SLICE));
+        f.client.read(server, disk, BLOCK, reader, (long) slice * SLICE, SLICE));
   }
 
   private BlockStore withBadSector(BlockStore store) {
