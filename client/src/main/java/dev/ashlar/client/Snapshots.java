@@ -15,6 +15,7 @@ import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SecurityRequest;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
@@ -239,6 +240,21 @@ public final class Snapshots {
    */
   public void delete(long directory, String name) throws AshlarException {
     masters().run(new TreeCommand.DeleteSnapshot(directory, name));
+  }
+
+  /**
+   * The parts that a directory or volume has in replication jobs, and those of the directories that
+   * contain it. There are none below feature level 7.
+   *
+   * @param directory 0 for the whole cluster, which needs credentials without limits
+   * @param volume empty for the directory itself, or the name of a volume in it
+   */
+  public List<ReplicaState> replicas(long directory, String volume) throws AshlarException {
+    return services.level().current() < FeatureLevel.REPLICA_ROLES
+        ? List.of()
+        : masters()
+            .query(new TreeRequest.ListReplicas(directory, volume), TreeReply.Replicas.class)
+            .sides();
   }
 
   /** The snapshots of one directory, or of all for 0. The oldest comes first. */

@@ -14,7 +14,6 @@ import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.security.Credentials;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -157,7 +156,7 @@ public final class VolumeGuard {
             () -> fs.getxattr(inode, VolumeFiles.WRITER_ATTRIBUTE),
             new byte[0],
             ErrorCode.NO_ATTRIBUTE);
-    return new String(token, StandardCharsets.UTF_8).endsWith(" " + VolumeFiles.CLEANER_PROCESS);
+    return VolumeFiles.isCleaner(token);
   }
 
   /** Returns the host of a gateway with connected clients, even if they have not written yet. */

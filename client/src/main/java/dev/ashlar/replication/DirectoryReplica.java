@@ -11,6 +11,7 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.internal.LockedVersions;
 import java.io.IOException;
 import java.time.Duration;
@@ -243,11 +244,7 @@ public record DirectoryReplica(
           ErrorCode.CONFLICT,
           "A transfer into "
               + path
-              + " has not finished. Let 'replicate' finish it, restore the newest complete snapshot, or accept the present content with 'ashlar snapshot rm "
-              + path
-              + "@"
-              + TreeReceiver.MARKER
-              + "'");
+              + " has not finished. Let 'replicate' or 'receive' finish it, or undo it: with 'ashlar promote' in a copy, and otherwise by restoring the newest complete snapshot");
     }
   }
 }

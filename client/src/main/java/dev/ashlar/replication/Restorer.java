@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
 import dev.ashlar.replication.internal.ObjectLocks;
+import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.replication.internal.Subtrees;
 import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
@@ -119,6 +120,7 @@ public final class Restorer {
               skipped);
     }
 
+    SideRoles.of(fs, snapshot.directory()).requireNoCopy();
     try (TreeLock lock = new TreeLock(fs, snapshot.directory())) {
       Restorer restorer = new Restorer(fs, world, lock, snapshot);
       restorer.requireFit(path, skipped);

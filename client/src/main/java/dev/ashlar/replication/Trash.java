@@ -1,7 +1,6 @@
 package dev.ashlar.replication;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.AttrChange;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.World;
@@ -46,18 +45,6 @@ final class Trash {
 
   long inode() {
     return inode;
-  }
-
-  /** Sets the change time of this directory. */
-  void touch() throws AshlarException {
-    create();
-    var _ = fs.setattr(inode, AttrChange.NONE.mode(0700));
-  }
-
-  /** The change time of this directory, or 0 if it does not exist. */
-  long changedNs() throws AshlarException {
-    Attr existing = TreeEditor.find(fs, parent, name);
-    return existing == null ? 0 : existing.changedNs();
   }
 
   /** The name of an object in this directory. */

@@ -203,11 +203,6 @@ final class TreeEditor implements ChangeSink, AutoCloseable {
     return versions.hasLock(live) || !Calls.attempt(() -> fs.getattr(live), ErrorCode.NOT_FOUND);
   }
 
-  /** Records that the transfer is running; see {@link LateChanges}. */
-  void heartbeat() throws AshlarException {
-    trash.touch();
-  }
-
   /** Whether an object of the base stays as it is, whatever the records say. */
   boolean keeps(String basePath) throws AshlarException {
     return versions.isKept(basePath);

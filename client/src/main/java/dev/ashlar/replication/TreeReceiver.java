@@ -5,12 +5,12 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
+import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.replication.internal.TreeLock;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -60,7 +60,6 @@ public final class TreeReceiver implements Replica.Receiver {
 
   private @Nullable TreeEditor editor;
   private @Nullable Overdraft overdraft;
-  private long heartbeatNs;
 
   private TreeReceiver(
       AshlarFileSystem fs,
@@ -151,10 +150,7 @@ public final class TreeReceiver implements Replica.Receiver {
     }
   }
 
-  /**
-   * Undoes an interrupted transfer for good. If others have written since, the directory keeps its
-   * present content instead.
-   */
+  /** Undoes an interrupted transfer for good. A safety snapshot keeps the state before. */
   public static void abandon(
       AshlarFileSystem fs, World world, TreeLock lock, String path, Consumer<String> notices)
       throws IOException {
@@ -164,21 +160,11 @@ public final class TreeReceiver implements Replica.Receiver {
     if (left == null) {
       return;
     }
-    if (LateChanges.find(fs, left, 0) == LateChanges.FOREIGN) {
-      new Trash(fs, directory, left).delete(world);
-      notices.accept(
-          "It has only a part of its last round, and has changed since: compare it with its newest snapshot");
-    } else {
-      Restorer restorer = new Restorer(fs, world, lock, left);
-      Snapshot safety = restorer.takeSafety();
-      restorer.restoreAll(safety);
-      notices.accept(
-          "An unfinished round was undone; "
-              + path
-              + "@"
-              + safety.name()
-              + " has the state before");
-    }
+    Restorer restorer = new Restorer(fs, world, lock, left);
+    Snapshot safety = restorer.takeSafety();
+    restorer.restoreAll(safety);
+    notices.accept(
+        "An unfinished round was undone; " + path + "@" + safety.name() + " has the state before");
     fs.snapshots().delete(directory, MARKER);
   }
 
@@ -246,12 +232,12 @@ public final class TreeReceiver implements Replica.Receiver {
       fs.snapshots().delete(directory, MARKER);
       frozen = createMarker();
     } else if (left != null) {
-      resumes = resumeOrUndo(left, snapshots, force);
+      resumes = resumeOrUndo(left, snapshots);
       frozen = resumes ? left : createMarker();
     }
     marker = frozen;
     overdraft = Overdraft.forReceive(fs, directory, resumes);
-    heartbeatNs = world.nanoTime() - LateChanges.HEARTBEAT.toNanos();
+
     editor =
         new TreeEditor(
             fs,
@@ -298,42 +284,21 @@ public final class TreeReceiver implements Replica.Receiver {
    * Returns whether an interrupted transfer can be resumed. If not, it is undone and its marker
    * removed.
    */
-  private boolean resumeOrUndo(Snapshot left, List<Snapshot> snapshots, boolean force)
-      throws IOException {
-    Snapshot undoing =
-        find(
-            snapshots.reversed(),
-            snapshot ->
-                snapshot.id() > left.id() && snapshot.name().startsWith(Restorer.SAFETY_PREFIX));
-    LateChanges late = LateChanges.find(fs, left, undoing == null ? 0 : undoing.createdNs());
-    if (late == LateChanges.FOREIGN && !force) {
-      throw new AshlarException(
-          ErrorCode.CONFLICT,
-          path
-              + " has changed since a transfer into it was interrupted: see 'ashlar snapshot diff "
-              + path
-              + "@"
-              + MARKER
-              + "', and add --force to undo the changes");
+  private boolean resumeOrUndo(Snapshot left, List<Snapshot> snapshots) throws IOException {
+    boolean wasUndoing =
+        snapshots.stream()
+            .anyMatch(
+                each -> each.id() > left.id() && each.name().startsWith(Restorer.SAFETY_PREFIX));
+    // Below feature level 7, others may have written to the directory meanwhile.
+    if (!wasUndoing
+        && left.guid() == header.transfer()
+        && SideRoles.of(fs, directory).isReceiving()) {
+      return true;
     }
-    if (late == LateChanges.FOREIGN || undoing != null || left.guid() != header.transfer()) {
-      new RemovalCheck(fs).requirePart(directory, left.root(), _ -> false);
-      var _ = returnTo(left, "Undoing an interrupted transfer");
-      fs.snapshots().delete(directory, MARKER);
-      return false;
-    }
-    if (late == LateChanges.UNCLEAR) {
-      String name =
-          SnapshotNames.unused(
-              "before-resume-", world.wallMs(), snapshots.stream().map(Snapshot::name).toList());
-      notices.accept(
-          "Resuming a transfer; "
-              + path
-              + "@"
-              + fs.snapshots().create(directory, name).name()
-              + " has the state before, in case others wrote to it");
-    }
-    return true;
+    new RemovalCheck(fs).requirePart(directory, left.root(), _ -> false);
+    var _ = returnTo(left, "Undoing an interrupted transfer");
+    fs.snapshots().delete(directory, MARKER);
+    return false;
   }
 
   /**
@@ -380,10 +345,7 @@ public final class TreeReceiver implements Replica.Receiver {
       return;
     }
     lock.check();
-    if (world.nanoTime() - heartbeatNs >= LateChanges.HEARTBEAT.toNanos()) {
-      heartbeatNs = world.nanoTime();
-      editor.heartbeat();
-    }
+
     editor.accept(change);
     if (change instanceof Change.End) {
       Objects.requireNonNull(overdraft).requireFit();

@@ -28,6 +28,7 @@ import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
 import dev.ashlar.replication.internal.ObjectLocks;
 import dev.ashlar.replication.internal.QuotaLimits;
+import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.replication.internal.TreeLock;
 import java.io.Closeable;
 import java.util.ArrayList;
@@ -137,6 +138,7 @@ public record ClusterFiles(AshlarFileSystem fs, VolumeGuard volumes) implements 
 
   @Override
   public Closeable lockTree(long directory) throws AshlarException {
+    SideRoles.of(fs, directory).requireNoCopy();
     return new TreeLock(fs, directory);
   }
 

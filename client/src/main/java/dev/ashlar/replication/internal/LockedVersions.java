@@ -280,9 +280,12 @@ public final class LockedVersions {
 
   private long copy(Attr file, ObjectVersion version, long directory, String name)
       throws IOException {
-    CommitOptions options = CommitOptions.DEFAULT.withXattr(ObjectVersion.XATTR, version.toBytes());
+    CommitOptions options =
+        CommitOptions.DEFAULT
+            .withXattr(ObjectVersion.XATTR, version.toBytes())
+            .withXattr(BucketXattrs.MERGED, new byte[0]);
     for (String xattr : to.fs().listxattrs(file.inode())) {
-      if (!xattr.equals(ObjectVersion.XATTR)) {
+      if (!xattr.equals(ObjectVersion.XATTR) && !xattr.equals(BucketXattrs.MERGED)) {
         options = options.withXattr(xattr, to.fs().getxattr(file.inode(), xattr));
       }
     }

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectVersion;
+import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.SnapshotDiff;
@@ -34,6 +35,12 @@ public final class Promotion {
   public static void promote(ReplicationJob.Side side, Consumer<String> notices)
       throws IOException {
     SnapshotList copy = new SnapshotList(side.replica());
+    SideRoles roles = SideRoles.of(side.replica()).orElse(null);
+    ReplicaState demoted = roles == null ? null : roles.demotion(copy).orElse(null);
+    if (roles != null && demoted != null) {
+      reinstate(side, roles, demoted, notices);
+      return;
+    }
     JobNote note =
         copy.note(CopyHolds.COPY)
             .orElseThrow(() ->
@@ -68,6 +75,23 @@ public final class Promotion {
             + Instant.ofEpochSecond(note.takenMs() / 1_000));
     notices.accept("This side has taken over. A job that replicates to it stops at its next round");
     lacks.forEach(lack -> notices.accept("It lacks " + lack));
+  }
+
+  /** Puts a demoted source back into use without a failback. */
+  private static void reinstate(
+      ReplicationJob.Side side, SideRoles roles, ReplicaState demoted, Consumer<String> notices)
+      throws IOException {
+    if (side.replica() instanceof DirectoryReplica directory) {
+      try (TreeLock lock = new TreeLock(roles.fs(), roles.directory())) {
+        TreeReceiver.abandon(roles.fs(), directory.world(), lock, directory.path(), notices);
+        roles.reinstate(demoted);
+      }
+    } else {
+      roles.reinstate(demoted);
+    }
+    notices.accept("This side is writable again. It lacks what was written to " + demoted.peer());
+    notices.accept(
+        "Its job makes it read-only again while that side is promoted. To drop the writes there, end the job at the copy with 'ashlar replicate --end', and run one round with --force");
   }
 
   /**

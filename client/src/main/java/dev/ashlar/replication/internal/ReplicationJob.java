@@ -71,6 +71,43 @@ public record ReplicationJob(
    */
   public Point round(JobSettings.Options options, boolean forced, boolean current)
       throws IOException {
+    try {
+      return transferRound(options, forced, current);
+    } catch (Promotion.JobStopped e) {
+      try {
+        demoteSource();
+      } catch (IOException failure) {
+        // The job must try again, or both sides would stay in use.
+        failure.addSuppressed(e);
+        throw failure;
+      }
+      throw e;
+    }
+  }
+
+  /** Makes the source read-only, so that nothing more is written that the copy lacks. */
+  public void demoteSource() throws IOException {
+    SnapshotList source = new SnapshotList(from.replica);
+    List<Point> rounds = source.heldBy(CopyHolds.SOURCE + to.id);
+    SideRoles roles = SideRoles.of(from.replica).orElse(null);
+    if (roles == null || rounds.isEmpty() || !roles.demote(rounds.getFirst(), to.id)) {
+      return;
+    }
+    // A snapshot ends the open journals, in which writers could go on without the masters.
+    String name = unusedName(JobHistory.prefix(to.id), source, source);
+    from.replica.remove(from.replica.snapshot(name, false));
+    roles
+        .demotion(source)
+        .ifPresent(state ->
+            notices.accept(
+                state.title()
+                    + " is read-only from now on. '"
+                    + state.listingCommand()
+                    + "' lists the writes that the copy lacks, which a failback keeps in a snapshot"));
+  }
+
+  private Point transferRound(JobSettings.Options options, boolean forced, boolean current)
+      throws IOException {
     from.replica.requireComplete();
     SnapshotList source = new SnapshotList(from.replica);
     SnapshotList copy = new SnapshotList(to.replica);

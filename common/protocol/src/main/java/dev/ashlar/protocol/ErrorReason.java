@@ -32,7 +32,9 @@ public enum ErrorReason {
    */
   CROSSES_QUOTAS,
   /** PERMISSION: the change would remove, move or alter a locked S3 object, or weaken its lock. */
-  OBJECT_LOCKED;
+  OBJECT_LOCKED,
+  /** PERMISSION: the change is in a copy, which only its replication job may change. */
+  READ_ONLY_COPY;
 
   /** Whether a failure, or one of its causes, has this reason. */
   public boolean isCauseOf(Throwable failure) {

@@ -186,6 +186,9 @@ public final class FeatureLevel {
   /** Bucket policies can have the actions for versions, tags, ACLs and attributes. */
   public static final int POLICY_ACTIONS = 7;
 
+  /** The masters record which directories and volumes are copies, and keep them read-only. */
+  public static final int REPLICA_ROLES = 7;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 7;
 

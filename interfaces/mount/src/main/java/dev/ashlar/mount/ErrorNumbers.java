@@ -27,7 +27,10 @@ final class ErrorNumbers {
       case INVALID -> Errno.EINVAL;
       case NAME_TOO_LONG -> Errno.ENAMETOOLONG;
       case TOO_LARGE -> Errno.EFBIG;
-      case PERMISSION -> ErrorReason.READ_ONLY_SNAPSHOT.isCauseOf(e) ? Errno.EROFS : Errno.EACCES;
+      case PERMISSION ->
+          ErrorReason.READ_ONLY_SNAPSHOT.isCauseOf(e) || ErrorReason.READ_ONLY_COPY.isCauseOf(e)
+              ? Errno.EROFS
+              : Errno.EACCES;
       case NO_SPACE ->
           ErrorReason.CROSSES_QUOTAS.isCauseOf(e)
               ? Errno.EXDEV

@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
@@ -15,6 +16,7 @@ import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
 import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.DifferenceFilter;
+import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.volume.engine.MapComparison;
 import java.io.IOException;
 import java.time.Duration;
@@ -34,9 +36,15 @@ import org.jspecify.annotations.Nullable;
  * is stored in {@link Catalog#GUID} for a received one, and otherwise derived from the inode.
  */
 record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer<String> notices)
-    implements Replica {
+    implements Replica, SideRoles.OfVolume {
   /** Smaller than a record may be, because many reads are under way at once. */
   private static final int PIECE_BYTES = 256 << 10;
+
+  @Override
+  public SideRoles roles() throws AshlarException {
+    return new SideRoles(
+        catalog.fs, catalog.fs.resolve(VolumeFiles.DIRECTORY + "/.").attr().inode(), name.volume());
+  }
 
   /** Parses SNAPSHOT, or VOLUME@SNAPSHOT for the base of a clone in another volume. */
   VolumeName at(String snapshot) {

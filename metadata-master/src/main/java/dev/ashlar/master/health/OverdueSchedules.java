@@ -3,6 +3,7 @@ package dev.ashlar.master.health;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.internal.JobRunner;
@@ -34,7 +35,7 @@ public final class OverdueSchedules {
     List<ConfigureSchedule> late =
         Schedules.all(t).stream().filter(s -> !hasRecentSnapshot(t, s, wallMs)).toList();
     TreeReply.Copies paused =
-        late.isEmpty() ? new TreeReply.Copies(List.of()) : new ReplicationJobs(t).copies();
+        late.isEmpty() ? new TreeReply.Copies(List.of()) : ReplicaStates.copies(t);
     for (ConfigureSchedule s : late) {
       if (!paused.contains(new TreeReply.ScheduleDetails(Inodes.path(t, s.directory()), s))) {
         long sinceNs = missingSinceNs.getOrDefault(s, nowNs);

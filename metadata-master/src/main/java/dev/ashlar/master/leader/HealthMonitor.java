@@ -127,7 +127,7 @@ public final class HealthMonitor {
             .reasons());
     checks.add(_ -> pendingUpgrade(metadata.level()));
     checks.add(_ -> metadata.read(AbandonedReceives::reasons));
-    checks.add(_ -> metadata.read(t -> new ReplicationJobs(t).overdue(metadata.world().wallMs())));
+    checks.add(_ -> metadata.read(t -> ReplicationJobs.problems(t, metadata.world().wallMs())));
   }
 
   private String replacement(long disk) {

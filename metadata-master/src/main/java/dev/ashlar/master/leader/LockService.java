@@ -1,6 +1,5 @@
 package dev.ashlar.master.leader;
 
-import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.leader.liveness.Timing;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.state.ContentLogCommand;
@@ -16,6 +15,7 @@ import dev.ashlar.master.state.table.MaxLock;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables.Found;
+import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.message.Attr;
@@ -141,7 +141,7 @@ public final class LockService {
         if (!metadata.read(
             t ->
                 t.level() >= FeatureLevel.TENANT_GUARDS
-                    && new ReplicationJobs(t).copies().contains(Inodes.path(t, m.bucket())))) {
+                    && ReplicaStates.copies(t).contains(Inodes.path(t, m.bucket())))) {
           requireAllowed(m.retention().mode(), m.retention().termMs(), false);
         }
         refreshClock(requireReading()); // for the commits that pass before this one is applied

@@ -1,6 +1,5 @@
 package dev.ashlar.master.query;
 
-import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.state.access.Permissions;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys;
@@ -8,6 +7,8 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.LockClock;
 import dev.ashlar.master.state.table.ProtectionRow;
 import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.ReplicaRow;
+import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.table.Subtree;
@@ -17,6 +18,7 @@ import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.FrozenSettings;
 import dev.ashlar.master.state.tree.QuotaUse;
 import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.Upload;
@@ -27,6 +29,7 @@ import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
@@ -57,7 +60,8 @@ public final class TreeQueries {
       case TreeRequest.ListSnapshots m -> snapshots(m);
       case TreeRequest.ListProtections m -> protections(m);
       case TreeRequest.ListCopies _ -> // limited credentials must not learn the paths of others
-          permissions == null ? new ReplicationJobs(t).copies() : new TreeReply.Copies(List.of());
+          permissions == null ? ReplicaStates.copies(t) : new TreeReply.Copies(List.of());
+      case TreeRequest.ListReplicas m -> new TreeReply.Replicas(replicas(m));
       case TreeRequest.ListSchedules _ -> schedules();
       case TreeRequest.Compare m -> {
         requireWholeTree(m.from());
@@ -277,5 +281,21 @@ public final class TreeQueries {
         quota.maxBytes(),
         quota.maxFiles(),
         QuotaUse.of(t, directory).total());
+  }
+
+  /** Limited credentials must not learn the paths of others. */
+  private List<ReplicaState> replicas(TreeRequest.ListReplicas m) {
+    if (m.directory() == 0) {
+      return permissions == null ? ReplicaStates.all(t) : List.of();
+    }
+    long directory = SnapshotIds.inode(m.directory());
+    if (permissions != null) {
+      EntryRow log = m.volume().isEmpty() ? null : Inodes.entryIfValid(t, directory, m.volume());
+      var _ = visible(log == null ? directory : log.inode());
+      if (log == null && !m.volume().isEmpty()) {
+        return List.of();
+      }
+    }
+    return ReplicaStates.around(t, new ReplicaRow.Subject(directory, m.volume()));
   }
 }

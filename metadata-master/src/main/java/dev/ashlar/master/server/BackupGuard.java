@@ -195,6 +195,8 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           TreeCommand.SetReplicatedQuota _,
           TreeCommand.LiftReplicatedQuota _,
           TreeCommand.Overdraw _,
+          TreeCommand.Demote _,
+          TreeCommand.Reinstate _,
           TreeCommand.RestoreSchedule _ -> {}
     }
     return s.command();

@@ -183,6 +183,8 @@ public final class Footprints {
       case TreeCommand.HoldSnapshot m -> protection(m, m.name());
       case TreeCommand.HoldSnapshotForSend m -> protection(m, m.name());
       case TreeCommand.ReleaseSnapshot m -> protection(m, m.name());
+      case TreeCommand.Demote m -> tree(m.directory(), true);
+      case TreeCommand.Reinstate m -> tree(m.directory(), false);
       case TreeCommand.SetSchedule m -> tree(m.directory(), true);
       case TreeCommand.ConfigureSchedule m -> tree(m.directory(), true);
       case TreeCommand.SetQuota m -> tree(m.directory(), true);

@@ -31,6 +31,8 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.UsageLedger;
 import dev.ashlar.master.state.tree.ProtectionCommands;
 import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.ReplicaGuard;
+import dev.ashlar.master.state.tree.ReplicaRoles;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.store.WriteTxn;
@@ -148,9 +150,11 @@ public final class MetadataState {
     ProtectionGuard.requireAllowed(c, command, footprint.changed());
     new StoreGuard(c).requireAllowed(command);
     new ArchiveGuard(c).requireAllowed(command, footprint.changed());
-    if (ProtectionGuard.isIgnored(c, command)) {
+    ReplicaGuard replicas = new ReplicaGuard(c);
+    if (ProtectionGuard.isIgnored(c, command) || replicas.isIgnored(command)) {
       return new MasterReply.Done();
     }
+    replicas.requireAllowed(command, footprint.changed());
     DirectoryEntries names = new DirectoryEntries(c);
     Namespace namespace = new Namespace(c, names);
     WriterCommands writers = new WriterCommands(c, names);
@@ -212,6 +216,14 @@ public final class MetadataState {
             });
   }
 
+  private static void raiseLevel(Changes c, int level) {
+    boolean hadRoles = c.has(FeatureLevel.REPLICA_ROLES);
+    c.raiseLevel(level);
+    if (!hadRoles && c.has(FeatureLevel.REPLICA_ROLES)) {
+      new ReplicaRoles(c).adopt();
+    }
+  }
+
   private static Message applyLeaderCommand(Changes c, LogCommand command) {
     ClusterCommands cluster = new ClusterCommands(c);
     GroupCommands groups = new GroupCommands(c);
@@ -220,7 +232,7 @@ public final class MetadataState {
           throw new IllegalArgumentException("A client's command is not one of the leader's own");
       case LogCommand.InitCluster m -> cluster.init(m);
       case ContentLogCommand.InitAtLevel m -> cluster.init(m);
-      case ContentLogCommand.RaiseLevel m -> c.raiseLevel(m.level());
+      case ContentLogCommand.RaiseLevel m -> raiseLevel(c, m.level());
       case ContentLogCommand.Migrate m -> {
         c.requireLevel(FeatureLevel.EXTENTS, "Migration");
         new Level1(c).migrateStep(m.rows());

@@ -116,6 +116,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           ObjectRequest.ListLifecycles _,
           ObjectRequest.ListLockBuckets _,
           TreeRequest.ListCopies _,
+          TreeRequest.ListReplicas _,
           ObjectRequest.GetEncryption _,
           FeatureRequest _,
           JournalRequest _ ->

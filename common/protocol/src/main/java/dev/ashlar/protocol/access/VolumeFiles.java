@@ -1,6 +1,8 @@
 package dev.ashlar.protocol.access;
 
 import dev.ashlar.protocol.internal.ReservedNames;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /** The names of the files that make up a volume, and that its credentials therefore cover. */
 public final class VolumeFiles {
@@ -25,6 +27,12 @@ public final class VolumeFiles {
   public static final String CLIENTS_ATTRIBUTE_PREFIX = "system.volume.clients.";
 
   private VolumeFiles() {}
+
+  /** Whether a value of {@link #WRITER_ATTRIBUTE} names the {@link #CLEANER_PROCESS}. */
+  public static boolean isCleaner(byte @Nullable [] writer) {
+    return writer != null
+        && new String(writer, StandardCharsets.UTF_8).endsWith(" " + CLEANER_PROCESS);
+  }
 
   /** Whether an entry of {@link #DIRECTORY} is a volume, and not a snapshot or a temporary log. */
   public static boolean isLive(String name) {

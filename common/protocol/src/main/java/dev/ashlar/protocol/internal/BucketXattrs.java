@@ -36,6 +36,12 @@ public final class BucketXattrs {
   /** What a replication notes at the top of its copy; see docs/design/FORMATS.md. */
   public static final String COPY_NOTE = "ashlar.copy";
 
+  /**
+   * Marks an old version that a failback has brought from the other site. It may be newer than the
+   * current version of its key.
+   */
+  public static final String MERGED = ObjectCommand.XATTR_PREFIX + "merged";
+
   /** The masters do not list these, and do not count them as changes of a tree. */
   public static final Set<String> UNLISTED = Set.of(ObjectLock.XATTR, TAGGED, MOVED, COPY_NOTE);
 

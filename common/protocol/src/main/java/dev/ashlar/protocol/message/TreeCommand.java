@@ -121,4 +121,16 @@ public sealed interface TreeCommand extends Command.Extension {
    */
   @Tag(4161)
   record RestoreSchedule(long directory, long frozen) implements TreeCommand {}
+
+  /**
+   * Makes a source read-only, because its copy has taken over or is about to. Needs level 7.
+   *
+   * @param round the snapshot that the job holds, named as in {@link LockSnapshot}
+   */
+  @Tag(6100)
+  record Demote(long directory, String round, String job) implements TreeCommand {}
+
+  /** Undoes {@link Demote}. */
+  @Tag(6101)
+  record Reinstate(long directory, String round) implements TreeCommand {}
 }

@@ -187,6 +187,9 @@ public sealed interface TreeReply extends MasterReply.Tree {
   @Tag(4171)
   record FrozenSettingsPage(List<FrozenSettings> settings, long next) implements TreeReply {}
 
+  @Tag(7150)
+  record Replicas(List<ReplicaState> sides) implements TreeReply {}
+
   /**
    * The directories and the files of volumes that a replication writes to, and that have not been
    * promoted. Their schedules and lifecycle rules are paused.

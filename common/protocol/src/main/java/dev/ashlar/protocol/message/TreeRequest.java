@@ -96,4 +96,13 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
   /** Needs feature level 6. Answered by {@link TreeReply.Copies}. */
   @Tag(5230)
   record ListCopies() implements TreeRequest {}
+
+  /**
+   * The replicated directories and volumes that are or contain one, or all of them for directory 0.
+   * Needs feature level 7. Answered by {@link TreeReply.Replicas}.
+   *
+   * @param volume empty for the directory itself
+   */
+  @Tag(7100)
+  record ListReplicas(long directory, String volume) implements TreeRequest {}
 }

@@ -40,7 +40,7 @@ class RoleTableTest {
           CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
-          GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies
+          GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies ListReplicas
           """;
   private static final String WRITE =
       """
@@ -50,7 +50,7 @@ class RoleTableTest {
       Freeze UnlinkStoreFiles BreakLease Detach CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
-      CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion
+      CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion Demote Reinstate
       """;
   private static final String SCAN =
       """

@@ -223,6 +223,8 @@ public final class CommandGuard {
       }
       case TreeCommand.HoldSnapshot m -> manageSnapshot(m, m.name());
       case TreeCommand.ReleaseSnapshot m -> manageSnapshot(m, m.name());
+      case TreeCommand.Demote m -> manageSnapshot(m, m.round());
+      case TreeCommand.Reinstate m -> manageSnapshot(m, m.round());
       case TreeCommand.HoldSnapshotForSend m when m.name().contains("@") ->
           volumeSnapshot(m, m.name())
               .ifPresent(file -> permissions.requireRead(file.attr().inode()));

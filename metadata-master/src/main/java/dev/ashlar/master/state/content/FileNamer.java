@@ -17,6 +17,7 @@ import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
@@ -102,6 +103,7 @@ public final class FileNamer {
       }
     }
     long directory = parents.existing.attr().inode();
+    new ReplicaGuard(c).requireTreeChangeable(directory);
     if (!parents.missing.isEmpty() && c.level() >= FeatureLevel.READ_BUDGET) {
       new TreeGuard(c).requireDepth(directory, parents.missing.size());
     }

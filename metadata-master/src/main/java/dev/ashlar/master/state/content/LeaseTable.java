@@ -16,6 +16,7 @@ import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.table.Tables.Found;
 import dev.ashlar.master.state.tree.PendingCharges;
 import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
@@ -91,6 +92,7 @@ public record LeaseTable(Changes c) {
   void requireHeld(long inode, long epoch, long client) {
     requireHolder(inode, epoch, client);
     new StoreGuard(c).requireWritable(inode);
+    new ReplicaGuard(c).requireWritable(inode);
   }
 
   /** Like {@link #requireHeld}, also for a file that the holder may no longer change. */

@@ -9,6 +9,7 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
+import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
@@ -92,6 +93,7 @@ public record ObjectCommands(Changes c, DirectoryEntries entries) {
               name.isObject());
     } else {
       inode = existing.inode();
+      new ReplicaGuard(c).requireTreeChangeable(inode);
       unmark(inode);
       noteAttributes(inode);
     }

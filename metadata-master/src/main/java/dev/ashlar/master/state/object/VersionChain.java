@@ -110,6 +110,7 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
     boolean copied =
         newest != null
             && newest.version.id() <= version.id()
+            && !isMerged(newest)
             && !ObjectLocks.isLocked(t, file.inode());
     ObjectVersion claimed =
         copied ? WITHOUT_ID : new ObjectVersion(version.id(), version.isNull(), false, true);
@@ -118,6 +119,11 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
         path.names().getLast(),
         file,
         uniqueIds ? unique(file, claimed) : claimed);
+  }
+
+  private boolean isMerged(Entry old) {
+    return t.level() >= FeatureLevel.REPLICA_ROLES
+        && t.bytes(Inodes.xattrKey(old.attr.inode(), BucketXattrs.MERGED)) != null;
   }
 
   /** Gives the current file an identity that no old version keeps. */

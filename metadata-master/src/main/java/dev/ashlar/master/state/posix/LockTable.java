@@ -112,22 +112,30 @@ public final class LockTable {
 
   /** Whether the sender of the command has the tree lock of a directory, or of one above it. */
   public static boolean holdsTree(Changes c, long directory) {
-    List<LockRange> tree =
-        List.of(new LockRange(ReceiveMarker.TREE_LOCK_START, Long.MAX_VALUE, true));
     int levels = 0;
     for (InodeRow at = c.inode(directory);
         at != null && !c.reads().isExhausted();
         at = c.inode(at.parent())) {
       Inodes.requireDepth(c, levels++);
-      List<byte[]> locks = c.keys(Table.LOCKS.key(at.attr().inode(), 0), MAX_OWNERS);
-      c.reads().count(2 + 2 * locks.size());
-      for (byte[] key : locks) {
-        LeaseOwner owner = c.leaseOwner(Keys.number(key, 2));
-        if (owner != null
-            && owner.client() == c.owner().client()
-            && Objects.requireNonNull(c.get(LockRow.class, key)).ranges.equals(tree)) {
-          return true;
-        }
+      if (holdsTreeOf(c, at.attr().inode())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Whether the sender of the command has the tree lock of exactly this directory. */
+  public static boolean holdsTreeOf(Changes c, long directory) {
+    List<LockRange> tree =
+        List.of(new LockRange(ReceiveMarker.TREE_LOCK_START, Long.MAX_VALUE, true));
+    List<byte[]> locks = c.keys(Table.LOCKS.key(directory, 0), MAX_OWNERS);
+    c.reads().count(2 + 2 * locks.size());
+    for (byte[] key : locks) {
+      LeaseOwner owner = c.leaseOwner(Keys.number(key, 2));
+      if (owner != null
+          && owner.client() == c.owner().client()
+          && Objects.requireNonNull(c.get(LockRow.class, key)).ranges.equals(tree)) {
+        return true;
       }
     }
     return false;

@@ -195,6 +195,8 @@ public final class Keys {
 
     /** (directory) of unfinished transfers, to the id of their marker snapshot. */
     RECEIVES(149),
+    /** (directory, volume) of copies and of demoted sources, to their {@link ReplicaRow}. */
+    REPLICAS(202),
     /** (directory, volume name or nothing) of snapshot schedules. */
     SCHEDULES(129),
     /** (directory), to the totals of everything below it. */

@@ -97,6 +97,7 @@ public record ProtectionCommands(Changes c) {
           ErrorCode.TOO_LARGE, "The note of a hold has at most " + MAX_NOTE_BYTES + " bytes");
     }
     add(target, new Hold(holder, note, 0), MAX_NAMED_HOLDS);
+    new ReplicaRoles(c).held(target, holder);
   }
 
   void holdForSend(Target target, long clientLease) {
@@ -129,6 +130,7 @@ public record ProtectionCommands(Changes c) {
       throw new Refusal(
           ErrorCode.NOT_FOUND, "Snapshot " + target.operand(c) + " has no hold of that name");
     }
+    new ReplicaRoles(c).released(target, holder);
   }
 
   /** Ends the hold of a client lease, if it has one. */

@@ -227,6 +227,7 @@ public final class ProtectionGuard {
    * A transfer may do the latter, or any user of its source could stop it.
    */
   public static void requireSnapshotsIntact(Changes c, long parent, String name) {
+    new ReplicaGuard(c).requireChangeable(parent, name);
     Target entry = new Target(parent, name);
     if (entry.isOfVolume()) {
       requireRemovable(c, entry);

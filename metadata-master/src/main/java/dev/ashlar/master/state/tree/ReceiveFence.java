@@ -35,12 +35,14 @@ final class ReceiveFence {
   static void created(Changes c, SnapshotRow snapshot) {
     if (c.level() >= FeatureLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
       c.put(Table.RECEIVES.key(snapshot.directory()), new SnapshotRow.Ref(snapshot.id()));
+      new ReplicaRoles(c).setReceiving(snapshot.directory(), true);
     }
   }
 
   static void deleted(Changes c, SnapshotRow snapshot) {
     if (c.level() >= FeatureLevel.RECEIVE_FENCE && snapshot.name().equals(ReceiveMarker.NAME)) {
       c.delete(Table.RECEIVES.key(snapshot.directory()));
+      new ReplicaRoles(c).setReceiving(snapshot.directory(), false);
     }
   }
 

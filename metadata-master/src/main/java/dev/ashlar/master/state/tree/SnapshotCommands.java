@@ -70,6 +70,8 @@ public record SnapshotCommands(Changes c) {
           done(() -> new Quotas(c).liftReplicated(m.directory()));
       case TreeCommand.Overdraw m -> Overdrafts.set(c, m);
       case TreeCommand.RestoreSchedule m -> FrozenSettings.restoreSchedule(c, m);
+      case TreeCommand.Demote m -> done(() -> new ReplicaRoles(c).demote(m));
+      case TreeCommand.Reinstate m -> done(() -> new ReplicaRoles(c).reinstate(m));
     };
   }
 

@@ -1,0 +1,99 @@
+package dev.ashlar.replication.internal;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.CopyHolds;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.ReplicaState.Role;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replica;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Reads and changes the role that the masters record for a directory or a volume. Below feature
+ * level 7 it has none.
+ *
+ * @param volume empty for the directory itself, or the name of a volume in it
+ */
+public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
+  /** A {@link Replica} that is a volume. */
+  public interface OfVolume {
+    SideRoles roles() throws AshlarException;
+  }
+
+  public static SideRoles of(AshlarFileSystem fs, long directory) {
+    return new SideRoles(fs, directory, "");
+  }
+
+  /** Empty for a replica outside a cluster, or one that does not exist. */
+  static Optional<SideRoles> of(Replica replica) throws AshlarException {
+    return Calls.orElse(
+        () ->
+            switch (replica) {
+              case DirectoryReplica tree ->
+                  Optional.of(of(tree.fs(), tree.fs().resolve(tree.path()).attr().inode()));
+              case OfVolume log -> Optional.of(log.roles());
+              default -> Optional.<SideRoles>empty();
+            },
+        Optional.<SideRoles>empty(),
+        ErrorCode.NOT_FOUND);
+  }
+
+  /** Its own states, and those of the directories that contain it. */
+  public List<ReplicaState> states() throws AshlarException {
+    return fs.snapshots().replicas(directory, volume);
+  }
+
+  /** Whether the masters have kept others out since a transfer into it began. */
+  public boolean isReceiving() throws AshlarException {
+    return states().stream().anyMatch(ReplicaState::receiving);
+  }
+
+  /** For the holders of a tree lock that are not its job, whom the masters would let through. */
+  public void requireNoCopy() throws AshlarException {
+    for (ReplicaState state : states()) {
+      if (state.role().isReadOnly()) {
+        throw new AshlarException(
+            ErrorCode.PERMISSION, state.whyReadOnly(), ErrorReason.READ_ONLY_COPY, "");
+      }
+    }
+  }
+
+  /** Its state if it is demoted, unlike a directory that contains it. */
+  Optional<ReplicaState> demotion(SnapshotList snapshots) throws AshlarException {
+    return states().stream()
+        .filter(state -> state.role() == Role.DEMOTED && state.volume().equals(volume))
+        .filter(state -> !snapshots.heldBy(CopyHolds.SOURCE + state.job()).isEmpty())
+        .findFirst();
+  }
+
+  /** Returns false if the cluster is too old. */
+  boolean demote(Replica.Point round, String job) throws AshlarException {
+    if (fs.featureLevel() < FeatureLevel.REPLICA_ROLES) {
+      return false;
+    }
+    submit(new TreeCommand.Demote(directory, entry(round.name()), job));
+    return true;
+  }
+
+  void reinstate(ReplicaState demoted) throws AshlarException {
+    submit(new TreeCommand.Reinstate(directory, entry(demoted.round())));
+  }
+
+  private String entry(String snapshot) {
+    return volume.isEmpty() ? snapshot : volume + "@" + snapshot;
+  }
+
+  private void submit(TreeCommand command) throws AshlarException {
+    var _ =
+        fs.commandChannel(FeatureLevel.REPLICA_ROLES, "Changing a role")
+            .submit(command, MasterReply.Done.class);
+  }
+}

@@ -1,0 +1,84 @@
+package dev.ashlar.protocol.message;
+
+import dev.ashlar.protocol.access.VolumeFiles;
+
+/**
+ * The part that a directory or volume has in one replication job.
+ *
+ * @param directory its path; empty for a volume
+ * @param volume its name; empty for a directory
+ * @param job the id in the names of its rounds; empty before the first one is complete
+ * @param peer names the other side for people
+ * @param round the snapshot of the last complete round, or empty
+ * @param takenMs when the source took that snapshot, by its own clock
+ * @param everyMs the interval of the rounds, or 0
+ * @param receiving whether a transfer into the directory is unfinished, and has kept others out
+ */
+public record ReplicaState(
+    String directory,
+    String volume,
+    Role role,
+    String job,
+    String peer,
+    String round,
+    long takenMs,
+    long everyMs,
+    boolean receiving) {
+  /** The order is the stored format: append only. */
+  public enum Role {
+    /** It is in use, and may be copied. */
+    SOURCE,
+    /** Only its job can change it. */
+    COPY,
+    /** It was a copy, and has taken over. */
+    PROMOTED,
+    /** It was a source, and has handed over to its copy. Only a failback can change it. */
+    DEMOTED;
+
+    public boolean isReadOnly() {
+      return this == COPY || this == DEMOTED;
+    }
+  }
+
+  /** The path of the directory, or of the volume's log. */
+  public String path() {
+    return volume.isEmpty() ? directory : VolumeFiles.DIRECTORY + "/" + volume;
+  }
+
+  /** Names it for people. */
+  public String title() {
+    return volume.isEmpty() ? directory : "Volume " + volume;
+  }
+
+  public boolean isReadOnly() {
+    return receiving || role.isReadOnly();
+  }
+
+  /** The command that lists what has changed since the last complete round. */
+  public String listingCommand() {
+    return volume.isEmpty()
+        ? "ashlar snapshot diff " + directory + "@" + round
+        : "ashlar volume diff " + volume + "@" + round + " " + volume;
+  }
+
+  /** The reason and the remedy for a change that is refused. */
+  public String whyReadOnly() {
+    String promote =
+        "'ashlar promote " + (volume.isEmpty() ? directory : "--volume " + volume) + "'";
+    return title()
+        + switch (role) {
+          case COPY ->
+              " is a read-only copy of "
+                  + peer
+                  + ": change the source, or let this side take over with "
+                  + promote;
+          case DEMOTED ->
+              " is read-only, because its copy "
+                  + peer
+                  + " has taken over: use that, or fail back. To use both sides although they will differ, run "
+                  + promote;
+          case SOURCE, PROMOTED ->
+              " is read-only until a transfer into it has finished: wait for it, or see 'ashlar health' if it was abandoned";
+        };
+  }
+}

@@ -1,0 +1,139 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.ReplicaRow;
+import dev.ashlar.master.state.table.ReplicaRow.Subject;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.CopyHolds;
+import dev.ashlar.protocol.message.ReplicaState.Role;
+import dev.ashlar.protocol.message.TreeCommand;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Changes the roles of replicated directories and volumes, which {@link ReplicaGuard} enforces.
+ *
+ * <p>A job holds its last complete round on both sides, and a promotion holds the round that it
+ * takes over. The role changes in the same log entry as that hold. Jobs of every release therefore
+ * keep it current.
+ */
+public record ReplicaRoles(Changes c) {
+  private boolean applies() {
+    return c.has(FeatureLevel.REPLICA_ROLES);
+  }
+
+  void held(Target snapshot, String holder) {
+    if (!applies() || !(holder.equals(CopyHolds.COPY) || holder.equals(CopyHolds.PROMOTED))) {
+      return;
+    }
+    Subject subject = Subject.of(snapshot);
+    ReplicaRow row = ReplicaRow.of(c, subject);
+    if (holder.equals(CopyHolds.PROMOTED)) {
+      long since = subject.isVolume() ? c.cluster().nextInode() : c.counters().nextEpoch();
+      row.withRole(Role.PROMOTED, snapshot.name(), holder, since).store(c, subject);
+    } else if (row.role() != Role.PROMOTED || order(c, snapshot) >= row.since()) {
+      // A round that arrived just before a promotion may be held just after it.
+      row.withRole(Role.COPY, snapshot.name(), holder, 0).store(c, subject);
+    }
+  }
+
+  void released(Target snapshot, String holder) {
+    Subject subject = Subject.of(snapshot);
+    ReplicaRow row = applies() ? ReplicaRow.of(c, subject) : ReplicaRow.NONE;
+    if (row.round().equals(snapshot.name()) && row.holder().equals(holder)) {
+      row.withoutRole().store(c, subject);
+    }
+  }
+
+  void setReceiving(long directory, boolean unfinished) {
+    if (applies()) {
+      Subject subject = new Subject(directory, "");
+      ReplicaRow.of(c, subject).withReceiving(unfinished).store(c, subject);
+    }
+  }
+
+  /** A source that is a copy itself stays one. */
+  void demote(TreeCommand.Demote m) {
+    Target round = new Target(m.directory(), m.round());
+    String holder = CopyHolds.SOURCE + m.job();
+    if (ProtectionRow.of(c, round).holds().stream().noneMatch(h -> h.holder().equals(holder))) {
+      throw new Refusal(
+          ErrorCode.NOT_FOUND, round.operand(c) + " is not the last round of job " + m.job());
+    }
+    Subject subject = Subject.of(round);
+    ReplicaRow row = ReplicaRow.of(c, subject);
+    if (row.role() != Role.COPY) {
+      row.withRole(Role.DEMOTED, m.round(), holder, 0).store(c, subject);
+    }
+  }
+
+  void reinstate(TreeCommand.Reinstate m) {
+    Subject subject = Subject.of(new Target(m.directory(), m.round()));
+    ReplicaRow row = ReplicaRow.of(c, subject);
+    if (row.role() == Role.DEMOTED) {
+      row.withoutRole().store(c, subject);
+    }
+  }
+
+  /**
+   * Gives the copies of an upgraded cluster their roles. It reads each lock and hold once, of which
+   * a cluster has at most twice {@link SnapshotCommands#MAX_SNAPSHOTS}.
+   */
+  public void adopt() {
+    fromHolds(c).forEach((subject, row) -> row.store(c, subject));
+  }
+
+  /** All roles but those of ordinary sources, at any feature level. */
+  public static Map<Subject, ReplicaRow> all(Tables t) {
+    if (t.level() < FeatureLevel.REPLICA_ROLES) {
+      return fromHolds(t);
+    }
+    Map<Subject, ReplicaRow> rows = new LinkedHashMap<>();
+    t.all(ReplicaRow.class, Table.REPLICAS.key())
+        .forEach(found -> rows.put(Subject.of(found.key()), found.row()));
+    return rows;
+  }
+
+  /** A side is a copy if it has received a round since its last promotion. */
+  private static Map<Subject, ReplicaRow> fromHolds(Tables t) {
+    Map<Subject, ReplicaRow> rows = new LinkedHashMap<>();
+    Map<Subject, Long> newest = new HashMap<>();
+    for (Tables.Found<ProtectionRow> found :
+        t.all(ProtectionRow.class, Table.SNAPSHOT_PROTECTIONS.key())) {
+      List<String> holders = found.row().holds().stream().map(ProtectionRow.Hold::holder).toList();
+      boolean promoted = holders.contains(CopyHolds.PROMOTED);
+      if (!promoted && !holders.contains(CopyHolds.COPY)) {
+        continue;
+      }
+      Target round = Target.of(found.key());
+      Subject subject = Subject.of(round);
+      long order = order(t, round);
+      if (order > newest.getOrDefault(subject, -1L)) {
+        newest.put(subject, order);
+        rows.put(
+            subject,
+            promoted
+                ? ReplicaRow.NONE.withRole(
+                    Role.PROMOTED, round.name(), CopyHolds.PROMOTED, order + 1)
+                : ReplicaRow.NONE.withRole(Role.COPY, round.name(), CopyHolds.COPY, 0));
+      }
+    }
+    return rows;
+  }
+
+  /** A number that is higher for a later snapshot of the same directory or volume. */
+  private static long order(Tables t, Target snapshot) {
+    return snapshot.isOfVolume()
+        ? Inodes.entry(t, snapshot.directory(), snapshot.name()).inode()
+        : SnapshotCommands.named(t, snapshot.directory(), snapshot.name()).id();
+  }
+}

@@ -1,0 +1,106 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.table.Inodes;
+import dev.ashlar.master.state.table.Keys;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
+import dev.ashlar.master.state.table.ReplicaRow;
+import dev.ashlar.master.state.table.ReplicaRow.Subject;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.table.UsageLedger;
+import dev.ashlar.protocol.internal.CopyHolds;
+import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.ReplicaState.Role;
+import dev.ashlar.protocol.message.TreeReply;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.stream.Stream;
+
+/** Describes the parts that directories and volumes have in replication jobs. */
+public final class ReplicaStates {
+  private ReplicaStates() {}
+
+  /** Every side of every job. A source has one state for each of its jobs. */
+  public static List<ReplicaState> all(Tables t) {
+    return list(t, _ -> true);
+  }
+
+  /** The sides that are a directory or volume, or that contain it. */
+  public static List<ReplicaState> around(Tables t, Subject subject) {
+    Set<Subject> wanted = new HashSet<>(Set.of(subject));
+    int levels = 0;
+    for (long at = subject.directory(); at != 0; at = UsageLedger.parent(t, at)) {
+      Inodes.requireDepth(t, levels++);
+      wanted.add(new Subject(at, ""));
+    }
+    return list(t, wanted::contains);
+  }
+
+  private static List<ReplicaState> list(Tables t, Predicate<Subject> wanted) {
+    Map<Subject, ReplicaRow> rows = ReplicaRoles.all(t);
+    List<ReplicaState> states = new ArrayList<>();
+    rows.forEach((subject, row) -> {
+      if (wanted.test(subject)) {
+        states.add(describe(t, subject, row));
+      }
+    });
+    for (Tables.Found<ProtectionRow> found :
+        t.all(ProtectionRow.class, Table.SNAPSHOT_PROTECTIONS.key())) {
+      Target round = Target.of(found.key());
+      Subject subject = Subject.of(round);
+      for (ProtectionRow.Hold hold : found.row().holds()) {
+        if (hold.holder().startsWith(CopyHolds.SOURCE)
+            && !hold.note().isEmpty() // such a hold only reserves a snapshot that is being sent
+            && wanted.test(subject)
+            && !hold.holder().equals(rows.getOrDefault(subject, ReplicaRow.NONE).holder())) {
+          states.add(
+              describe(
+                  t,
+                  subject,
+                  ReplicaRow.NONE.withRole(Role.SOURCE, round.name(), hold.holder(), 0)));
+        }
+      }
+    }
+    return states;
+  }
+
+  /** Adds to a role what the job has noted in its hold. */
+  static ReplicaState describe(Tables t, Subject subject, ReplicaRow row) {
+    Matcher note =
+        CopyHolds.NOTE.matcher(
+            ProtectionRow.of(t, new Target(subject.directory(), row.round())).holds().stream()
+                .filter(hold -> hold.holder().equals(row.holder()))
+                .map(ProtectionRow.Hold::note)
+                .findFirst()
+                .orElse(""));
+    boolean noted = note.matches();
+    return new ReplicaState(
+        subject.isVolume() ? "" : subject.path(t),
+        subject.volume(),
+        row.role(),
+        noted ? note.group(1).split("/", 2)[0] : "",
+        noted ? note.group(4) : "",
+        row.round().substring(row.round().indexOf('@') + 1),
+        noted ? Long.parseLong(note.group(3)) : 0,
+        noted ? CopyHolds.interval(note.group(1)).toMillis() : 0,
+        row.receiving());
+  }
+
+  /** The paths whose schedules and lifecycle rules pause. */
+  public static TreeReply.Copies copies(Tables t) {
+    return new TreeReply.Copies(
+        Stream.concat(
+                ReplicaRoles.all(t).entrySet().stream()
+                    .filter(each -> each.getValue().role().isReadOnly())
+                    .map(each -> each.getKey().path(t)),
+                t.keys(Table.RECEIVES.key(), Integer.MAX_VALUE).stream()
+                    .map(key -> Inodes.path(t, Keys.number(key, 0))))
+            .toList());
+  }
+}
