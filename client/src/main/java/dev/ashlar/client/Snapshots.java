@@ -17,6 +17,7 @@ import dev.ashlar.protocol.message.ClockReading;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SecurityRequest;
+import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeReply.Snapshot;
@@ -255,6 +256,13 @@ public final class Snapshots {
         : masters()
             .query(new TreeRequest.ListReplicas(directory, volume), TreeReply.Replicas.class)
             .sides();
+  }
+
+  /** The replication jobs that cover several directories and volumes. */
+  public List<SiteJob> siteJobs() throws AshlarException {
+    return services.level().current() < FeatureLevel.REPLICA_ROLES
+        ? List.of()
+        : masters().query(new TreeRequest.ListSiteJobs(), TreeReply.SiteJobs.class).jobs();
   }
 
   /** The snapshots of one directory, or of all for 0. The oldest comes first. */

@@ -133,6 +133,24 @@ public final class Restorer {
     }
   }
 
+  /** Returns a copy to an earlier round if it differs, under the lock of its promotion. */
+  public static void revertCopy(
+      AshlarFileSystem fs, World world, TreeLock lock, Snapshot round, Consumer<String> notices)
+      throws IOException {
+    if (TreeReceiver.firstChange(fs, round, round.directory()) != null) {
+      new Restorer(fs, world, lock, round)
+          .restoreOrUndo(
+              List.of(),
+              ClusterDirectories::isUpload,
+              safety ->
+                  notices.accept(
+                      "It returns to the last complete round; "
+                          + safety.name()
+                          + " has the state before"),
+              notices);
+    }
+  }
+
   /** Refuses before the first change, because the masters would refuse half way. */
   static void requireLockSupport(AshlarFileSystem fs, String path, long inode)
       throws AshlarException {

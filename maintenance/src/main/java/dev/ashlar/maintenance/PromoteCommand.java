@@ -9,53 +9,77 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.maintenance.site.SiteAccess;
+import dev.ashlar.maintenance.site.SitePromotion;
 import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.replication.internal.Promotion;
 import java.io.IOException;
+import java.util.List;
+import java.util.function.Consumer;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar promote}: lets a copy take over from its source. */
 public final class PromoteCommand extends DescribedCommand {
   public PromoteCommand() {
     super(
-        "promote DIR|--volume NAME",
+        "promote DIR|--volume NAME|--job NAME",
         "let a copy take over from its source",
         """
         Run it at the site of the copy, as an admin. It undoes an unfinished round, sets the quotas of the source, starts
-        the schedules and lifecycle rules, and says what the copy lacks. The job that wrote to the copy then stops.
+        the schedules and lifecycle rules, and says what the copy lacks. The job that wrote to the copy then stops,
+        and makes its source read-only. With --job, all directories and volumes of that job return to its last
+        complete round, and take over. After an interruption, run it again.
         """,
         "ashlar promote /buckets",
-        "ashlar promote --volume vm1");
+        "ashlar promote --volume vm1",
+        "ashlar promote --job site");
   }
 
   @Override
   public Options options() {
     return Connection.options()
         .addOption(
-            CommandOptions.value("volume", "NAME", "promote this volume instead of a directory"));
+            CommandOptions.value("volume", "NAME", "promote this volume instead of a directory"))
+        .addOption(CommandOptions.value("job", "NAME", "promote everything that this job copies"));
   }
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    String name = ReplicateCommand.operand(in);
+    if (in.has("job") && (in.has("volume") || !in.operands().isEmpty())) {
+      throw new UsageException("Give only one of DIR, --volume and --job");
+    }
+    String name = in.has("job") ? in.text("job", "") : ReplicateCommand.operand(in);
     try (Connection here = Connection.open(in)) {
-      AshlarFileSystem fs = here.fs();
-      Credentials credentials = fs.credentials();
-      if (credentials != null && credentials.identity().role() != IdentityRole.ADMIN) {
-        throw new FailedException("A promotion needs credentials with --role admin");
-      }
-      Promotion.promote(
-          ReplicateCommand.side(in, fs, name, _ -> {}),
-          line -> ReplicateCommand.say(in, Terminal.harmless(line)));
-      if (!in.has("volume")
-          && (name.equals("/") || (name + "/").startsWith("/buckets/"))
-          && fs.accessKeys().list().isEmpty()) {
-        ReplicateCommand.say(
-            in,
-            "It lacks S3 keys: create those of the source with 'ashlar s3 key create NAME --access-key ID'");
-      }
+      promote(in, here.fs(), name, in.has("job"));
     }
     return ExitCode.GOOD;
+  }
+
+  /**
+   * @param name of a job, or else of a directory or a volume
+   */
+  static void promote(Invocation in, AshlarFileSystem fs, String name, boolean isJob)
+      throws IOException {
+    Credentials credentials = fs.credentials();
+    if (credentials != null && credentials.identity().role() != IdentityRole.ADMIN) {
+      throw new FailedException("A promotion needs credentials with --role admin");
+    }
+    Consumer<String> notices = line -> ReplicateCommand.say(in, Terminal.harmless(line));
+    List<String> directories = in.has("volume") ? List.of() : List.of(name);
+    if (isJob) {
+      SiteAccess site = SiteJobRun.site(in, fs);
+      SitePromotion.promote(site, name, notices);
+      directories = site.find(name).orElseThrow().scope().directories();
+    } else {
+      Promotion.promote(ReplicateCommand.side(in, fs, name, _ -> {}), notices);
+    }
+    if (directories.stream()
+            .anyMatch(path -> path.equals("/") || (path + "/").startsWith("/buckets/"))
+        && fs.accessKeys().list().isEmpty()) {
+      ReplicateCommand.say(
+          in,
+          "It lacks S3 keys: create those of the source with 'ashlar s3 key create NAME --access-key ID'");
+    }
   }
 }

@@ -21,6 +21,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobReporter;
 import dev.ashlar.protocol.internal.JobRunner;
@@ -43,7 +44,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -61,18 +61,24 @@ public final class ReplicateCommand extends DescribedCommand {
 
   public ReplicateCommand(GatewayMonitor.Factory http) {
     super(
-        "replicate DIR|--volume NAME --to HOST:PORT,... [--to-credentials DIR] [--every TIME]",
-        "copy the changes of a directory or a volume to another cluster",
+        """
+        replicate DIR|--volume NAME --to HOST:PORT,... [--to-credentials DIR] [--every TIME]
+        replicate --job NAME [DIR]... [--volumes] --to HOST:PORT,... [--every TIME|--switch|--back]\
+        """,
+        "copy the changes of directories and volumes to another cluster",
         """
         Each round takes a snapshot and sends what has changed since the last one that both sides have. Without
         --every there is one round. With it, the command runs until it is stopped, and retries after failures.
-        An interrupted transfer resumes. Nothing else may write to the copy; each of its 'replica-' snapshots is
+        An interrupted transfer resumes. The copy is read-only for everyone else; each of its 'replica-' snapshots is
         complete. The copy stores --keep, --retain, --lock and --with-snapshots, so an option that is left out keeps
         its earlier value. The job holds its last snapshot on both sides until --end.
+        With --job, a round has all of the job's directories and volumes as of one moment, and new volumes join by
+        themselves. Both clusters store such a job, so it can run on several hosts, of which one works at a time.
         """,
         "ashlar replicate /projects --to site2:7420 --every 5m",
         "ashlar replicate /projects --to site2:7420 --every 5m --retain 24h,30d,12m --lock 7d",
-        "ashlar replicate --volume vm1 --to site2:7420 --to-credentials /etc/ashlar/site2");
+        "ashlar replicate --volume vm1 --to site2:7420 --to-credentials /etc/ashlar/site2",
+        "ashlar replicate --job site /buckets /home --volumes --to site2:7420 --every 5m");
     this.http = http;
   }
 
@@ -91,6 +97,16 @@ public final class ReplicateCommand extends DescribedCommand {
         .addOption(
             CommandOptions.value(
                 "as", "DIR|NAME", "the directory or volume there (default: the same as here)"))
+        .addOption(
+            CommandOptions.value("job", "NAME", "one job for several directories and volumes"))
+        .addOption(CommandOptions.flag("volumes", "the job copies all volumes"))
+        .addOption(
+            CommandOptions.value(
+                "prefix", "TEXT", "the job copies the volumes whose names begin with this"))
+        .addOption(
+            CommandOptions.flag(
+                "switch", "hand the job's data over to the other cluster, without any loss"))
+        .addOption(CommandOptions.flag("back", "take the job's data back from the other cluster"))
         .addOption(CommandOptions.value("every", "TIME", "start a round at this interval"))
         .addOption(
             CommandOptions.value(
@@ -120,12 +136,19 @@ public final class ReplicateCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
+    if (in.has("job")) {
+      runSiteJob(in);
+      return ExitCode.GOOD;
+    }
+    for (String option : List.of("volumes", "prefix", "switch", "back")) {
+      if (in.has(option)) {
+        throw new UsageException("--" + option + " needs --job NAME");
+      }
+    }
     String source = operand(in);
     String target = checked(in, in.text("as", source));
     Duration every = in.duration("every", Duration.ZERO);
-    if (in.has("every") && every.toSeconds() < 1) {
-      throw new UsageException("--every must be 1s or longer");
-    }
+
     JobSettings.Options options = jobOptions(in);
     if (in.has("end") && !in.has("to")) {
       try (Connection here = Connection.open(in)) {
@@ -159,8 +182,40 @@ public final class ReplicateCommand extends DescribedCommand {
     return ExitCode.GOOD;
   }
 
-  /** Fails if the arguments are wrong, the source is missing, or a cluster cannot be used. */
+  private void runSiteJob(Invocation in) throws UsageException, IOException, InterruptedException {
+    SiteJobRun job = new SiteJobRun(in, jobOptions(in));
+    if (in.has("end") && !in.has("to")) {
+      try (Connection here = Connection.open(in)) {
+        job.endAlone(here.fs());
+      }
+      return;
+    }
+    ClientConfig remote = remoteConfig(in);
+    try (GatewayMonitor monitor = http.open(in, CredentialsOption.load(in), 0);
+        Connection here = Connection.open(in);
+        AshlarFileSystem there = AshlarFileSystem.connect(remote, remoteCredentials(in))) {
+      here.beforeStop(there::close);
+      if (monitor != null) {
+        job.export(monitor);
+      }
+      job.run(here.fs(), there);
+    }
+  }
+
+  /**
+   * Fails if the arguments are wrong, the source is missing, or a cluster cannot be used. Creates a
+   * job that has a name.
+   */
   public static void check(Invocation in) throws UsageException, IOException {
+    if (in.has("job")) {
+      SiteJobRun job = new SiteJobRun(in, jobOptions(in));
+      try (Connection here = Connection.open(in);
+          AshlarFileSystem there =
+              AshlarFileSystem.connect(remoteConfig(in), remoteCredentials(in))) {
+        var _ = job.define(here.fs(), there);
+      }
+      return;
+    }
     String source = operand(in);
     var _ = jobOptions(in);
     try (Connection here = Connection.open(in);
@@ -212,6 +267,9 @@ public final class ReplicateCommand extends DescribedCommand {
         throw new UsageException("--" + option + " needs --to");
       }
     }
+    if (in.has("every") && in.duration("every", Duration.ZERO).toSeconds() < 1) {
+      throw new UsageException("--every must be 1s or longer");
+    }
     boolean with = in.has("with-snapshots");
     if (with && in.has("without-snapshots")) {
       throw new UsageException("Give either --with-snapshots or --without-snapshots");
@@ -246,7 +304,7 @@ public final class ReplicateCommand extends DescribedCommand {
     ClusterStatus status = fs.admin().status();
     return new ReplicationJob.Side(
         replica,
-        HexFormat.of().toHexDigits(Long.hashCode(status.cluster()) + name.hashCode()),
+        CopyHolds.jobId(status.cluster(), name),
         name
             + " at "
             + status.masters().stream()

@@ -17,10 +17,10 @@ import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
 /** The --json output that the file commands share. */
-final class JsonOutput {
+public final class JsonOutput {
   private JsonOutput() {}
 
-  static Option option() {
+  public static Option option() {
     return CommandOptions.flag("json", "print a JSON array");
   }
 
@@ -59,7 +59,7 @@ final class JsonOutput {
   }
 
   /** Prints items as a JSON array or, without --json, as a table. No items make no table. */
-  static <T> void printTable(
+  public static <T> void printTable(
       Invocation in,
       List<T> items,
       Function<T, Object> json,

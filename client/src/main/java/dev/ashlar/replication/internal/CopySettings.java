@@ -211,7 +211,18 @@ public final class CopySettings {
     for (CopyNote.Quota quota : note.quotas()) {
       Attr directory = copy.find(copy.top(), quota.path());
       if (directory != null && directory.isDirectory()) {
-        copy.fs().quotas().setReplicated(directory.inode(), quota.maxBytes(), quota.maxFiles());
+        if (!Calls.attempt(
+            () ->
+                copy.fs()
+                    .quotas()
+                    .setReplicated(directory.inode(), quota.maxBytes(), quota.maxFiles()),
+            ErrorCode.PERMISSION)) {
+          lacks.add(
+              "the quotas of the source. To set them, run 'ashlar promote "
+                  + copy.path()
+                  + "' there as an admin");
+          return lacks;
+        }
         notices.accept(
             copy.absolute(quota.path())
                 + (quota.maxBytes() == 0 && quota.maxFiles() == 0

@@ -2,12 +2,14 @@ package dev.ashlar.replication.internal;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ObjectVersion;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica.Point;
+import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.SnapshotDiff;
 import dev.ashlar.replication.TreeReceiver;
 import java.io.IOException;
@@ -16,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Lets a copy take over from its source. The side that was promoted last is the one in use. */
 public final class Promotion {
@@ -23,8 +26,12 @@ public final class Promotion {
   public static final class JobStopped extends IOException {
     private static final long serialVersionUID = 1L;
 
+    public JobStopped(String message) {
+      super(message);
+    }
+
     JobStopped() {
-      super(
+      this(
           "The copy has been promoted, so this job has stopped. To fail back, replicate from the copy to the source, and then run 'ashlar promote' at the source");
     }
   }
@@ -34,11 +41,42 @@ public final class Promotion {
   /** It may be repeated. */
   public static void promote(ReplicationJob.Side side, Consumer<String> notices)
       throws IOException {
+    promote(side, null, notices, notices);
+  }
+
+  /**
+   * Promotes one member of a job for a site.
+   *
+   * @param state the snapshot whose content it is to have; null for its own last round
+   */
+  public static void promoteMember(
+      ReplicationJob.Side side, @Nullable String state, Consumer<String> notices)
+      throws IOException {
+    promote(side, state, notices, _ -> {});
+  }
+
+  /** Lets rounds replace a side that was promoted, but has lost to a later promotion. */
+  public static void revoke(ReplicationJob.Side side) throws IOException {
+    new SnapshotList(side.replica()).release(CopyHolds.PROMOTED);
+  }
+
+  /**
+   * @param summary receives the messages that are the same for all members of a job
+   */
+  private static void promote(
+      ReplicationJob.Side side,
+      @Nullable String state,
+      Consumer<String> notices,
+      Consumer<String> summary)
+      throws IOException {
     SnapshotList copy = new SnapshotList(side.replica());
     SideRoles roles = SideRoles.of(side.replica()).orElse(null);
     ReplicaState demoted = roles == null ? null : roles.demotion(copy).orElse(null);
     if (roles != null && demoted != null) {
-      reinstate(side, roles, demoted, notices);
+      revert(side, state, notices, () -> roles.reinstate(demoted));
+      summary.accept("This side is writable again. It lacks what was written to " + demoted.peer());
+      summary.accept(
+          "Its job makes it read-only again while that side is promoted. To drop the writes there, end the job at the copy with 'ashlar replicate --end', and run one round with --force");
       return;
     }
     JobNote note =
@@ -48,50 +86,60 @@ public final class Promotion {
                     ErrorCode.NOT_FOUND,
                     side.title()
                         + " is no copy: give a directory or volume that 'ashlar replicate' has written to, at the site that takes over"));
-    Point round = copy.heldBy(CopyHolds.COPY).getLast();
     List<String> lacks = new ArrayList<>();
     // A round looks for the hold once it has the tree lock or the marker.
+    revert(
+        side,
+        state,
+        notices,
+        () -> {
+          // A round may have arrived, but not been held.
+          SnapshotList after = new SnapshotList(side.replica());
+          Point round =
+              after.named(JobHistory.prefix(note.job().id())).stream()
+                  .reduce(after.heldBy(CopyHolds.COPY).getLast(), (_, later) -> later);
+          if (side.replica() instanceof DirectoryReplica directory) {
+            lacks.addAll(CopySettings.activate(Site.of(directory), round, notices));
+          }
+          after.moveHold(round, CopyHolds.PROMOTED, after.note(CopyHolds.COPY).orElse(note));
+        });
+    JobNote last = new SnapshotList(side.replica()).note(CopyHolds.PROMOTED).orElse(note);
+    summary.accept("This side has taken over. A job that replicates to it stops at its next round");
+    summary.accept(
+        "It lacks what was written to "
+            + last.peer()
+            + " after "
+            + Instant.ofEpochSecond(last.takenMs() / 1_000));
+    lacks.forEach(lack -> notices.accept("It lacks " + lack));
+  }
+
+  /**
+   * Ends an unfinished round, returns to a snapshot, and then changes the role before the job can
+   * come between.
+   */
+  private static void revert(
+      ReplicationJob.Side side,
+      @Nullable String state,
+      Consumer<String> notices,
+      Calls.Action<IOException> changeRole)
+      throws IOException {
     if (side.replica() instanceof DirectoryReplica directory) {
       Site site = Site.of(directory);
       try (TreeLock lock = new TreeLock(site.fs(), site.top())) {
         TreeReceiver.abandon(site.fs(), site.world(), lock, site.path(), notices);
-        // A round may have arrived, but not been held.
-        SnapshotList after = new SnapshotList(directory);
-        round =
-            after.named(JobHistory.prefix(note.job().id())).stream()
-                .reduce(round, (_, later) -> later);
-        note = after.note(CopyHolds.COPY).orElse(note);
-        lacks.addAll(CopySettings.activate(site, round, notices));
-        after.moveHold(round, CopyHolds.PROMOTED, note);
+        if (state != null) {
+          Restorer.revertCopy(
+              site.fs(), site.world(), lock, site.fs().snapshots().get(site.top(), state), notices);
+        }
+        changeRole.run();
       }
+    } else if (side.replica() instanceof SideRoles.OfVolume volume && state != null) {
+      volume.revert(state, changeRole);
     } else {
-      copy.moveHold(round, CopyHolds.PROMOTED, note);
-      var _ = copy.remove(List.of(new Point(TreeReceiver.MARKER, 0, 0)));
+      changeRole.run();
+      var _ =
+          new SnapshotList(side.replica()).remove(List.of(new Point(TreeReceiver.MARKER, 0, 0)));
     }
-    lacks.addFirst(
-        "what was written to "
-            + note.peer()
-            + " after "
-            + Instant.ofEpochSecond(note.takenMs() / 1_000));
-    notices.accept("This side has taken over. A job that replicates to it stops at its next round");
-    lacks.forEach(lack -> notices.accept("It lacks " + lack));
-  }
-
-  /** Puts a demoted source back into use without a failback. */
-  private static void reinstate(
-      ReplicationJob.Side side, SideRoles roles, ReplicaState demoted, Consumer<String> notices)
-      throws IOException {
-    if (side.replica() instanceof DirectoryReplica directory) {
-      try (TreeLock lock = new TreeLock(roles.fs(), roles.directory())) {
-        TreeReceiver.abandon(roles.fs(), directory.world(), lock, directory.path(), notices);
-        roles.reinstate(demoted);
-      }
-    } else {
-      roles.reinstate(demoted);
-    }
-    notices.accept("This side is writable again. It lacks what was written to " + demoted.peer());
-    notices.accept(
-        "Its job makes it read-only again while that side is promoted. To drop the writes there, end the job at the copy with 'ashlar replicate --end', and run one round with --force");
   }
 
   /**

@@ -9,6 +9,7 @@ import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CopyHolds;
+import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.ChangeSink;
 import dev.ashlar.replication.DirectoryReplica;
@@ -71,11 +72,52 @@ public record ReplicationJob(
    */
   public Point round(JobSettings.Options options, boolean forced, boolean current)
       throws IOException {
+    Point round = roundOrDemote(options, forced, current, null);
+    SideRoles roles = SideRoles.of(from.replica).orElse(null);
+    ReplicaState demoted =
+        roles == null || !forced
+            ? null
+            : roles.demotion(new SnapshotList(from.replica)).orElse(null);
+    if (roles != null && demoted != null && demoted.job().equals(to.id)) {
+      roles.reinstate(demoted); // the copy is no longer in use
+    }
+    return round;
+  }
+
+  /** Like {@link #round}, with a snapshot that was taken under the {@link #nextRoundName}. */
+  public Point roundOf(Point snapshot, JobSettings.Options options, boolean forced)
+      throws IOException {
     try {
-      return transferRound(options, forced, current);
+      return roundOrDemote(options, forced, true, snapshot);
+    } catch (IOException | RuntimeException e) {
+      try {
+        if (to.replica.interrupted().isEmpty() && !new SnapshotList(to.replica).has(snapshot)) {
+          var _ = new SnapshotList(from.replica).remove(List.of(snapshot));
+        }
+      } catch (IOException failure) {
+        e.addSuppressed(failure); // the next complete round removes it
+      }
+      throw e;
+    }
+  }
+
+  public String nextRoundName() throws IOException {
+    return unusedName(
+        JobHistory.prefix(to.id), new SnapshotList(from.replica), new SnapshotList(to.replica));
+  }
+
+  public boolean isOwnRound(String snapshot) {
+    return snapshot.startsWith(JobHistory.prefix(to.id));
+  }
+
+  private Point roundOrDemote(
+      JobSettings.Options options, boolean forced, boolean current, @Nullable Point taken)
+      throws IOException {
+    try {
+      return transferRound(options, forced, current, taken);
     } catch (Promotion.JobStopped e) {
       try {
-        demoteSource();
+        var _ = demoteSource();
       } catch (IOException failure) {
         // The job must try again, or both sides would stay in use.
         failure.addSuppressed(e);
@@ -85,13 +127,16 @@ public record ReplicationJob(
     }
   }
 
-  /** Makes the source read-only, so that nothing more is written that the copy lacks. */
-  public void demoteSource() throws IOException {
+  /**
+   * Makes the source read-only, so that nothing more is written that the copy lacks. Returns false
+   * if it has had no round, or its cluster is too old.
+   */
+  public boolean demoteSource() throws IOException {
     SnapshotList source = new SnapshotList(from.replica);
     List<Point> rounds = source.heldBy(CopyHolds.SOURCE + to.id);
     SideRoles roles = SideRoles.of(from.replica).orElse(null);
     if (roles == null || rounds.isEmpty() || !roles.demote(rounds.getFirst(), to.id)) {
-      return;
+      return false;
     }
     // A snapshot ends the open journals, in which writers could go on without the masters.
     String name = unusedName(JobHistory.prefix(to.id), source, source);
@@ -104,9 +149,11 @@ public record ReplicationJob(
                     + " is read-only from now on. '"
                     + state.listingCommand()
                     + "' lists the writes that the copy lacks, which a failback keeps in a snapshot"));
+    return true;
   }
 
-  private Point transferRound(JobSettings.Options options, boolean forced, boolean current)
+  private Point transferRound(
+      JobSettings.Options options, boolean forced, boolean current, @Nullable Point taken)
       throws IOException {
     from.replica.requireComplete();
     SnapshotList source = new SnapshotList(from.replica);
@@ -136,7 +183,10 @@ public record ReplicationJob(
             ? base
             : null;
 
-    Point next = from.replica.snapshot(unusedName(JobHistory.prefix(to.id), source, copy), current);
+    Point next =
+        taken != null
+            ? taken
+            : from.replica.snapshot(unusedName(JobHistory.prefix(to.id), source, copy), current);
     Point safety = null;
     Point reserved = null;
     CopyLocks.Result locks = CopyLocks.Result.COMPLETE;
@@ -412,6 +462,28 @@ public record ReplicationJob(
       }
     } catch (IOException | RuntimeException e) {
       failure.addSuppressed(e); // the next complete round removes that of the source
+    }
+  }
+
+  /**
+   * Ends a member of a job for a site, in whichever direction it has run.
+   *
+   * @param outgoing the id of the job from {@code to} to the other side
+   */
+  public static void leave(@Nullable Side from, Side to, String outgoing, @Nullable Integer keep)
+      throws IOException {
+    SnapshotList own = new SnapshotList(to.replica);
+    boolean wasCopy =
+        !own.heldBy(CopyHolds.COPY).isEmpty() || !own.heldBy(CopyHolds.PROMOTED).isEmpty();
+    if (wasCopy) {
+      end(from, to, keep, _ -> {});
+    }
+    own.release(CopyHolds.SOURCE + outgoing);
+    var _ = own.remove(own.named(JobHistory.prefix(outgoing)));
+    if (from != null) {
+      SnapshotList source = new SnapshotList(from.replica);
+      source.release(CopyHolds.COPY);
+      source.release(CopyHolds.PROMOTED);
     }
   }
 

@@ -13,6 +13,7 @@ import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
+import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
@@ -26,6 +27,13 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
   /** A {@link Replica} that is a volume. */
   public interface OfVolume {
     SideRoles roles() throws AshlarException;
+
+    /**
+     * Ends an unfinished transfer, and returns the volume to a snapshot although it is read-only.
+     *
+     * @param then runs before another transfer can begin
+     */
+    void revert(String snapshot, Calls.Action<IOException> then) throws IOException;
   }
 
   public static SideRoles of(AshlarFileSystem fs, long directory) {

@@ -5,6 +5,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.command.JsonOutput;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.config.ConfigFile;
@@ -12,8 +13,11 @@ import dev.ashlar.cli.internal.config.Setting;
 import dev.ashlar.cli.internal.config.ValueSyntax;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.CredentialsOption;
+import dev.ashlar.client.Paths;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.maintenance.ReplicateCommand;
+import dev.ashlar.maintenance.SiteActions;
+import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.replication.internal.Promotion;
 import java.io.Closeable;
 import java.io.IOException;
@@ -33,10 +37,24 @@ import org.apache.commons.cli.Options;
 public final class ReplicationCommand extends DescribedCommand {
   /** The options of {@code replicate} that a job stores. */
   private static final List<String> STORED =
-      List.of("volume", "as", "every", "keep", "retain", "lock", "with-snapshots", "http");
+      List.of(
+          "volume",
+          "volumes",
+          "prefix",
+          "as",
+          "every",
+          "keep",
+          "retain",
+          "lock",
+          "with-snapshots",
+          "http");
 
   private static final String DIRECTORY = "directory";
   private static final String TO = "to";
+  private static final String JOB = "job";
+
+  /** Separates the directories of a job with a name. No path has it. */
+  private static final String SEPARATOR = " // ";
 
   private final Host host;
   private final ReplicateCommand replicate;
@@ -44,18 +62,25 @@ public final class ReplicationCommand extends DescribedCommand {
   public ReplicationCommand(Host host, ReplicateCommand replicate) {
     super(
         """
-        replication add NAME DIR|--volume VOLUME [--every TIME] [--retain PERIODS] [--lock TIME]
-        replication sync|back|rm NAME [--force]\
+        replication add NAME [DIR]... [--volumes|--prefix TEXT] [--every TIME] [--retain PERIODS] [--lock TIME]
+        replication add NAME DIR|--volume VOLUME [--as DIR|NAME] [--every TIME] [--retain PERIODS] [--lock TIME]
+        replication list|status [NAME] [--json]
+        replication sync|switch|back|rm NAME [--force]
+        replication promote|drill NAME [--end]\
         """,
         "keep a copy in another cluster, as a service",
         """
         'add' reads an invitation of the other cluster for a client, and starts the service ashlar-replicate@NAME, with a
         round every five minutes by default. Repeat it to change the options or to renew the credentials.
-        'sync' runs one round. 'back' stops the service, and runs one round from the copy to the source; a snapshot keeps
-        what that replaces. 'rm' ends the job on both sides, and removes the service.
+        A job with volumes or with several directories fails over as a whole. Add it on several hosts to survive the
+        loss of one. 'sync' runs one round. 'switch' hands over to the other site without any loss, and 'back' returns.
+        At the other site, 'promote' takes over after a disaster, and 'drill' makes writable clones of the last round.
+        For a job with a single directory or volume, 'back' only stops the service and fetches the changes.
+        A snapshot keeps whatever a failback replaces. 'rm' ends the job on both sides, and removes the service.
         """,
         "ssh site2 ashlar invite site1 --client | ashlar replication add buckets /buckets --lock 7d",
-        "ashlar replication back buckets");
+        "ssh site2 ashlar invite site1 --client | ashlar replication add site /buckets /home --volumes",
+        "ashlar replication switch site");
     this.host = host;
     this.replicate = replicate;
   }
@@ -66,7 +91,10 @@ public final class ReplicationCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    Options options = new Options();
+    Options options =
+        Connection.options()
+            .addOption(JsonOutput.option())
+            .addOption(CommandOptions.flag("end", "drill: remove the clones"));
     STORED.forEach(name -> options.addOption(replicate.options().getOption(name)));
     return options.addOption(
         CommandOptions.flag(
@@ -76,8 +104,15 @@ public final class ReplicationCommand extends DescribedCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
-    List<String> words = in.operands(2, 3, "add, sync, back or rm, and the NAME of the job");
+    List<String> words =
+        in.operands(1, 2 + SiteJob.MAX_DIRECTORIES, "an action, and the NAME of the job");
     String action = words.getFirst();
+    if (SiteActions.NAMES.contains(action)) {
+      return new SiteActions(in).run(action, words.subList(1, words.size()));
+    }
+    if (words.size() < 2) {
+      throw new UsageException("Give an action, and the NAME of the job");
+    }
     String name = words.get(1);
     if (!name.matches("\\w[\\w.-]{0,63}")) {
       throw new UsageException(
@@ -105,7 +140,20 @@ public final class ReplicationCommand extends DescribedCommand {
         job.keySet().removeAll(List.of("every", "http"));
         job.putAll(in.has("force") ? Map.of("force", "") : Map.of());
       }
+      case "switch" -> {
+        if (!job.containsKey(JOB)) {
+          throw new UsageException(
+              "A job for a single directory or volume cannot switch: run 'sync', and then 'ashlar promote' at its copy");
+        }
+        job.keySet().removeAll(List.of("every", "http"));
+        job.put(action, "");
+      }
       case "back" -> {
+        if (job.containsKey(JOB)) {
+          job.keySet().removeAll(List.of("every", "http"));
+          job.put(action, "");
+          break;
+        }
         Invocation back = invocation(in, reverse(in, job, home));
         if (!in.has("force")) {
           ReplicateCommand.requirePromoted(back);
@@ -115,13 +163,15 @@ public final class ReplicationCommand extends DescribedCommand {
       }
       case "rm" -> {
         host.run("systemctl", "disable", "--now", unit(name));
-        job.keySet().retainAll(List.of(DIRECTORY, "volume", "as", TO));
+        job.keySet().retainAll(List.of(DIRECTORY, JOB, "volume", "as", TO));
         job.put("end", "");
         int result = in.has("force") ? ExitCode.GOOD : run(in, job, home);
         host.machine.delete(home);
         return result;
       }
-      default -> throw new UsageException("'" + action + "' is not add, sync, back or rm");
+      default ->
+          throw new UsageException(
+              "'" + action + "' is no action: see 'ashlar replication --help'");
     }
     return run(in, job, home);
   }
@@ -134,7 +184,16 @@ public final class ReplicationCommand extends DescribedCommand {
     }
     Map<String, String> job =
         new TreeMap<>(Map.of(TO, String.join(",", invitation.masters()), "every", "5m"));
-    directory.forEach(path -> job.put(DIRECTORY, path));
+    if (directory.size() > 1 || in.has("volumes") || in.has("prefix")) {
+      job.put(JOB, name);
+    }
+    if (!directory.isEmpty()) {
+      job.put(
+          DIRECTORY,
+          job.containsKey(JOB)
+              ? String.join(SEPARATOR, normalized(directory))
+              : directory.getFirst());
+    }
     STORED.stream().filter(in::has).forEach(option -> job.put(option, in.text(option, "")));
     if (job.values().stream().anyMatch(value -> value.chars().anyMatch(Character::isISOControl))) {
       throw new UsageException("A job cannot store a name with control characters");
@@ -159,7 +218,16 @@ public final class ReplicationCommand extends DescribedCommand {
     in.terminal()
         .out()
         .println(
-            unit(name) + " runs. 'ashlar jobs' shows it, and health warns if the copy is overdue.");
+            unit(name)
+                + " runs. 'ashlar replication list' shows it, and health warns if the copy is overdue.");
+  }
+
+  private static List<String> normalized(List<String> directories) throws UsageException {
+    List<String> paths = new ArrayList<>();
+    for (String directory : directories) {
+      paths.add(Paths.normalize(CommandOptions.remote(directory)));
+    }
+    return paths;
   }
 
   private static Map<String, String> read(Invocation in, Path home)
@@ -169,7 +237,7 @@ public final class ReplicationCommand extends DescribedCommand {
       throw new FailedException("This host has no such job: see " + home.getParent());
     }
     Set<String> keys = new HashSet<>(STORED);
-    keys.addAll(List.of(DIRECTORY, TO));
+    keys.addAll(List.of(DIRECTORY, JOB, TO));
     Map<String, String> job = new TreeMap<>();
     for (ConfigFile.Entry line : ConfigFile.read(file, keys).entries()) {
       job.put(
@@ -215,11 +283,15 @@ public final class ReplicationCommand extends DescribedCommand {
 
   private Invocation invocation(Invocation in, Map<String, String> options) throws UsageException {
     List<String> line = new ArrayList<>();
-    options.forEach((key, value) ->
-        line.add(
-            key.equals(DIRECTORY)
-                ? "/" + value
-                : "--" + key + (replicate.options().getOption(key).hasArg() ? "=" + value : "")));
+    options.forEach((key, value) -> {
+      if (!key.equals(DIRECTORY)) {
+        line.add("--" + key + (replicate.options().getOption(key).hasArg() ? "=" + value : ""));
+      } else if (options.containsKey(JOB)) {
+        line.addAll(List.of(value.split(SEPARATOR, -1)));
+      } else {
+        line.add("/" + value);
+      }
+    });
     return new Invocation(Program.parse(replicate, line), in.terminal());
   }
 }

@@ -1,11 +1,14 @@
 package dev.ashlar.volume;
 
+import dev.ashlar.client.FileHandle;
+import dev.ashlar.client.OpenMode;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotIds;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeReply;
@@ -44,6 +47,34 @@ record VolumeReplica(Volumes volumes, Catalog catalog, VolumeName name, Consumer
   public SideRoles roles() throws AshlarException {
     return new SideRoles(
         catalog.fs, catalog.fs.resolve(VolumeFiles.DIRECTORY + "/.").attr().inode(), name.volume());
+  }
+
+  @Override
+  public void revert(String snapshot, Calls.Action<IOException> then) throws IOException {
+    // The masters let only the holder of the marker replace a read-only volume.
+    long directory = catalog.directory();
+    String marker = at(TreeReceiver.MARKER).toString();
+    var _ = Calls.attempt(() -> catalog.fs.unlink(directory, marker), ErrorCode.NOT_FOUND);
+    long inode = catalog.fs.mknod(directory, marker, Catalog.FILE_MODE, "").inode();
+    try (FileHandle _ = catalog.fs.open(inode, OpenMode.WRITE)) {
+      boolean differs;
+      try (VolumeDiff diff = volumes.diff(at(snapshot), name)) {
+        differs = !diff.isEmpty();
+      }
+      if (differs) {
+        volumes
+            .restore(at(snapshot))
+            .ifPresent(kept ->
+                notices.accept(
+                    "Volume "
+                        + name
+                        + " has returned to the last complete round; "
+                        + kept
+                        + " has the state before"));
+      }
+      then.run();
+    }
+    catalog.fs.unlink(directory, marker);
   }
 
   /** Parses SNAPSHOT, or VOLUME@SNAPSHOT for the base of a clone in another volume. */

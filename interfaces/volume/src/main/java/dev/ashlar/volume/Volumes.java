@@ -316,6 +316,7 @@ public final class Volumes {
 
   private void remove(VolumeName name, boolean withSnapshots) throws AshlarException {
     try (LeasedLog _ = attacher.lease(name, Attacher.DETACH_WAIT)) {
+      new ReplicatedRounds(catalog, name).prepareRemoval(withSnapshots);
       if (withSnapshots || new SafetySnapshots(catalog).areAllOf(name)) {
         new SnapshotRecall(catalog).ofSnapshots(name);
         // The protected ones come first, so that the masters refuse before anything is removed.

@@ -2,9 +2,11 @@ package dev.ashlar.master.health;
 
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.ReplicaStates;
+import dev.ashlar.master.state.tree.SiteJobTable;
 import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
+import dev.ashlar.protocol.message.SiteJob;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -20,20 +22,68 @@ public final class ReplicationJobs {
 
   public static List<Problem> problems(Tables t, long wallMs) {
     List<Problem> problems = new ArrayList<>();
-    for (ReplicaState side : ReplicaStates.all(t)) {
-      if (side.role() == Role.DEMOTED) {
+    List<SiteJob> jobs = SiteJobTable.all(t);
+    List<ReplicaState> sides = ReplicaStates.all(t);
+    for (SiteJob job : jobs) {
+      if (job.role() == Role.DEMOTED) {
+        problems.add(demoted(job));
+      } else if (job.takenMs() > 0 && isOverdue(job.everyMs(), job.takenMs(), wallMs)) {
+        problems.add(overdue(job));
+      }
+    }
+    for (ReplicaState side : sides) {
+      if (side.role() == Role.DEMOTED
+          && jobs.stream()
+              .noneMatch(job ->
+                  !job.isInUse() && job.member(side.directory() + side.volume()).isPresent())) {
         problems.add(demoted(side));
-      } else if (side.role() != Role.PROMOTED && isOverdue(side, wallMs)) {
+      } else if (side.role() != Role.DEMOTED
+          && side.role() != Role.PROMOTED
+          && isOverdue(side.everyMs(), side.takenMs(), wallMs)) {
         problems.add(overdue(side));
       }
     }
+    problems.addAll(0, UncoveredData.problems(t, jobs, sides));
     return problems.stream().limit(MAX_REPORTED).toList();
   }
 
   /** A copy is overdue once two rounds have been missed, or one by six hours. */
-  private static boolean isOverdue(ReplicaState side, long wallMs) {
-    long delayMs = Math.min(2 * side.everyMs(), MAX_DELAY.toMillis()) + MARGIN.toMillis();
-    return side.everyMs() > 0 && wallMs - side.takenMs() > side.everyMs() + delayMs;
+  private static boolean isOverdue(long everyMs, long takenMs, long wallMs) {
+    long delayMs = Math.min(2 * everyMs, MAX_DELAY.toMillis()) + MARGIN.toMillis();
+    return everyMs > 0 && wallMs - takenMs > everyMs + delayMs;
+  }
+
+  private static Problem overdue(SiteJob job) {
+    String status = "'ashlar replication status " + job.name() + "'";
+    return Problem.warn(
+            "COPY_OVERDUE",
+            "The copy of job %s %s is overdue: it has the state of %s"
+                .formatted(
+                    job.name(),
+                    job.isInUse() ? "at " + JobRunner.printable(job.peer()) : "at this site",
+                    Instant.ofEpochSecond(job.takenMs() / 1_000)),
+            job.isInUse()
+                ? "See "
+                    + status
+                    + " and 'ashlar jobs'. After a promotion, run 'ashlar replication back "
+                    + job.name()
+                    + "' at the first site when that has returned"
+                : "See "
+                    + status
+                    + " at the other site. If this site is to take over, run 'ashlar replication promote "
+                    + job.name()
+                    + "'")
+        .about(job.name());
+  }
+
+  private static Problem demoted(SiteJob job) {
+    return Problem.warn(
+            "SOURCE_DEMOTED",
+            "The directories and volumes of job %s are read-only, because the site at %s has taken over"
+                .formatted(job.name(), JobRunner.printable(job.peer())),
+            "Use that site, or fail back with 'ashlar replication back %1$s'. 'ashlar replication status %1$s' lists the writes that it lacks, which a failback keeps in snapshots"
+                .formatted(job.name()))
+        .about(job.name());
   }
 
   private static Problem overdue(ReplicaState side) {

@@ -20,6 +20,7 @@ import dev.ashlar.master.state.tree.QuotaUse;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.state.tree.Schedules;
+import dev.ashlar.master.state.tree.SiteJobTable;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.Upload;
 import dev.ashlar.protocol.ErrorCode;
@@ -30,6 +31,7 @@ import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TreeRequest;
@@ -61,6 +63,7 @@ public final class TreeQueries {
       case TreeRequest.ListProtections m -> protections(m);
       case TreeRequest.ListCopies _ -> // limited credentials must not learn the paths of others
           permissions == null ? ReplicaStates.copies(t) : new TreeReply.Copies(List.of());
+      case TreeRequest.ListSiteJobs _ -> new TreeReply.SiteJobs(siteJobs());
       case TreeRequest.ListReplicas m -> new TreeReply.Replicas(replicas(m));
       case TreeRequest.ListSchedules _ -> schedules();
       case TreeRequest.Compare m -> {
@@ -281,6 +284,19 @@ public final class TreeQueries {
         quota.maxBytes(),
         quota.maxFiles(),
         QuotaUse.of(t, directory).total());
+  }
+
+  /** Limited credentials learn only which volumes a job covers, as their removal needs that. */
+  private List<SiteJob> siteJobs() {
+    return SiteJobTable.all(t).stream()
+        .map(job ->
+            permissions == null
+                ? job
+                : job.withRound(job.takenMs(), List.of())
+                    .withSettings(
+                        new SiteJob.Scope(List.of(), job.scope().volumes(), job.scope().prefix()),
+                        job.everyMs()))
+        .toList();
   }
 
   /** Limited credentials must not learn the paths of others. */

@@ -196,6 +196,9 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           TreeCommand.LiftReplicatedQuota _,
           TreeCommand.Overdraw _,
           TreeCommand.Demote _,
+          TreeCommand.CreateSnapshotSet _,
+          TreeCommand.PutSiteJob _,
+          TreeCommand.RemoveSiteJob _,
           TreeCommand.Reinstate _,
           TreeCommand.RestoreSchedule _ -> {}
     }

@@ -4,6 +4,7 @@ import static dev.ashlar.master.state.Footprint.NONE;
 
 import dev.ashlar.master.state.Footprint.JournalWait;
 import dev.ashlar.master.state.posix.CommandTargets;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Attrs;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.CommitFiles;
@@ -12,10 +13,12 @@ import dev.ashlar.protocol.message.JournalCommand;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.PosixCommand;
 import dev.ashlar.protocol.message.PosixReply.ChangeKind;
+import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Declares what each command touches ({@link Footprint}). The switch has no default and names no
@@ -183,6 +186,16 @@ public final class Footprints {
       case TreeCommand.HoldSnapshot m -> protection(m, m.name());
       case TreeCommand.HoldSnapshotForSend m -> protection(m, m.name());
       case TreeCommand.ReleaseSnapshot m -> protection(m, m.name());
+      case TreeCommand.CreateSnapshotSet m ->
+          NONE.recalling(targets ->
+                  Stream.<Command>concat(
+                          m.directories().stream().limit(SiteJob.MAX_DIRECTORIES),
+                          m.volumes().stream()
+                              .limit(SiteJob.MAX_MEMBERS / ExtentCommand.Freeze.MAX_FILES))
+                      .forEach(part -> of(part).delegations().accept(targets)))
+              .awaiting(new JournalWait.Tree(Attr.ROOT))
+              .needingSpace(true);
+      case TreeCommand.PutSiteJob _, TreeCommand.RemoveSiteJob _ -> NONE;
       case TreeCommand.Demote m -> tree(m.directory(), true);
       case TreeCommand.Reinstate m -> tree(m.directory(), false);
       case TreeCommand.SetSchedule m -> tree(m.directory(), true);

@@ -34,6 +34,7 @@ import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.ReplicaRoles;
 import dev.ashlar.master.state.tree.SnapshotCommands;
+import dev.ashlar.master.state.tree.SnapshotSets;
 import dev.ashlar.master.state.tree.StoreGuard;
 import dev.ashlar.master.store.WriteTxn;
 import dev.ashlar.protocol.FeatureLevel;
@@ -193,6 +194,8 @@ public final class MetadataState {
           case Command.SetXattr m -> new Attributes(c).setXattr(m);
           case Command.RemoveXattr m -> new Attributes(c).removeXattr(m);
           case ObjectCommand m -> new ObjectCommands(c, names).apply(m);
+          case TreeCommand.CreateSnapshotSet m ->
+              new SnapshotSets(c, part -> applyClientCommand(c, client, part)).create(m);
           case TreeCommand m -> new SnapshotCommands(c).apply(m);
           case PosixCommand m -> new PosixCommands(c, writers, namespace).apply(client, m);
         };

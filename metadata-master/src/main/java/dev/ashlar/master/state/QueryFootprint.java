@@ -117,6 +117,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           ObjectRequest.ListLockBuckets _,
           TreeRequest.ListCopies _,
           TreeRequest.ListReplicas _,
+          TreeRequest.ListSiteJobs _,
           ObjectRequest.GetEncryption _,
           FeatureRequest _,
           JournalRequest _ ->

@@ -37,14 +37,14 @@ final class ReplicaRolesTest {
   private static final String TO_JOB = CopyHolds.SOURCE + "0000002a";
   private static final long OTHER = 77;
 
-  private final StateFixture w =
-      new StateFixture(new MemoryStore(), "mirror-2", FeatureLevel.REPLICA_ROLES - 1);
+  private final StateFixture w = new ExtentWorld(new MemoryStore()).w;
   private long data;
   private long inner;
   private long file;
 
   @BeforeEach
   void createTree() {
+    w.raiseLevel(FeatureLevel.REPLICA_ROLES - 1);
     w.settle();
     data = w.mkdir(Attr.ROOT, "data");
     inner = w.mkdir(data, "inner");

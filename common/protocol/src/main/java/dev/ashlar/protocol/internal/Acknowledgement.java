@@ -18,6 +18,7 @@ public record Acknowledgement(String code, String path) {
           "HOST_LOSS_NOT_SURVIVED",
           "DOMAIN_LOSS_NOT_SURVIVED",
           "MASTERS_NOT_REDUNDANT",
+          "DATA_NOT_COPIED",
           "DISK_LOSS_NOT_ABSORBED");
 
   public static final List<String> SMART_CODES =

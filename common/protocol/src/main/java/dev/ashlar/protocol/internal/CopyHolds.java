@@ -1,10 +1,14 @@
 package dev.ashlar.protocol.internal;
 
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.regex.Pattern;
 
 /** The holds in which a replication keeps its state; see docs/design/FORMATS.md. */
 public final class CopyHolds {
+  /** Begins the name of every holder of a replication. */
+  public static final String PREFIX = "replication-";
+
   /** The holder of a job's base on its copy. */
   public static final String COPY = "replication-copy";
 
@@ -14,11 +18,19 @@ public final class CopyHolds {
   /** The holder of the last round of a copy that has taken over from its source. */
   public static final String PROMOTED = "replication-promoted";
 
+  /** The holder of the snapshots of the last round that is complete for a whole site. */
+  public static final String SITE = "replication-site";
+
   /** The note of a base: the job, its reverse, the time of the round, and the other side. */
   public static final Pattern NOTE =
       Pattern.compile("(\\S+) (\\S+) (-?\\d{1,18}) (.*)", Pattern.DOTALL);
 
   private CopyHolds() {}
+
+  /** The id of the job that writes to a directory, by its path, or to a volume. */
+  public static String jobId(long cluster, String name) {
+    return HexFormat.of().toHexDigits(Long.hashCode(cluster) + name.hashCode());
+  }
 
   /** The interval in the text of a job, or zero if it has none. */
   public static Duration interval(String job) {

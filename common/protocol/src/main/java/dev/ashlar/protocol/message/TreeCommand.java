@@ -1,5 +1,7 @@
 package dev.ashlar.protocol.message;
 
+import java.util.List;
+
 /**
  * Commands on whole directory trees: snapshots and quotas. They need {@link
  * dev.ashlar.protocol.FeatureLevel#SNAPSHOTS}, and are answered by {@link MasterReply.Done} unless
@@ -133,4 +135,24 @@ public sealed interface TreeCommand extends Command.Extension {
   /** Undoes {@link Demote}. */
   @Tag(6101)
   record Reinstate(long directory, String round) implements TreeCommand {}
+
+  /** Commands about the whole cluster, which need credentials without limits. */
+  sealed interface OfSite extends TreeCommand {
+    @Override
+    default long directory() {
+      return Attr.ROOT;
+    }
+  }
+
+  /** Takes all of these snapshots at one moment, or none. */
+  @Tag(6102)
+  record CreateSnapshotSet(List<CreateSnapshot> directories, List<ExtentCommand.Freeze> volumes)
+      implements OfSite {}
+
+  /** Stores a job under its next revision; CONFLICT unless it has the stored revision. */
+  @Tag(6103)
+  record PutSiteJob(SiteJob job) implements OfSite {}
+
+  @Tag(6104)
+  record RemoveSiteJob(String name) implements OfSite {}
 }

@@ -187,6 +187,9 @@ public sealed interface TreeReply extends MasterReply.Tree {
   @Tag(4171)
   record FrozenSettingsPage(List<FrozenSettings> settings, long next) implements TreeReply {}
 
+  @Tag(7151)
+  record SiteJobs(List<SiteJob> jobs) implements TreeReply {}
+
   @Tag(7150)
   record Replicas(List<ReplicaState> sides) implements TreeReply {}
 

@@ -105,4 +105,8 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
    */
   @Tag(7100)
   record ListReplicas(long directory, String volume) implements TreeRequest {}
+
+  /** Needs feature level 7. Answered by {@link TreeReply.SiteJobs}. */
+  @Tag(7101)
+  record ListSiteJobs() implements TreeRequest {}
 }

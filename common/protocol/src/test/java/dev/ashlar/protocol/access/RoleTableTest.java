@@ -40,7 +40,7 @@ class RoleTableTest {
           CommittedLookup CommittedGetAttr CommittedReadDir CommittedListing Query GetDeleted
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
-          GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies ListReplicas
+          GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies ListReplicas ListSiteJobs
           """;
   private static final String WRITE =
       """
@@ -51,6 +51,7 @@ class RoleTableTest {
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion Demote Reinstate
+      CreateSnapshotSet PutSiteJob RemoveSiteJob
       """;
   private static final String SCAN =
       """

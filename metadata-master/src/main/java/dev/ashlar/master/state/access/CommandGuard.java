@@ -223,6 +223,7 @@ public final class CommandGuard {
       }
       case TreeCommand.HoldSnapshot m -> manageSnapshot(m, m.name());
       case TreeCommand.ReleaseSnapshot m -> manageSnapshot(m, m.name());
+      case TreeCommand.OfSite m -> allowOnly(false, m);
       case TreeCommand.Demote m -> manageSnapshot(m, m.round());
       case TreeCommand.Reinstate m -> manageSnapshot(m, m.round());
       case TreeCommand.HoldSnapshotForSend m when m.name().contains("@") ->

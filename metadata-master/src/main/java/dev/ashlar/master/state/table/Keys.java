@@ -197,6 +197,8 @@ public final class Keys {
     RECEIVES(149),
     /** (directory, volume) of copies and of demoted sources, to their {@link ReplicaRow}. */
     REPLICAS(202),
+    /** (name) of the replication jobs for several directories and volumes. */
+    SITE_JOBS(203),
     /** (directory, volume name or nothing) of snapshot schedules. */
     SCHEDULES(129),
     /** (directory), to the totals of everything below it. */

@@ -97,7 +97,7 @@ public record ProtectionCommands(Changes c) {
           ErrorCode.TOO_LARGE, "The note of a hold has at most " + MAX_NOTE_BYTES + " bytes");
     }
     add(target, new Hold(holder, note, 0), MAX_NAMED_HOLDS);
-    new ReplicaRoles(c).held(target, holder);
+    new ReplicaRoles(c).held(target, holder, note);
   }
 
   void holdForSend(Target target, long clientLease) {

@@ -31,8 +31,9 @@ public record ReplicaRoles(Changes c) {
     return c.has(FeatureLevel.REPLICA_ROLES);
   }
 
-  void held(Target snapshot, String holder) {
-    if (!applies() || !(holder.equals(CopyHolds.COPY) || holder.equals(CopyHolds.PROMOTED))) {
+  /** A hold without a note only reserves a snapshot that is being sent. */
+  void held(Target snapshot, String holder, String note) {
+    if (!applies() || note.isEmpty()) {
       return;
     }
     Subject subject = Subject.of(snapshot);
@@ -40,7 +41,11 @@ public record ReplicaRoles(Changes c) {
     if (holder.equals(CopyHolds.PROMOTED)) {
       long since = subject.isVolume() ? c.cluster().nextInode() : c.counters().nextEpoch();
       row.withRole(Role.PROMOTED, snapshot.name(), holder, since).store(c, subject);
-    } else if (row.role() != Role.PROMOTED || order(c, snapshot) >= row.since()) {
+    } else if (row.role() == Role.DEMOTED && holder.equals(row.holder())) {
+      // The last round of a handover leaves its source read-only.
+      row.withRole(Role.DEMOTED, snapshot.name(), holder, 0).store(c, subject);
+    } else if (holder.equals(CopyHolds.COPY)
+        && (row.role() != Role.PROMOTED || order(c, snapshot) >= row.since())) {
       // A round that arrived just before a promotion may be held just after it.
       row.withRole(Role.COPY, snapshot.name(), holder, 0).store(c, subject);
     }

@@ -70,6 +70,10 @@ public record SnapshotCommands(Changes c) {
           done(() -> new Quotas(c).liftReplicated(m.directory()));
       case TreeCommand.Overdraw m -> Overdrafts.set(c, m);
       case TreeCommand.RestoreSchedule m -> FrozenSettings.restoreSchedule(c, m);
+      case TreeCommand.CreateSnapshotSet _ ->
+          throw new IllegalArgumentException("SnapshotSets applies this command");
+      case TreeCommand.PutSiteJob m -> done(() -> SiteJobTable.put(c, m.job()));
+      case TreeCommand.RemoveSiteJob m -> done(() -> SiteJobTable.remove(c, m.name()));
       case TreeCommand.Demote m -> done(() -> new ReplicaRoles(c).demote(m));
       case TreeCommand.Reinstate m -> done(() -> new ReplicaRoles(c).reinstate(m));
     };

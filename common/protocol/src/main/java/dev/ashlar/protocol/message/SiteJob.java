@@ -1,0 +1,100 @@
+package dev.ashlar.protocol.message;
+
+import dev.ashlar.protocol.message.ReplicaState.Role;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * A replication job for several directories and volumes, as the masters of one of its two sites
+ * store it. Fields may only be appended.
+ *
+ * @param revision counts the changes of this record; 0 before it is stored
+ * @param role of this site
+ * @param term grows with each promotion and handover. Of two sites in use, the higher term wins
+ * @param peerCluster the id of the other cluster
+ * @param peer names the other site for people
+ * @param everyMs the interval of the rounds, or 0
+ * @param takenMs the moment of the last complete round, by the clock of its source; or 0
+ * @param members the snapshots that make up that round, and the volumes that have left the job
+ */
+public record SiteJob(
+    String name,
+    long revision,
+    Role role,
+    long term,
+    long peerCluster,
+    String peer,
+    Scope scope,
+    long everyMs,
+    long takenMs,
+    List<Member> members) {
+  public static final Pattern NAME = Pattern.compile("\\w[\\w.-]{0,63}");
+
+  /** The most directories and volumes of a job, which one log entry must freeze. */
+  public static final int MAX_MEMBERS = 256;
+
+  public static final int MAX_DIRECTORIES = 32;
+
+  /**
+   * What a job copies.
+   *
+   * @param volumes whether it copies the volumes whose names begin with the prefix
+   */
+  public record Scope(List<String> directories, boolean volumes, String prefix) {
+    public boolean covers(String volume) {
+      return volumes && volume.startsWith(prefix);
+    }
+  }
+
+  /**
+   * A directory or a volume in a round.
+   *
+   * @param directory its path; empty for a volume
+   * @param volume its name; empty for a directory
+   * @param round its snapshot. That of an unchanged volume is from an earlier round
+   * @param takenMs when that snapshot was taken
+   * @param removed whether the source no longer has the volume
+   */
+  public record Member(
+      String directory, String volume, String round, long takenMs, boolean removed) {
+    /** The path of the directory, or the name of the volume. */
+    public String name() {
+      return directory + volume;
+    }
+  }
+
+  public boolean isInUse() {
+    return !role.isReadOnly();
+  }
+
+  public Optional<Member> member(String directoryOrVolume) {
+    return members.stream().filter(each -> each.name().equals(directoryOrVolume)).findFirst();
+  }
+
+  public SiteJob withRole(Role next, long nextTerm) {
+    return new SiteJob(
+        name, revision, next, nextTerm, peerCluster, peer, scope, everyMs, takenMs, members);
+  }
+
+  public SiteJob withPeer(long cluster, String address) {
+    return new SiteJob(
+        name, revision, role, term, cluster, address, scope, everyMs, takenMs, members);
+  }
+
+  public SiteJob withSettings(Scope nextScope, long nextEveryMs) {
+    return new SiteJob(
+        name, revision, role, term, peerCluster, peer, nextScope, nextEveryMs, takenMs, members);
+  }
+
+  public SiteJob withRound(long nextTakenMs, List<Member> nextMembers) {
+    return new SiteJob(
+        name, revision, role, term, peerCluster, peer, scope, everyMs, nextTakenMs, nextMembers);
+  }
+
+  /** This record as it is stored. */
+  public SiteJob revised() {
+    return new SiteJob(
+        name, revision + 1, role, term, peerCluster, peer, scope, everyMs, takenMs, members);
+  }
+}

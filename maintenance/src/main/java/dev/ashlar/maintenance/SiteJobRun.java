@@ -1,0 +1,252 @@
+package dev.ashlar.maintenance;
+
+import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Sizes;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.GatewayMonitor;
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.Paths;
+import dev.ashlar.maintenance.site.JobLock;
+import dev.ashlar.maintenance.site.SiteAccess;
+import dev.ashlar.maintenance.site.SiteReplication;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Job;
+import dev.ashlar.protocol.internal.JobReporter;
+import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.message.JobStatus;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
+import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Change;
+import dev.ashlar.replication.internal.JobSettings;
+import dev.ashlar.replication.internal.Promotion;
+import dev.ashlar.replication.internal.ReplicationJob;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** {@code ashlar replicate --job}: runs a job for several directories and volumes. */
+final class SiteJobRun implements SiteReplication.Listener {
+  private static final Duration RETRY = Duration.ofSeconds(5);
+
+  /** How often a job whose sites have diverged looks for a failback. */
+  private static final Duration STOPPED_PAUSE = Duration.ofSeconds(30);
+
+  private static final Set<ErrorCode> ARGUMENT_ERRORS =
+      Set.of(
+          ErrorCode.INVALID,
+          ErrorCode.EXISTS,
+          ErrorCode.NOT_FOUND,
+          ErrorCode.PERMISSION,
+          ErrorCode.UNSUPPORTED_VERSION);
+
+  private final Invocation in;
+  private final String name;
+  private final SiteJob.@Nullable Scope scope;
+  private final JobSettings.Options options;
+  private final AtomicLong copiedMs = new AtomicLong(System.currentTimeMillis());
+  private final AtomicLong sentBytes = new AtomicLong();
+  private final AtomicLong failures = new AtomicLong();
+
+  SiteJobRun(Invocation in, JobSettings.Options options) throws UsageException {
+    this.in = in;
+    this.options = options;
+    name = in.text("job", "");
+    if (!SiteJob.NAME.matcher(name).matches()) {
+      throw new UsageException("--job needs a name of up to 64 letters, digits and . _ -");
+    }
+    for (String option : List.of("volume", "as")) {
+      if (in.has(option)) {
+        throw new UsageException("--job keeps all names, and cannot be combined with --" + option);
+      }
+    }
+    if (Stream.of("every", "switch", "back", "end").filter(in::has).count() > 1) {
+      throw new UsageException("Give only one of --every, --switch, --back and --end");
+    }
+    scope = scope(in);
+  }
+
+  /** Null if the command line names nothing to copy. */
+  private static SiteJob.@Nullable Scope scope(Invocation in) throws UsageException {
+    List<String> directories = new ArrayList<>();
+    for (String operand :
+        in.operands(
+            0, SiteJob.MAX_DIRECTORIES, "up to " + SiteJob.MAX_DIRECTORIES + " directories")) {
+      String path = Paths.normalize(CommandOptions.remote(operand));
+      TreeReply.Copies tree = new TreeReply.Copies(List.of(path));
+      if (tree.contains(VolumeFiles.DIRECTORY) || path.startsWith(VolumeFiles.DIRECTORY + "/")) {
+        throw new UsageException(
+            path + " has volumes in it: give the other directories one by one, and add --volumes");
+      }
+      if (directories.stream().anyMatch(tree::contains)
+          || new TreeReply.Copies(directories).contains(path)) {
+        throw new UsageException(
+            path + " overlaps another directory of the job: give only the outer one");
+      }
+      directories.add(path);
+    }
+    boolean volumes = in.has("volumes") || in.has("prefix");
+    return directories.isEmpty() && !volumes
+        ? null
+        : new SiteJob.Scope(directories, volumes, in.text("prefix", ""));
+  }
+
+  static SiteAccess site(Invocation in, AshlarFileSystem fs) throws AshlarException {
+    return new SiteAccess(
+        fs,
+        RealWorld.INSTANCE,
+        "ashlar replicate (pid " + ProcessHandle.current().pid() + ")",
+        line -> ReplicateCommand.say(in, Terminal.harmless(line)));
+  }
+
+  @Override
+  public void notice(String line) {
+    ReplicateCommand.say(in, Terminal.harmless(line));
+  }
+
+  @Override
+  public void progress(Change change) {
+    sentBytes.addAndGet(change.dataBytes());
+  }
+
+  void export(GatewayMonitor monitor) {
+    monitor.addReplication(name, copiedMs::get, sentBytes::get, failures::get);
+  }
+
+  /** Ends the job at one site, because the other is gone. */
+  void endAlone(AshlarFileSystem fs) throws IOException {
+    SiteAccess site = site(in, fs);
+    if (site.find(name).isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND, "There is no job '" + name + "': see 'ashlar replication list'");
+    }
+    SiteReplication.end(site, null, name, options.keep(), this::notice);
+  }
+
+  /** Creates or changes the job at both sites, and returns it. */
+  SiteReplication define(AshlarFileSystem here, AshlarFileSystem there) throws IOException {
+    SiteReplication job = open(here, there);
+    job.define(scope, options.every());
+    return job;
+  }
+
+  private SiteReplication open(AshlarFileSystem here, AshlarFileSystem there)
+      throws AshlarException {
+    return new SiteReplication(site(in, here), site(in, there), name, options, this);
+  }
+
+  void run(AshlarFileSystem here, AshlarFileSystem there) throws IOException, InterruptedException {
+    Duration every = options.every();
+    if (in.has("end")) {
+      open(here, there).end(options.keep());
+    } else if (in.has("switch")) {
+      define(here, there).switchOver();
+    } else if (in.has("back")) {
+      define(here, there).failBack();
+    } else if (every == null) {
+      round(define(here, there), in.has("force"), true);
+    } else {
+      serve(here, there, every);
+    }
+  }
+
+  private void round(SiteReplication job, boolean force, boolean thorough) throws IOException {
+    long before = sentBytes.get();
+    SiteJob done = job.round(force, thorough);
+    copiedMs.set(done.takenMs());
+    long changed = done.members().stream().filter(m -> m.takenMs() == done.takenMs()).count();
+    notice(
+        "Replicated %s to %s (%s of data in %d of its directories and volumes)"
+            .formatted(name, done.peer(), Sizes.human(sentBytes.get() - before), changed));
+  }
+
+  /** Runs rounds for as long as this process has the job's lock, and otherwise waits for that. */
+  private void serve(AshlarFileSystem here, AshlarFileSystem there, Duration every)
+      throws IOException, InterruptedException {
+    JobRunner runner =
+        new JobRunner("replication", name + " to " + in.text("to", ""), RealWorld.INSTANCE);
+    boolean force = in.has("force");
+    boolean defined = false;
+    while (true) {
+      try (JobLock lock =
+              new JobLock(
+                  here,
+                  name,
+                  JobLock.Kind.SERVICE,
+                  () -> notice("Another process runs this job; standing by"));
+          var _ =
+              new JobReporter(() -> here.admin().monitor(report(runner), MasterReply.Done.class))) {
+        SiteReplication job = defined ? open(here, there) : define(here, there);
+        defined = true;
+        while (lock.isHeld()) {
+          long startNs = System.nanoTime();
+          Duration pause = attempt(runner, job, force, every);
+          force &= runner.report().status().failing();
+          Thread.sleep(pause.minusNanos(System.nanoTime() - startNs));
+        }
+      } catch (AshlarException e) {
+        if (!defined && ARGUMENT_ERRORS.contains(e.code())) {
+          throw e;
+        }
+        complain(e);
+        Thread.sleep(RETRY);
+      }
+    }
+  }
+
+  /** Health warns when the copy is overdue, so only failures before the first round are its own. */
+  private static ReportJob report(JobRunner runner) {
+    ReportJob report = runner.report();
+    return report.status().lastSuccessMs() == 0
+        ? report
+        : new ReportJob(report.status(), List.of());
+  }
+
+  /** Returns the time from the start of this round to that of the next. */
+  private Duration attempt(JobRunner runner, SiteReplication job, boolean force, Duration every)
+      throws IOException, InterruptedException {
+    AtomicReference<Promotion.@Nullable JobStopped> stopped = new AtomicReference<>();
+    try {
+      runner.runOrThrow(
+          Job.measured(
+              () -> {
+                try {
+                  round(job, force, false);
+                } catch (Promotion.JobStopped e) {
+                  stopped.set(e); // health reports the demotion
+                }
+              },
+              () -> List.of(new JobStatus.Count("bytes_done", sentBytes.get()))));
+    } catch (AshlarException e) {
+      complain(e);
+      return ReplicationJob.isRefusal(e) ? every : Collections.min(List.of(every, RETRY));
+    }
+    Promotion.JobStopped reason = stopped.get();
+    if (reason == null) {
+      return every;
+    }
+    complain(reason);
+    return Collections.max(List.of(every, STOPPED_PAUSE));
+  }
+
+  private void complain(IOException failure) {
+    failures.incrementAndGet();
+    in.terminal()
+        .err()
+        .println("ashlar replicate: will retry: " + Terminal.harmless(Program.explain(failure)));
+  }
+}

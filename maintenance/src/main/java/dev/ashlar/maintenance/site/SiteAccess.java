@@ -1,0 +1,166 @@
+package dev.ashlar.maintenance.site;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.CommandChannel;
+import dev.ashlar.protocol.internal.CopyHolds;
+import dev.ashlar.protocol.message.ClusterStatus;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.protocol.message.SiteJob.Member;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.internal.ReplicationJob;
+import dev.ashlar.volume.VolumeName;
+import dev.ashlar.volume.Volumes;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/** One of the two clusters of a job, with its directories, its volumes and its job records. */
+public final class SiteAccess {
+  private static final Duration IO_TIMEOUT = Duration.ofSeconds(30);
+
+  final AshlarFileSystem fs;
+  final World world;
+  final Volumes volumes;
+  final long cluster;
+
+  /** Names the cluster for people. */
+  final String address;
+
+  private final Consumer<String> notices;
+
+  /**
+   * @param process describes this process to others while it writes a volume
+   */
+  public SiteAccess(AshlarFileSystem fs, World world, String process, Consumer<String> notices)
+      throws AshlarException {
+    this.fs = fs;
+    this.world = world;
+    this.notices = notices;
+    ClusterStatus status = fs.admin().status();
+    cluster = status.cluster();
+    address =
+        status.masters().stream().map(ClusterStatus.Master::clientAddress).findFirst().orElse("?");
+    FeatureLevel.require(
+        fs.featureLevel(), FeatureLevel.REPLICA_ROLES, "At " + address + ", a job for a site");
+    volumes = new Volumes(fs, world, process, IO_TIMEOUT);
+  }
+
+  static boolean isVolume(String name) {
+    return !name.startsWith("/");
+  }
+
+  /**
+   * @param name the path of a directory, or the name of a volume
+   */
+  Replica replica(String name) {
+    return isVolume(name)
+        ? volumes.replica(new VolumeName(name, ""), notices)
+        : new DirectoryReplica(fs, world, name, notices);
+  }
+
+  /** The same side as that of a job for this directory or volume alone. */
+  ReplicationJob.Side side(String name) {
+    return new ReplicationJob.Side(
+        replica(name), CopyHolds.jobId(cluster, name), name + " at " + address);
+  }
+
+  public Optional<SiteJob> find(String name) throws AshlarException {
+    return fs.snapshots().siteJobs().stream().filter(job -> job.name().equals(name)).findFirst();
+  }
+
+  SiteJob require(String name) throws AshlarException {
+    return find(name)
+        .orElseThrow(() ->
+            new AshlarException(
+                ErrorCode.NOT_FOUND,
+                address + " has no job '" + name + "': see 'ashlar replication list'"));
+  }
+
+  /** Fails with CONFLICT if the stored record has changed since this one was read. */
+  SiteJob store(SiteJob job) throws AshlarException {
+    submit(new TreeCommand.PutSiteJob(job));
+    return job.revised();
+  }
+
+  void submit(TreeCommand command) throws AshlarException {
+    var _ = channel().submit(command, MasterReply.Done.class);
+  }
+
+  CommandChannel channel() throws AshlarException {
+    return fs.commandChannel(FeatureLevel.REPLICA_ROLES, "A job for a site");
+  }
+
+  /** The role of each directory and volume that is no ordinary source, by its name. */
+  Map<String, ReplicaState> roles() throws AshlarException {
+    Map<String, ReplicaState> roles = new TreeMap<>();
+    for (ReplicaState state : fs.snapshots().replicas(0, "")) {
+      if (state.role() != ReplicaState.Role.SOURCE) {
+        roles.put(state.directory() + state.volume(), state);
+      }
+    }
+    return roles;
+  }
+
+  /** The names of the volumes that a job covers. */
+  List<String> volumesIn(SiteJob job) throws AshlarException {
+    SiteJob.Scope scope = job.scope();
+    return !scope.volumes()
+        ? List.of()
+        : volumes.names(scope.prefix()).stream()
+            .filter(name -> !name.isSnapshot() && !SiteDrill.isClone(job, name.volume()))
+            .map(VolumeName::volume)
+            .toList();
+  }
+
+  /** Keeps the snapshots of a round while later rounds are incomplete. */
+  void hold(List<Member> members) throws IOException {
+    for (Member member : members) {
+      protector(member).hold(point(member), CopyHolds.SITE, "");
+    }
+  }
+
+  void release(List<Member> members) throws IOException {
+    for (Member member : members) {
+      try {
+        protector(member).release(point(member), CopyHolds.SITE);
+      } catch (AshlarException e) {
+        if (e.code() != ErrorCode.NOT_FOUND) { // the volume was removed
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Also ends the holds that a killed process has left on the snapshots of incomplete rounds. */
+  void releaseOthers(Member kept) throws IOException {
+    Replica.Protector protector = protector(kept);
+    for (Map.Entry<String, TreeReply.Protection> each : protector.protections().entrySet()) {
+      if (!each.getKey().equals(kept.round())
+          && each.getValue().holders().contains(CopyHolds.SITE)) {
+        protector.release(new Replica.Point(each.getKey(), 0, 0), CopyHolds.SITE);
+      }
+    }
+  }
+
+  private Replica.Protector protector(Member member) throws IOException {
+    return Objects.requireNonNull(replica(member.name()).protector());
+  }
+
+  private static Replica.Point point(Member member) {
+    return new Replica.Point(member.round(), 0, 0);
+  }
+}

@@ -1,0 +1,262 @@
+package dev.ashlar.maintenance.site;
+
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.CommandChannel;
+import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.ReplicaState.Role;
+import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.protocol.message.SiteJob.Member;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.internal.CopySettings;
+import dev.ashlar.replication.internal.JobSettings;
+import dev.ashlar.replication.internal.ReplicationJob;
+import dev.ashlar.volume.VolumeName;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Gatherers;
+import java.util.stream.Stream;
+
+/**
+ * One round of a job. It takes the snapshots of all members at one moment, sends each as a job of
+ * its own would, and then records the round as complete at the copy. For one thread.
+ */
+final class SiteRound {
+  /**
+   * How a round runs.
+   *
+   * @param force whether to replace changes of the copy, which safety snapshots then keep
+   * @param thorough whether to wait for mounts with write-back, and to send idle volumes too
+   */
+  record Mode(JobSettings.Options options, boolean force, boolean thorough) {}
+
+  private final SiteAccess from;
+  private final SiteAccess to;
+  private final SiteJob source;
+  private final SiteJob copy;
+  private final Mode mode;
+  private final IdleVolumes idle;
+  private final SiteReplication.Listener listener;
+
+  SiteRound(
+      SiteAccess from,
+      SiteJob source,
+      SiteAccess to,
+      SiteJob copy,
+      Mode mode,
+      IdleVolumes idle,
+      SiteReplication.Listener listener) {
+    this.from = from;
+    this.source = source;
+    this.to = to;
+    this.copy = copy;
+    this.mode = mode;
+    this.idle = idle;
+    this.listener = listener;
+  }
+
+  /** Returns the source's record with the new round. */
+  SiteJob run() throws IOException {
+    List<String> names = names();
+    idle.retain(names);
+    Map<String, Member> members = new LinkedHashMap<>();
+    for (String name : mode.thorough || mode.force ? List.<String>of() : names) {
+      Member last = copy.member(name).orElse(null);
+      if (last != null && mayBeSkipped(last) && idle.isIdle(from, last)) {
+        members.put(name, last);
+      }
+    }
+    long takenMs = from.world.wallMs();
+    Map<String, Replica.Point> snapshots = takeSnapshots(names, members.keySet());
+    if (!areIdle(members.values())) { // one was written just before the snapshots of the others
+      remove(snapshots);
+      members.clear();
+      snapshots = takeSnapshots(names, Set.of());
+    }
+    List<Member> sent = send(snapshots, takenMs);
+    sent.forEach(member -> members.put(member.name(), member));
+    List<Member> left = RemovedVolumes.update(to, copy, names, listener::notice);
+    List<Member> all = Stream.concat(members.values().stream(), left.stream()).toList();
+    return commit(takenMs, sent, all);
+  }
+
+  /** The origins of clones come before those, and the directories last. */
+  private List<String> names() throws AshlarException {
+    Map<String, ReplicaState> roles = from.roles();
+    Set<String> names = new LinkedHashSet<>();
+    List<String> volumes =
+        from.volumesIn(source).stream()
+            // Such a volume had been removed at the other site, and is only history here.
+            .filter(name -> !roles.containsKey(name) || roles.get(name).role() != Role.COPY)
+            .toList();
+    for (String volume : volumes) {
+      addWithOrigins(volume, volumes, new HashSet<>(), names);
+    }
+    if (names.size() > SiteJob.MAX_MEMBERS) {
+      throw new AshlarException(
+          ErrorCode.TOO_LARGE,
+          "A job copies at most %d volumes, but %s has %d: divide them among jobs by --prefix"
+              .formatted(SiteJob.MAX_MEMBERS, source.name(), names.size()));
+    }
+    names.addAll(source.scope().directories());
+    return List.copyOf(names);
+  }
+
+  private void addWithOrigins(String volume, List<String> all, Set<String> seen, Set<String> names)
+      throws AshlarException {
+    if (seen.add(volume) && copy.member(volume).isEmpty()) {
+      String origin = from.volumes.info(new VolumeName(volume, "")).origin();
+      String parent = origin == null ? "" : origin.split("@", 2)[0];
+      if (all.contains(parent)) {
+        addWithOrigins(parent, all, seen, names);
+      }
+    }
+    names.add(volume);
+  }
+
+  /** After a change of direction, each member needs a round that makes its other side a copy. */
+  private boolean mayBeSkipped(Member last) throws IOException {
+    return SiteAccess.isVolume(last.name())
+        && job(last.name()).isOwnRound(last.round())
+        && from.replica(last.name()).snapshots().stream()
+            .reduce((_, later) -> later)
+            .filter(newest -> newest.name().equals(last.round()))
+            .isPresent();
+  }
+
+  private boolean areIdle(Collection<Member> members) throws AshlarException {
+    for (Member member : members) {
+      if (!idle.isIdle(from, member)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private ReplicationJob job(String name) {
+    return new ReplicationJob(
+        from.world,
+        from.side(name),
+        to.side(name),
+        listener::progress,
+        notice -> listener.notice(name + ": " + notice));
+  }
+
+  private Map<String, Replica.Point> takeSnapshots(List<String> names, Set<String> skipped)
+      throws IOException {
+    Map<String, String> rounds = new LinkedHashMap<>();
+    List<TreeCommand.CreateSnapshot> directories = new ArrayList<>();
+    List<ExtentCommand.Freeze.File> logs = new ArrayList<>();
+    for (String name : names.stream().filter(each -> !skipped.contains(each)).toList()) {
+      String round = job(name).nextRoundName();
+      rounds.put(name, round);
+      if (SiteAccess.isVolume(name)) {
+        long log = from.volumes.identity(new VolumeName(name, ""));
+        logs.add(new ExtentCommand.Freeze.File(log, name + "@" + round));
+      } else {
+        directories.add(
+            new TreeCommand.CreateSnapshot(
+                from.fs.resolve(name).attr().inode(),
+                round,
+                from.world.secure().nextLong(),
+                mode.thorough,
+                0));
+      }
+    }
+    if (!rounds.isEmpty()) {
+      from.submit(new TreeCommand.CreateSnapshotSet(directories, freezes(logs)));
+    }
+    Map<String, Replica.Point> points = new LinkedHashMap<>();
+    for (Map.Entry<String, String> round : rounds.entrySet()) {
+      points.put(round.getKey(), from.replica(round.getKey()).named(round.getValue()));
+    }
+    return points;
+  }
+
+  private List<ExtentCommand.Freeze> freezes(List<ExtentCommand.Freeze.File> logs)
+      throws AshlarException {
+    if (logs.isEmpty()) {
+      return List.of();
+    }
+    long directory = from.fs.resolve(VolumeFiles.DIRECTORY).attr().inode();
+    CommandChannel channel = from.channel();
+    return logs.stream()
+        .gather(Gatherers.windowFixed(ExtentCommand.Freeze.MAX_FILES))
+        .map(part -> new ExtentCommand.Freeze(directory, channel.uid(), channel.gid(), part))
+        .toList();
+  }
+
+  private void remove(Map<String, Replica.Point> snapshots) throws IOException {
+    for (Map.Entry<String, Replica.Point> each : snapshots.entrySet()) {
+      from.replica(each.getKey()).remove(each.getValue());
+    }
+  }
+
+  /** Stops at the first failure, and then removes the snapshots that have not had their turn. */
+  private List<Member> send(Map<String, Replica.Point> snapshots, long takenMs) throws IOException {
+    Map<String, Replica.Point> waiting = new LinkedHashMap<>(snapshots);
+    List<Member> sent = new ArrayList<>();
+    try {
+      for (String name : snapshots.keySet()) {
+        if (to.require(copy.name()).revision() != copy.revision()) {
+          throw new AshlarException(
+              ErrorCode.CONFLICT, "The copy's role has changed during the round");
+        }
+        sent.add(send(name, Objects.requireNonNull(waiting.remove(name)), takenMs));
+      }
+      return sent;
+    } catch (IOException | RuntimeException e) {
+      try {
+        remove(waiting);
+      } catch (IOException other) {
+        e.addSuppressed(other); // the next complete round removes them
+      }
+      throw e;
+    }
+  }
+
+  private Member send(String name, Replica.Point snapshot, long takenMs) throws IOException {
+    boolean volume = SiteAccess.isVolume(name);
+    ReplicationJob job = job(name);
+    // A new volume may have the name of a removed one, whose snapshots then stay as its history.
+    boolean force =
+        mode.force || (volume && copy.member(name).isPresent() && job.newestCommon().isEmpty());
+    try {
+      String round = job.roundOf(snapshot, mode.options, force).name();
+      if (volume) {
+        CopySettings.copySchedule(from.fs, name, to.fs, name);
+      }
+      return new Member(volume ? "" : name, volume ? name : "", round, takenMs, false);
+    } catch (AshlarException e) {
+      throw new AshlarException(e.code(), name + ": " + e.getMessage(), e.reason(), e.argument());
+    }
+  }
+
+  /** The round is complete once the copy's record has it. A promotion goes by that record. */
+  private SiteJob commit(long takenMs, List<Member> sent, List<Member> all) throws IOException {
+    to.hold(sent);
+    from.hold(sent);
+    var _ =
+        to.store(
+            copy.withRole(Role.COPY, source.isInUse() ? source.term() : copy.term())
+                .withSettings(source.scope(), source.everyMs())
+                .withRound(takenMs, all));
+    SiteJob done = from.store(source.withRound(takenMs, all));
+    for (Member member : sent) {
+      to.releaseOthers(member);
+      from.releaseOthers(member);
+    }
+    return done;
+  }
+}
