@@ -14,7 +14,11 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.replication.Change;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.internal.JobSettings;
+import dev.ashlar.testing.Seed;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
@@ -23,6 +27,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
@@ -223,6 +228,80 @@ class SiteJobTest {
     write(first, other, 2);
     replicate("");
     assertEquals(2, read(second, other));
+  }
+
+  /**
+   * Each write stores the next number in one member. A site's state is right if all members have
+   * what they had at one and the same moment, and a write is kept if some state or snapshot has it.
+   */
+  @Test
+  @Tag("slow")
+  void randomWritesKillsAndFailoversTearNoCopyAndLoseNoWrite() throws IOException {
+    Random random = Seed.random();
+    Site inUse = first;
+    List<Integer> state = new ArrayList<>(List.of(1, 1, 1));
+    List<Integer> lastRound = List.copyOf(state);
+    for (int step = 2; step < 40; step++) {
+      Site copy = inUse == first ? second : first;
+      switch (random.nextInt(8)) {
+        case 0 -> {
+          replicate("");
+          lastRound = List.copyOf(state);
+          assertEquals(lastRound, readAll(copy));
+        }
+        case 1, 2 -> {
+          try {
+            var _ = dyingAt(1 + random.nextInt(3)).round(false, random.nextBoolean());
+            lastRound = List.copyOf(state);
+          } catch (CancellationException e) {
+            assertReadOnly(copy);
+          }
+        }
+        case 3 -> {
+          replicate(inUse == first ? "--switch" : "--back");
+          assertReadOnly(inUse);
+          inUse = copy;
+          lastRound = List.copyOf(state);
+          assertEquals(state, readAll(inUse));
+        }
+        case 4 -> {
+          copy.administer("replication promote " + job);
+          assertEquals(lastRound, readAll(copy));
+          assertTrue(first.refused(command("")).contains("has taken over"));
+          assertReadOnly(inUse);
+          assertEquals(state, readAll(inUse));
+          replicate("--force");
+          for (int i = 0; i < state.size(); i++) {
+            assertTrue(
+                state.get(i).equals(lastRound.get(i))
+                    || isKept(inUse, members().get(i), state.get(i)));
+          }
+          assertEquals(lastRound, readAll(inUse));
+          inUse = copy;
+          state = new ArrayList<>(lastRound);
+        }
+        default -> {
+          int member = random.nextInt(state.size());
+          write(inUse, members().get(member), step);
+          state.set(member, step);
+        }
+      }
+    }
+  }
+
+  private static boolean isKept(Site site, String name, int value) throws IOException {
+    boolean directory = name.startsWith("/");
+    Replica replica =
+        directory
+            ? new DirectoryReplica(site.fs, RealWorld.INSTANCE, name, _ -> {})
+            : site.volumes.replica(VolumeName.parse(name), _ -> {});
+    for (Replica.Point each : replica.snapshots()) {
+      if (each.name().startsWith(Restorer.SAFETY_PREFIX)
+          && read(site, name + (directory ? "/.snapshots/" : "@") + each.name()) == value) {
+        return true;
+      }
+    }
+    return false;
   }
 
   @Test

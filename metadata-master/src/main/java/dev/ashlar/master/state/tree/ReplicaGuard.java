@@ -101,6 +101,7 @@ public record ReplicaGuard(Changes c) {
   private void requireRemovable(TreeCommand.DeleteSnapshot m) {
     Subject subject = new Subject(m.directory(), "");
     if (m.name().equals(ReceiveMarker.NAME)
+        && ReplicaRow.of(c, subject).receiving()
         && ReplicaRow.of(c, subject).role().isReadOnly()
         && !LockTable.holdsTreeOf(c, m.directory())) {
       throw refusal(subject);
