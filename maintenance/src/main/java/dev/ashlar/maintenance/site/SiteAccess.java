@@ -109,7 +109,7 @@ public final class SiteAccess {
     Map<String, ReplicaState> roles = new TreeMap<>();
     for (ReplicaState state : fs.snapshots().replicas(0, "")) {
       if (state.role() != ReplicaState.Role.SOURCE) {
-        roles.put(state.directory() + state.volume(), state);
+        roles.put(state.name(), state);
       }
     }
     return roles;

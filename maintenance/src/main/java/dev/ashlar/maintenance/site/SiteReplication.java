@@ -182,7 +182,7 @@ public final class SiteReplication {
 
   private static boolean awaitsPromotion(SiteJob job, ReplicaState state) {
     return state.role().isReadOnly()
-        && job.member(state.directory() + state.volume()).filter(m -> !m.removed()).isPresent();
+        && job.member(state.name()).filter(m -> !m.removed()).isPresent();
   }
 
   private SiteAccess other(SiteAccess site) {

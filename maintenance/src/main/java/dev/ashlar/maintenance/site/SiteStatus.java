@@ -15,7 +15,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -50,7 +49,7 @@ public final class SiteStatus {
         Stream.concat(
                 jobs.stream().map(this::line),
                 sides.stream()
-                    .filter(side -> jobs.stream().noneMatch(job -> covers(job, side)))
+                    .filter(side -> jobs.stream().noneMatch(job -> job.covers(side)))
                     .map(side -> line(side, null)))
             .toList());
   }
@@ -60,8 +59,8 @@ public final class SiteStatus {
     SiteJob job = jobs.stream().filter(each -> each.name().equals(name)).findFirst().orElse(null);
     List<Line> lines = new ArrayList<>(job == null ? List.of() : List.of(line(job)));
     sides.stream()
-        .filter(side -> job == null ? nameOf(side).equals(name) : covers(job, side))
-        .sorted(Comparator.comparing(SiteStatus::nameOf))
+        .filter(side -> job == null ? side.name().equals(name) : job.covers(side))
+        .sorted(Comparator.comparing(ReplicaState::name))
         .forEach(side -> lines.add(line(side, job)));
     if (lines.isEmpty()) {
       throw new AshlarException(
@@ -70,41 +69,20 @@ public final class SiteStatus {
     print(in, lines);
   }
 
-  private static String nameOf(ReplicaState side) {
-    return side.directory() + side.volume();
-  }
-
-  private static boolean covers(SiteJob job, ReplicaState side) {
-    return side.volume().isEmpty()
-        ? job.scope().directories().contains(side.directory())
-        : job.scope().covers(side.volume());
-  }
-
   private Line line(SiteJob job) {
-    long members = job.members().stream().filter(member -> !member.removed()).count();
-    long ahead =
-        sides.stream()
-            .filter(side -> covers(job, side) && isAhead(job, side))
-            .map(SiteStatus::nameOf)
-            .distinct()
-            .count();
+    long members = job.size();
+    long ahead = job.ahead(sides);
     String progress =
         job.role() == Role.DEMOTED
             ? "waits for 'ashlar replication back " + job.name() + "'"
             : ahead > 0
                 ? "the next round has " + ahead + " of its directories and volumes"
                 : job.takenMs() == 0 ? "no complete round" : members + " directories and volumes";
-    return new Line(job.name(), role(job.role()), job.peer(), lag(job.takenMs()), progress);
-  }
-
-  private static boolean isAhead(SiteJob job, ReplicaState side) {
-    return (side.role() == Role.SOURCE || side.role() == Role.COPY)
-        && !side.round().isEmpty()
-        && job.member(nameOf(side)).filter(each -> each.round().equals(side.round())).isEmpty();
+    return new Line(job.name(), job.role().label(), job.peer(), lag(job.takenMs()), progress);
   }
 
   private Line line(ReplicaState side, @Nullable SiteJob job) {
-    SiteJob.Member member = job == null ? null : job.member(nameOf(side)).orElse(null);
+    SiteJob.Member member = job == null ? null : job.member(side.name()).orElse(null);
     String progress = side.round();
     if (side.receiving()) {
       progress = "receiving";
@@ -113,18 +91,13 @@ public final class SiteStatus {
     } else if (side.role() == Role.DEMOTED) {
       progress = "'" + side.listingCommand() + "' lists its later writes";
     }
-    // An unchanged volume is as current as the last round of its job.
-    boolean current = job != null && member != null && !member.removed();
-    return new Line(
-        nameOf(side),
-        role(side.role()),
-        side.peer(),
-        lag(job != null && current ? Math.max(job.takenMs(), side.takenMs()) : side.takenMs()),
-        progress);
-  }
 
-  private static String role(Role role) {
-    return role.name().toLowerCase(Locale.ROOT);
+    return new Line(
+        side.name(),
+        side.role().label(),
+        side.peer(),
+        lag(job == null ? side.takenMs() : job.takenMs(side)),
+        progress);
   }
 
   private @Nullable Long lag(long takenMs) {

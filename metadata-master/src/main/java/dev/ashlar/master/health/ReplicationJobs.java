@@ -34,8 +34,7 @@ public final class ReplicationJobs {
     for (ReplicaState side : sides) {
       if (side.role() == Role.DEMOTED
           && jobs.stream()
-              .noneMatch(job ->
-                  !job.isInUse() && job.member(side.directory() + side.volume()).isPresent())) {
+              .noneMatch(job -> !job.isInUse() && job.member(side.name()).isPresent())) {
         problems.add(demoted(side));
       } else if (side.role() != Role.DEMOTED
           && side.role() != Role.PROMOTED

@@ -1,6 +1,7 @@
 package dev.ashlar.protocol.message;
 
 import dev.ashlar.protocol.access.VolumeFiles;
+import java.util.Locale;
 
 /**
  * The part that a directory or volume has in one replication job.
@@ -38,11 +39,21 @@ public record ReplicaState(
     public boolean isReadOnly() {
       return this == COPY || this == DEMOTED;
     }
+
+    /** Its name in commands, JSON and metrics. */
+    public String label() {
+      return name().toLowerCase(Locale.ROOT);
+    }
   }
 
   /** The path of the directory, or of the volume's log. */
   public String path() {
     return volume.isEmpty() ? directory : VolumeFiles.DIRECTORY + "/" + volume;
+  }
+
+  /** The path of the directory, or the name of the volume. */
+  public String name() {
+    return directory + volume;
   }
 
   /** Names it for people. */

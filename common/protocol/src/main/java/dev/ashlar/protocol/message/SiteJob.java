@@ -72,6 +72,35 @@ public record SiteJob(
     return members.stream().filter(each -> each.name().equals(directoryOrVolume)).findFirst();
   }
 
+  /** Whether a directory or volume is in the job's scope. */
+  public boolean covers(ReplicaState side) {
+    return side.volume().isEmpty()
+        ? scope.directories.contains(side.directory())
+        : scope.covers(side.volume());
+  }
+
+  /** The number of directories and volumes in the last complete round. */
+  public long size() {
+    return members.stream().filter(member -> !member.removed).count();
+  }
+
+  /** The number of directories and volumes that an incomplete round has sent. */
+  public long ahead(List<ReplicaState> sides) {
+    return sides.stream()
+        .filter(side -> covers(side) && side.role() == (isInUse() ? Role.SOURCE : Role.COPY))
+        .filter(side ->
+            !side.round().isEmpty()
+                && member(side.name()).filter(each -> each.round.equals(side.round())).isEmpty())
+        .count();
+  }
+
+  /** When a side was last known to be current. An unchanged volume is as current as its job. */
+  public long takenMs(ReplicaState side) {
+    return member(side.name()).filter(each -> !each.removed).isPresent()
+        ? Math.max(takenMs, side.takenMs())
+        : side.takenMs();
+  }
+
   public SiteJob withRole(Role next, long nextTerm) {
     return new SiteJob(
         name, revision, next, nextTerm, peerCluster, peer, scope, everyMs, takenMs, members);

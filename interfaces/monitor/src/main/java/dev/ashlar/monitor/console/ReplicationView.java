@@ -3,6 +3,8 @@ package dev.ashlar.monitor.console;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.internal.CopyHolds;
+import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.internal.JobNote;
 import dev.ashlar.replication.internal.JobSettings;
@@ -11,6 +13,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * One item in the JSON of {@code /api/replication}: a job that has its source or its copy in this
@@ -19,6 +22,8 @@ import java.util.Map;
  * @param volume empty for a directory
  * @param incoming whether this cluster has the copy
  * @param ageMs that of the newest snapshot which the copy has
+ * @param role of this side; empty below feature level 7
+ * @param job the name of the job for a site that it belongs to, or empty
  */
 record ReplicationView(
     String path,
@@ -28,7 +33,10 @@ record ReplicationView(
     long ageMs,
     int keep,
     String retain,
-    long lockMs) {
+    long lockMs,
+    String role,
+    String job,
+    boolean receiving) {
   /** The oldest copy comes first. */
   static Page<ReplicationView> read(AshlarFileSystem fs, long nowMs, long offset)
       throws AshlarException {
@@ -38,6 +46,8 @@ record ReplicationView(
       fs.snapshots().list(0).forEach(snapshot -> paths.put(snapshot.directory(), snapshot.path()));
     }
     List<ReplicationView> jobs = new ArrayList<>();
+    List<SiteJob> sites = fs.snapshots().siteJobs();
+    List<ReplicaState> sides = fs.snapshots().replicas(0, "");
     for (TreeReply.Protection base : protections) {
       String volume = base.name().substring(0, Math.max(0, base.name().indexOf('@')));
       String path = volume.isEmpty() ? paths.getOrDefault(base.directory(), "") : "";
@@ -45,7 +55,8 @@ record ReplicationView(
         boolean incoming = hold.holder().equals(CopyHolds.COPY);
         if (incoming || hold.holder().startsWith(CopyHolds.SOURCE)) {
           JobNote.parse(hold.note())
-              .ifPresent(note -> jobs.add(of(path, volume, incoming, note, nowMs)));
+              .ifPresent(note ->
+                  jobs.add(of(path, volume, incoming, note, nowMs).with(sides, sites, nowMs)));
         }
       }
     }
@@ -64,6 +75,34 @@ record ReplicationView(
         Math.max(0, nowMs - note.takenMs()),
         settings.keep(),
         settings.retain().isEmpty() ? "" : settings.retain().toString(),
-        settings.lock().toMillis());
+        settings.lock().toMillis(),
+        "",
+        "",
+        false);
+  }
+
+  /** Adds what the masters record from feature level 7 on. */
+  private ReplicationView with(List<ReplicaState> sides, List<SiteJob> sites, long nowMs) {
+    ReplicaState side =
+        sides.stream()
+            .filter(each -> each.name().equals(path + volume) && each.peer().equals(peer))
+            .findFirst()
+            .orElse(null);
+    if (side == null) {
+      return this;
+    }
+    Optional<SiteJob> site = sites.stream().filter(each -> each.covers(side)).findFirst();
+    return new ReplicationView(
+        path,
+        volume,
+        incoming,
+        peer,
+        site.map(each -> Math.max(0, nowMs - each.takenMs(side))).orElse(ageMs),
+        keep,
+        retain,
+        lockMs,
+        side.role().label(),
+        site.map(SiteJob::name).orElse(""),
+        side.receiving());
   }
 }

@@ -57,6 +57,7 @@ public final class ClusterMetrics {
 
       // In a secure cluster, clients that are confined to one tree can read the metrics too.
       QuotaMetrics.collect(out, fs.quotas().list(), fs.credentials() == null);
+      SiteJobMetrics.collect(out, fs);
       fs.admin().jobs().forEach(metrics::job);
       HistoryReport.fetchForecasts(fs).forEach(metrics::forecast);
     } catch (AshlarException e) {

@@ -17,6 +17,8 @@ export function render({ data, error, parameters }) {
     table('Replication', data.items, [
       ['Source', job => job.incoming ? name(job.peer) : here(job), 'wrap'],
       ['Copy', job => job.incoming ? here(job) : name(job.peer), 'wrap'],
+      ['Job', job => name(job.job)],
+      ['Role here', job => job.role + (job.receiving ? ', receiving' : '')],
       ['Age of the copy', job => duration(job.ageMs), 'number'],
       ['History', job => plural(job.keep, 'round') + (job.retain && ` and ${job.retain}`)],
       ['Lock', job => job.lockMs ? duration(job.lockMs) : html('span.muted', 'none')],
