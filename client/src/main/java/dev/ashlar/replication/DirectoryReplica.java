@@ -244,7 +244,7 @@ public record DirectoryReplica(
           ErrorCode.CONFLICT,
           "A transfer into "
               + path
-              + " has not finished. Let 'replicate' or 'receive' finish it, or undo it: with 'ashlar promote' in a copy, and otherwise by restoring the newest complete snapshot");
+              + " has not finished. Let 'replicate' or 'receive' finish it, or restore the newest complete snapshot");
     }
   }
 }

@@ -120,7 +120,10 @@ public final class Restorer {
               skipped);
     }
 
-    SideRoles.of(fs, snapshot.directory()).requireNoCopy();
+    SideRoles roles = SideRoles.of(fs, snapshot.directory());
+    if (!path.isEmpty() || !roles.undoesTransfer(snapshot.name())) {
+      roles.requireNoCopy();
+    }
     try (TreeLock lock = new TreeLock(fs, snapshot.directory())) {
       Restorer restorer = new Restorer(fs, world, lock, snapshot);
       restorer.requireFit(path, skipped);

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CopyHolds;
+import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
@@ -62,6 +63,14 @@ public record SideRoles(AshlarFileSystem fs, long directory, String volume) {
   /** Whether the masters have kept others out since a transfer into it began. */
   public boolean isReceiving() throws AshlarException {
     return states().stream().anyMatch(ReplicaState::receiving);
+  }
+
+  /** Whether restoring a snapshot would only undo an unfinished transfer. */
+  public boolean undoesTransfer(String snapshot) throws AshlarException {
+    return states().stream()
+        .anyMatch(state ->
+            state.receiving()
+                && (snapshot.equals(ReceiveMarker.NAME) || snapshot.equals(state.round())));
   }
 
   /** For the holders of a tree lock that are not its job, whom the masters would let through. */

@@ -101,6 +101,10 @@ class ReplicationJobTest {
       return site.run(command(copy, options)).text();
     }
 
+    void promote() {
+      site.administer("promote " + (volume ? "--volume " : "") + name);
+    }
+
     void write(int seed) throws IOException {
       ByteBuffer bytes = ByteBuffer.wrap(FixtureFiles.bytes(seed, BYTES));
       if (volume) {
@@ -229,6 +233,7 @@ class ReplicationJobTest {
     source.replicate(copy, "");
     List<String> history = copy.snapshots("");
     source.write(2);
+    copy.promote();
     copy.write(3);
     assertTrue(second.refused(copy.command(source, "")).contains("--force"));
     assertEquals(history, copy.snapshots(""));
@@ -237,6 +242,7 @@ class ReplicationJobTest {
     source.expect("", 3);
     source.expect(source.snapshots("before-restore-").getFirst(), 2);
     assertTrue(copy.snapshots("").containsAll(history));
+    source.promote();
 
     source.write(4);
     source.replicate(copy, "");

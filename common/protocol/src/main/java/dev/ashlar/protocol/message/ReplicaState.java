@@ -79,8 +79,8 @@ public record ReplicaState(
     return title()
         + switch (role) {
           case COPY ->
-              " is a read-only copy of "
-                  + peer
+              " is a read-only copy"
+                  + (peer.isEmpty() ? "" : " of " + peer)
                   + ": change the source, or let this side take over with "
                   + promote;
           case DEMOTED ->
