@@ -196,6 +196,7 @@ public final class LockedVersions {
     }
     long home = prepare(bucket, path, file);
     long directory = makeDirectories(home, "/" + ObjectVersion.DIRECTORY + key);
+    from.fs().setxattr(directory, BucketXattrs.MERGED, new byte[0], false, false);
     ObjectVersion version = new ObjectVersion(id, version(to, file).isNull(), false, false);
     long copy = copy(file, version, directory, Paths.name(old));
     if (version.isNull()) {
@@ -280,12 +281,9 @@ public final class LockedVersions {
 
   private long copy(Attr file, ObjectVersion version, long directory, String name)
       throws IOException {
-    CommitOptions options =
-        CommitOptions.DEFAULT
-            .withXattr(ObjectVersion.XATTR, version.toBytes())
-            .withXattr(BucketXattrs.MERGED, new byte[0]);
+    CommitOptions options = CommitOptions.DEFAULT.withXattr(ObjectVersion.XATTR, version.toBytes());
     for (String xattr : to.fs().listxattrs(file.inode())) {
-      if (!xattr.equals(ObjectVersion.XATTR) && !xattr.equals(BucketXattrs.MERGED)) {
+      if (!xattr.equals(ObjectVersion.XATTR)) {
         options = options.withXattr(xattr, to.fs().getxattr(file.inode(), xattr));
       }
     }

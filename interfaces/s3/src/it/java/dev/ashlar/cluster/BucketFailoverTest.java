@@ -133,8 +133,8 @@ class BucketFailoverTest extends BucketSites {
     }
 
     assertEquals(2, job(path, _ -> {}).missingLocks().size());
-    second.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(id));
     second.site.administer("promote " + path);
+    second.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(id));
     second.put(bucket, "new", 1);
     second.site.run("replicate " + path + first.site.target() + " --force");
 

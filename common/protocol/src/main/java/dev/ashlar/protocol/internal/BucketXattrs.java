@@ -37,8 +37,8 @@ public final class BucketXattrs {
   public static final String COPY_NOTE = "ashlar.copy";
 
   /**
-   * Marks an old version that a failback has brought from the other site. It may be newer than the
-   * current version of its key.
+   * Marks the directory of old versions to which a failback has added some from the other site.
+   * They may be newer than the current version.
    */
   public static final String MERGED = ObjectCommand.XATTR_PREFIX + "merged";
 

@@ -110,7 +110,7 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
     boolean copied =
         newest != null
             && newest.version.id() <= version.id()
-            && !isMerged(newest)
+            && !mayBeMerged(newest)
             && !ObjectLocks.isLocked(t, file.inode());
     ObjectVersion claimed =
         copied ? WITHOUT_ID : new ObjectVersion(version.id(), version.isNull(), false, true);
@@ -121,9 +121,9 @@ public record VersionChain(Tables t, KeyPath path, KeyPath archive, boolean uniq
         uniqueIds ? unique(file, claimed) : claimed);
   }
 
-  private boolean isMerged(Entry old) {
+  private boolean mayBeMerged(Entry old) {
     return t.level() >= FeatureLevel.REPLICA_ROLES
-        && t.bytes(Inodes.xattrKey(old.attr.inode(), BucketXattrs.MERGED)) != null;
+        && t.bytes(Inodes.xattrKey(old.directory, BucketXattrs.MERGED)) != null;
   }
 
   /** Gives the current file an identity that no old version keeps. */
