@@ -35,6 +35,27 @@ class BucketFailoverTest extends BucketSites {
   }
 
   @Test
+  void currentVersionKeepsItsIdBesideANewerOneOfTheOtherSite() throws IOException {
+    createWithLock();
+    first.put(bucket, "k", 1);
+    first.site.run(replicate(""));
+    second.site.administer("promote " + path);
+    String current = second.put(bucket, "k", 2);
+    String stray = first.put(bucket, "k", 3);
+    first.retain(bucket, "k", stray, "COMPLIANCE", tomorrow);
+    second.site.run("replicate " + path + first.site.target() + " --force");
+    for (S3Site at : List.of(first, second)) {
+      assertTrue(
+          at.versions(bucket)
+              .containsAll(
+                  List.of(
+                      new S3Site.Version("k", current, 2, true),
+                      new S3Site.Version("k", stray, 3, false))),
+          () -> at.versions(bucket).toString());
+    }
+  }
+
+  @Test
   void failbackCopiesWhatObjectLockKeepsFromMovingBack() throws IOException {
     String top = moveIntoLockBucket("replicate TOP" + second.site.target());
     second.site.administer("promote " + top);
