@@ -83,6 +83,8 @@ public final class ArchivedEntries {
     return LockReplay.subject(command) != 0
         || command instanceof ObjectCommand.RemoveAccessKey
         || command instanceof TreeCommand.CreateLockedSnapshot
+        || command instanceof TreeCommand.Demote
+        || command instanceof TreeCommand.PutSiteJob
         || command instanceof TreeCommand.HoldSnapshotForSend;
   }
 }

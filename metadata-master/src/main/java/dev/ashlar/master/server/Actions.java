@@ -92,6 +92,11 @@ record Actions(Metadata metadata) {
           snapshot("placed the hold " + m.holder() + " on", m.directory(), m.name());
       case TreeCommand.ReleaseSnapshot m ->
           snapshot("released the hold " + m.holder() + " of", m.directory(), m.name());
+      case TreeCommand.Demote m ->
+          snapshot("made read-only the source of", m.directory(), m.round());
+      case TreeCommand.Reinstate m ->
+          snapshot("made writable the source of", m.directory(), m.round());
+      case TreeCommand.RemoveSiteJob m -> "ended the replication job " + m.name();
       case TreeCommand.SetSchedule m -> schedule(m.directory(), m.volume(), m.everyMs());
       case TreeCommand.ConfigureSchedule m -> schedule(m.directory(), m.volume(), m.everyMs());
       case ObjectCommand.SetVersioning m ->
