@@ -79,7 +79,7 @@ public final class PromoteCommand extends DescribedCommand {
         && fs.accessKeys().list().isEmpty()) {
       ReplicateCommand.say(
           in,
-          "It lacks S3 keys: create those of the source with 'ashlar s3 key create NAME --access-key ID'");
+          "It lacks S3 keys, which only a job with --s3-keys copies. Create those of the source with 'ashlar s3 key create NAME --access-key ID'");
     }
   }
 }

@@ -101,6 +101,10 @@ public final class ReplicateCommand extends DescribedCommand {
             CommandOptions.value("job", "NAME", "one job for several directories and volumes"))
         .addOption(CommandOptions.flag("volumes", "the job copies all volumes"))
         .addOption(
+            CommandOptions.flag(
+                "s3-keys",
+                "the job copies the S3 keys; needs the admin or replication role at both sites"))
+        .addOption(
             CommandOptions.value(
                 "prefix", "TEXT", "the job copies the volumes whose names begin with this"))
         .addOption(
@@ -140,7 +144,7 @@ public final class ReplicateCommand extends DescribedCommand {
       runSiteJob(in);
       return ExitCode.GOOD;
     }
-    for (String option : List.of("volumes", "prefix", "switch", "back")) {
+    for (String option : List.of("volumes", "prefix", "s3-keys", "switch", "back")) {
       if (in.has(option)) {
         throw new UsageException("--" + option + " needs --job NAME");
       }

@@ -61,6 +61,7 @@ final class SiteJobRun implements SiteReplication.Listener {
   private final AtomicLong copiedMs = new AtomicLong(System.currentTimeMillis());
   private final AtomicLong sentBytes = new AtomicLong();
   private final AtomicLong failures = new AtomicLong();
+  private volatile List<String> lacks = List.of();
 
   SiteJobRun(Invocation in, JobSettings.Options options) throws UsageException {
     this.in = in;
@@ -100,9 +101,14 @@ final class SiteJobRun implements SiteReplication.Listener {
       directories.add(path);
     }
     boolean volumes = in.has("volumes") || in.has("prefix");
-    return directories.isEmpty() && !volumes
-        ? null
-        : new SiteJob.Scope(directories, volumes, in.text("prefix", ""));
+    if (!directories.isEmpty() || volumes) {
+      return new SiteJob.Scope(directories, volumes, in.text("prefix", ""), in.has("s3-keys"));
+    }
+    if (in.has("s3-keys")) {
+      throw new UsageException(
+          "Give --s3-keys together with all directories and volumes of the job");
+    }
+    return null;
   }
 
   static SiteAccess site(Invocation in, AshlarFileSystem fs) throws AshlarException {
@@ -121,6 +127,15 @@ final class SiteJobRun implements SiteReplication.Listener {
   @Override
   public void progress(Change change) {
     sentBytes.addAndGet(change.dataBytes());
+  }
+
+  @Override
+  public void lacks(List<String> lines) {
+    lacks =
+        lines.stream()
+            .map(lack -> "Job " + name + ": the copy lacks " + lack)
+            .limit(ReportJob.MAX_FAILURES)
+            .toList();
   }
 
   void export(GatewayMonitor monitor) {
@@ -209,11 +224,9 @@ final class SiteJobRun implements SiteReplication.Listener {
   }
 
   /** Health warns when the copy is overdue, so only failures before the first round are its own. */
-  private static ReportJob report(JobRunner runner) {
+  private ReportJob report(JobRunner runner) {
     ReportJob report = runner.report();
-    return report.status().lastSuccessMs() == 0
-        ? report
-        : new ReportJob(report.status(), List.of());
+    return report.status().lastSuccessMs() == 0 ? report : new ReportJob(report.status(), lacks);
   }
 
   /** Returns the time from the start of this round to that of the next. */

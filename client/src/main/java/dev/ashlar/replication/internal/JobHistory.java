@@ -144,11 +144,11 @@ final class JobHistory {
     Point received = Objects.requireNonNullElse(copy.find(sent), sent);
     boolean scheduled = sent.name().startsWith(ScheduledNames.PREFIX);
     if (scheduled) {
-      copy.hold(received, JobNote.HISTORY, "");
+      copy.hold(received, CopyHolds.HISTORY, "");
     }
     List<Point> series =
         scheduled
-            ? copy.heldBy(JobNote.HISTORY)
+            ? copy.heldBy(CopyHolds.HISTORY)
             : isRound(sent) ? copy.named(prefix(job.id())) : List.of(received);
     if (!settings.lock().isZero()
         && series.stream()
@@ -239,15 +239,15 @@ final class JobHistory {
                     ? job.settings().expired(rounds, now)
                     : job.settings().expiredByAge(rounds, later, now))
                 .stream(),
-            job.settings().expired(side.heldBy(JobNote.HISTORY), now).stream()
+            job.settings().expired(side.heldBy(CopyHolds.HISTORY), now).stream()
                 .filter(point -> !other.has(point)))
         .toList();
   }
 
   private static void remove(SnapshotList side, List<Point> expired) throws IOException {
     side.release(
-        JobNote.HISTORY,
-        side.heldBy(JobNote.HISTORY).stream()
+        CopyHolds.HISTORY,
+        side.heldBy(CopyHolds.HISTORY).stream()
             .filter(point -> expired.contains(point) && !side.isLocked(point))
             .toList());
     var _ = side.remove(expired);

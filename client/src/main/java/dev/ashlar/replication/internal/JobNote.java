@@ -17,9 +17,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record JobNote(Job job, @Nullable Job reverse, long takenMs, String peer) {
 
-  /** The holder of the scheduled snapshots that a job has sent, and so removes. */
-  static final String HISTORY = "replication-history";
-
   private static final int MAX_PEER_CHARACTERS = 80;
 
   /**

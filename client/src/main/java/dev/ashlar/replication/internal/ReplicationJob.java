@@ -72,7 +72,7 @@ public record ReplicationJob(
    */
   public Point round(JobSettings.Options options, boolean forced, boolean current)
       throws IOException {
-    Point round = roundOrDemote(options, forced, current, null);
+    Point round = roundOrDemote(options, forced, current, null, null);
     SideRoles roles = SideRoles.of(from.replica).orElse(null);
     ReplicaState demoted =
         roles == null || !forced
@@ -84,11 +84,16 @@ public record ReplicationJob(
     return round;
   }
 
-  /** Like {@link #round}, with a snapshot that was taken under the {@link #nextRoundName}. */
-  public Point roundOf(Point snapshot, JobSettings.Options options, boolean forced)
+  /**
+   * Like {@link #round}, with a snapshot that was taken under the {@link #nextRoundName}.
+   *
+   * @param former a snapshot of a renamed volume that the other cluster has under the old name
+   */
+  public Point roundOf(
+      Point snapshot, @Nullable Point former, JobSettings.Options options, boolean forced)
       throws IOException {
     try {
-      return roundOrDemote(options, forced, true, snapshot);
+      return roundOrDemote(options, forced, true, snapshot, former);
     } catch (IOException | RuntimeException e) {
       try {
         if (to.replica.interrupted().isEmpty() && !new SnapshotList(to.replica).has(snapshot)) {
@@ -111,10 +116,14 @@ public record ReplicationJob(
   }
 
   private Point roundOrDemote(
-      JobSettings.Options options, boolean forced, boolean current, @Nullable Point taken)
+      JobSettings.Options options,
+      boolean forced,
+      boolean current,
+      @Nullable Point taken,
+      @Nullable Point former)
       throws IOException {
     try {
-      return transferRound(options, forced, current, taken);
+      return transferRound(options, forced, current, taken, former);
     } catch (Promotion.JobStopped e) {
       try {
         var _ = demoteSource();
@@ -153,7 +162,11 @@ public record ReplicationJob(
   }
 
   private Point transferRound(
-      JobSettings.Options options, boolean forced, boolean current, @Nullable Point taken)
+      JobSettings.Options options,
+      boolean forced,
+      boolean current,
+      @Nullable Point taken,
+      @Nullable Point former)
       throws IOException {
     from.replica.requireComplete();
     SnapshotList source = new SnapshotList(from.replica);
@@ -167,9 +180,10 @@ public record ReplicationJob(
                 && onDirectories(false, (_, there) -> !Promotion.wasWrittenSince(there, common)));
     JobHistory history = new JobHistory(from, to, source, copy, common, options, notices);
     boolean isNew = copy.points.isEmpty() && !to.replica.hasContent();
+    Point start = !isNew ? common : former != null ? former : from.replica.sharedOrigin(to.replica);
     Point base;
     try {
-      base = resume(source, copy, isNew ? from.replica.sharedOrigin(to.replica) : common, force);
+      base = resume(source, copy, start, force);
     } catch (AshlarException e) {
       makeRoom(history, e);
       throw e;
@@ -177,6 +191,7 @@ public record ReplicationJob(
     // A process that was killed may have received a snapshot without holding or locking it.
     Point unsettled =
         base != null
+                && !base.equals(former)
                 && source.has(base)
                 && (!base.equals(common)
                     || (history.settings.withSnapshots() && !JobHistory.isRound(base)))
@@ -361,7 +376,10 @@ public record ReplicationJob(
             - settings.maxRounds()
             - copy.points.size()
             + copy.named(JobHistory.prefix(to.id)).size();
-    List<Point> since = source.subList(source.indexOf(base) + 1, source.size());
+    List<Point> since =
+        source.subList(
+            source.stream().map(Point::guid).toList().indexOf(base == null ? 0 : base.guid()) + 1,
+            source.size());
     for (Point point : since.stream().takeWhile(point -> !point.equals(next)).toList()) {
       if (SnapshotNames.isGenerated(point.name())) {
         continue;
@@ -466,6 +484,28 @@ public record ReplicationJob(
   }
 
   /**
+   * Removes all snapshots of a copy that has left its job, once the job's history no longer reaches
+   * back to that time. Returns false, and changes nothing, while one of them is locked, is held by
+   * someone else, or is no round.
+   */
+  public static boolean expire(Side copy, long leftMs) throws IOException {
+    SnapshotList own = new SnapshotList(copy.replica);
+    JobNote note = own.note(CopyHolds.COPY).orElse(null);
+    Point left = new Point("", 0, leftMs * 1_000_000);
+    if (note == null
+        || note.job().settings().expiredByAge(List.of(left), 0, own.now()).isEmpty()
+        || !own.points.stream().allMatch(own::belongsToJob)) {
+      return false;
+    }
+    own.release(CopyHolds.SITE);
+    own.release(CopyHolds.HISTORY);
+    var _ = own.remove(own.points); // it stays a copy, with its last round, if this fails
+    own.release(CopyHolds.COPY);
+    var _ = own.remove(own.heldBy(CopyHolds.COPY));
+    return true;
+  }
+
+  /**
    * Ends a member of a job for a site, in whichever direction it has run.
    *
    * @param outgoing the id of the job from {@code to} to the other side
@@ -524,8 +564,8 @@ public record ReplicationJob(
       notices.accept(
           "The source is or was a copy too. 'ashlar replicate --end --keep 0' without --to removes that history");
     }
-    List<Point> scheduled = copy.heldBy(JobNote.HISTORY);
-    copy.release(JobNote.HISTORY);
+    List<Point> scheduled = copy.heldBy(CopyHolds.HISTORY);
+    copy.release(CopyHolds.HISTORY);
     if (copy.heldBy(CopyHolds.PROMOTED).isEmpty()) {
       notices.accept("Any snapshot schedules and lifecycle rules of the copy apply from now on");
     }

@@ -3,6 +3,7 @@ package dev.ashlar.replication.internal;
 import dev.ashlar.client.Snapshots;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Replica.Point;
@@ -12,6 +13,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -76,6 +78,15 @@ final class SnapshotList {
   boolean isLocked(Point point) {
     TreeReply.Protection protection = protections.get(point.name());
     return protection != null && protection.lockedUntilMs() != 0;
+  }
+
+  /** Whether only the settings of the job that writes to this side keep a snapshot. */
+  boolean belongsToJob(Point point) {
+    return !isLocked(point)
+        && (JobHistory.isRound(point) || heldBy(CopyHolds.HISTORY).contains(point))
+        && holds(point).stream()
+            .allMatch(hold ->
+                Set.of(CopyHolds.COPY, CopyHolds.SITE, CopyHolds.HISTORY).contains(hold.holder()));
   }
 
   /** The newest note of a holder. */

@@ -72,7 +72,8 @@ public final class SecurityCommand extends CompoundCommand {
             "issue CA",
             "write a key and a certificate for --credentials; needs --role, --name and --out",
             SecurityCommand::issue,
-            CommandOptions.value("role", "ROLE", "master, chunk-server, admin or client"),
+            CommandOptions.value(
+                "role", "ROLE", "master, chunk-server, admin, client or replication"),
             CommandOptions.value(
                 "name", "NAME", "identifies the holder in logs and for revocation"),
             CommandOptions.value("out", "DIR", "directory for the credentials"),

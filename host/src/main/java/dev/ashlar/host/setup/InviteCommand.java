@@ -20,26 +20,33 @@ import org.apache.commons.cli.Options;
 public final class InviteCommand extends DescribedCommand {
   public InviteCommand() {
     super(
-        "invite NAME [--client]",
+        "invite NAME [--client|--replication]",
         "print an invitation for another host",
         """
         Keep it secret: a server's invitation holds the key of the CA, and a client's gives access to all files.
-        'ashlar security issue' makes credentials with limits.
+        One for replication also gives access to the S3 keys. 'ashlar security issue' makes credentials with limits.
         """,
         "ashlar invite host2 | ssh host2 ashlar join - --disk /dev/sdb --disk /dev/sdc",
-        "ashlar invite laptop --client | ssh laptop ashlar join -");
+        "ashlar invite laptop --client | ssh laptop ashlar join -",
+        "ssh site2 ashlar invite site1 --replication | ashlar replication add site /buckets --volumes --s3-keys");
   }
 
   @Override
   public Options options() {
     return new Options()
-        .addOption(CommandOptions.flag("client", "for a host that only uses the cluster"));
+        .addOption(CommandOptions.flag("client", "for a host that only uses the cluster"))
+        .addOption(
+            CommandOptions.flag("replication", "for 'ashlar replication add' at another site"));
   }
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
     Host host = Host.LOCAL;
     String name = Invitation.checkName(in.operands(1, 1, "the NAME of the new host").getFirst());
+    if (in.has("client") && in.has("replication")) {
+      throw new UsageException("Give either --client or --replication");
+    }
+    boolean forServer = !in.has("client") && !in.has("replication");
     if (!Files.isReadable(host.ca.resolve(CertificateAuthority.KEY_FILE))) {
       throw new FailedException(
           "Cannot read the CA in "
@@ -48,12 +55,17 @@ public final class InviteCommand extends DescribedCommand {
     }
     Path temporary = host.temporaryDirectory();
     try (Cluster cluster = Cluster.open(host, in.terminal())) {
-      if (in.has("client")) {
+
+      if (!forServer) {
         if (cluster.server(name).isPresent()) {
           throw new FailedException(name + " is the name of a server: give the client another one");
         }
         host.machine.issue(
-            host.ca, PeerIdentity.of(name, IdentityRole.CLIENT), List.of(), temporary);
+            host.ca,
+            PeerIdentity.of(
+                name, in.has("client") ? IdentityRole.CLIENT : IdentityRole.REPLICATION),
+            List.of(),
+            temporary);
       }
       List<String> peers =
           cluster.status().masters().stream()
@@ -67,7 +79,7 @@ public final class InviteCommand extends DescribedCommand {
                       name,
                       peers,
                       host.requiresEncryption(in.terminal()),
-                      in.has("client") ? temporary : host.ca)
+                      forServer ? host.ca : temporary)
                   .encode());
     } finally {
       LocalFiles.delete(temporary);

@@ -17,7 +17,12 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.linux.LocalFiles;
 import dev.ashlar.maintenance.ReplicateCommand;
 import dev.ashlar.maintenance.SiteActions;
+import dev.ashlar.pki.CertificateAuthority;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.replication.internal.Promotion;
 import java.io.Closeable;
 import java.io.IOException;
@@ -31,6 +36,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar replication}: runs {@code replicate} as a service of this host. */
@@ -41,6 +47,7 @@ public final class ReplicationCommand extends DescribedCommand {
           "volume",
           "volumes",
           "prefix",
+          "s3-keys",
           "as",
           "every",
           "keep",
@@ -53,6 +60,9 @@ public final class ReplicationCommand extends DescribedCommand {
   private static final String TO = "to";
   private static final String JOB = "job";
 
+  /** The service's credentials for this cluster, if those of a client are not enough. */
+  private static final String OWN_CREDENTIALS = "own-credentials";
+
   /** Separates the directories of a job with a name. No path has it. */
   private static final String SEPARATOR = " // ";
 
@@ -62,7 +72,7 @@ public final class ReplicationCommand extends DescribedCommand {
   public ReplicationCommand(Host host, ReplicateCommand replicate) {
     super(
         """
-        replication add NAME [DIR]... [--volumes|--prefix TEXT] [--every TIME] [--retain PERIODS] [--lock TIME]
+        replication add NAME [DIR]... [--volumes|--prefix TEXT] [--s3-keys] [--every TIME] [--retain PERIODS] [--lock TIME]
         replication add NAME DIR|--volume VOLUME [--as DIR|NAME] [--every TIME] [--retain PERIODS] [--lock TIME]
         replication list|status [NAME] [--json]
         replication sync|switch|back|rm NAME [--force]
@@ -70,7 +80,7 @@ public final class ReplicationCommand extends DescribedCommand {
         """,
         "keep a copy in another cluster, as a service",
         """
-        'add' reads an invitation of the other cluster for a client, and starts the service ashlar-replicate@NAME, with a
+        'add' reads an invitation of the other cluster for replication, and starts the service ashlar-replicate@NAME, with a
         round every five minutes by default. Repeat it to change the options or to renew the credentials.
         A job with volumes or with several directories fails over as a whole. Add it on several hosts to survive the
         loss of one. 'sync' runs one round. 'switch' hands over to the other site without any loss, and 'back' returns.
@@ -78,8 +88,8 @@ public final class ReplicationCommand extends DescribedCommand {
         For a job with a single directory or volume, 'back' only stops the service and fetches the changes.
         A snapshot keeps whatever a failback replaces. 'rm' ends the job on both sides, and removes the service.
         """,
-        "ssh site2 ashlar invite site1 --client | ashlar replication add buckets /buckets --lock 7d",
-        "ssh site2 ashlar invite site1 --client | ashlar replication add site /buckets /home --volumes",
+        "ssh site2 ashlar invite site1 --replication | ashlar replication add buckets /buckets --lock 7d",
+        "ssh site2 ashlar invite site1 --replication | ashlar replication add site /buckets /home --volumes --s3-keys",
         "ashlar replication switch site");
     this.host = host;
     this.replicate = replicate;
@@ -130,6 +140,9 @@ public final class ReplicationCommand extends DescribedCommand {
     switch (action) {
       case "run" -> { // the service
         try {
+          if (job.containsKey("s3-keys")) {
+            job.put("credentials", home.resolve(OWN_CREDENTIALS).toString());
+          }
           return run(in, job, home);
         } catch (Promotion.JobStopped e) {
           in.terminal().err().println("ashlar replication: " + e.getMessage());
@@ -180,11 +193,11 @@ public final class ReplicationCommand extends DescribedCommand {
       throws UsageException, IOException {
     Invitation invitation = Invitation.read(in.terminal().in());
     if (invitation.isForServer()) {
-      throw new UsageException("This invitation is for a server: make one with --client");
+      throw new UsageException("This invitation is for a server: make one with --replication");
     }
     Map<String, String> job =
         new TreeMap<>(Map.of(TO, String.join(",", invitation.masters()), "every", "5m"));
-    if (directory.size() > 1 || in.has("volumes") || in.has("prefix")) {
+    if (directory.size() > 1 || Stream.of("volumes", "prefix", "s3-keys").anyMatch(in::has)) {
       job.put(JOB, name);
     }
     if (!directory.isEmpty()) {
@@ -198,6 +211,12 @@ public final class ReplicationCommand extends DescribedCommand {
     if (job.values().stream().anyMatch(value -> value.chars().anyMatch(Character::isISOControl))) {
       throw new UsageException("A job cannot store a name with control characters");
     }
+    if (in.has("s3-keys") && !Files.isReadable(host.ca.resolve(CertificateAuthority.KEY_FILE))) {
+      throw new FailedException(
+          "--s3-keys needs the CA in "
+              + host.ca
+              + ": run this command as root on a server of the cluster");
+    }
     Path temporary = host.temporaryDirectory();
     try (Closeable _ = host.lock()) {
       invitation.unpack(host, temporary);
@@ -205,6 +224,12 @@ public final class ReplicationCommand extends DescribedCommand {
       Host.makeDirectory(home, 0755);
       invitation.unpack(host, home.resolve("credentials"));
       host.giveToService(home.resolve("credentials"));
+      if (in.has("s3-keys")) {
+        Path own = home.resolve(OWN_CREDENTIALS);
+        host.machine.issue(
+            host.ca, PeerIdentity.of(holder(), IdentityRole.REPLICATION), List.of(), own);
+        host.giveToService(own);
+      }
       host.write(
           home.resolve("job.conf"),
           job.entrySet().stream()
@@ -220,6 +245,13 @@ public final class ReplicationCommand extends DescribedCommand {
         .println(
             unit(name)
                 + " runs. 'ashlar replication list' shows it, and health warns if the copy is overdue.");
+  }
+
+  /** The name in this host's credentials, so that their revocation covers the job. */
+  private String holder() throws AshlarException {
+    return Credentials.load(host.credentials.resolve(IdentityRole.CLIENT.label()))
+        .identity()
+        .name();
   }
 
   private static List<String> normalized(List<String> directories) throws UsageException {

@@ -24,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -421,7 +422,7 @@ final class ServerSetup {
             .filter(text -> !text.contains("_"))
             .distinct()
             .toList();
-    for (IdentityRole role : IdentityRole.values()) {
+    for (IdentityRole role : EnumSet.complementOf(EnumSet.of(IdentityRole.REPLICATION))) {
       Path directory = host.credentials.resolve(role.label());
       host.machine.issue(host.ca, PeerIdentity.of(name, role), hosts, directory);
       if (role != IdentityRole.ADMIN) {

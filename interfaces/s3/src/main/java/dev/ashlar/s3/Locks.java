@@ -7,6 +7,7 @@ import dev.ashlar.protocol.message.BucketSettings.DefaultRetention;
 import dev.ashlar.protocol.message.ObjectLock;
 import dev.ashlar.protocol.message.ObjectLock.Mode;
 import dev.ashlar.protocol.message.ObjectReply;
+import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.s3.wire.Request;
 import dev.ashlar.s3.wire.S3Error;
 import dev.ashlar.s3.wire.S3Exception;
@@ -143,6 +144,9 @@ record Locks(Storage storage) {
         storage.resolve(
             request.bucket(), request.key(), Versioning.id(request), List.of(ObjectLock.XATTR));
     requireEnabled(resolved);
+    if (call.request().method().equals("PUT")) { // the masters allow it, because the job needs it
+      SideRoles.of(storage.fs(), resolved.found().bucket()).requireNoCopy();
+    }
     return Versioning.require(call, resolved.found());
   }
 

@@ -46,6 +46,7 @@ record Renamer(Catalog catalog, Attacher attacher) {
               + " of an earlier volume still exists; choose another name or remove it first");
     }
     try (LeasedLog log = attacher.lease(from, Attacher.DETACH_WAIT)) {
+      new ReplicatedRounds(catalog, from).prepareRename();
       new SnapshotRecall(catalog).ofSnapshots(from);
       finish(log.inode(), from);
       catalog.setAttribute(log.inode(), RENAMED_FROM, from.toString());

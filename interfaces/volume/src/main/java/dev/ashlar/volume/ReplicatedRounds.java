@@ -7,30 +7,67 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.ReplicaState.Role;
+import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.Restorer;
 import dev.ashlar.replication.internal.SideRoles;
-import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
 
-/** The snapshots that replication keeps of a volume, as far as they concern its removal. */
+/**
+ * The snapshots that replication keeps of a volume, as far as they concern its removal or a new
+ * name.
+ */
 record ReplicatedRounds(Catalog catalog, VolumeName volume) {
   /**
-   * Removes the rounds of a job for the whole site, which takes volumes as they come and go.
-   * Refuses a copy, and a volume with a job of its own.
+   * Removes the rounds of the jobs for a site, which take volumes as they come and go. Refuses a
+   * copy, and a volume with a job of its own.
    */
   void prepareRemoval(boolean withSnapshots) throws AshlarException {
+    Set<String> holders = siteHolders();
+    List<String> snapshots =
+        holders.isEmpty()
+            ? List.of()
+            : catalog.snapshots(volume).stream().map(MasterReply.Entry::name).toList();
+    List<String> rounds =
+        snapshots.stream().filter(name -> name.startsWith(volume + "@replica-")).toList();
+    if ((withSnapshots
+            || rounds.equals(
+                snapshots.stream()
+                    .filter(name -> !name.startsWith(volume + "@" + Restorer.SAFETY_PREFIX))
+                    .toList()))
+        && release(holders)) {
+      for (String round : rounds) {
+        var _ =
+            Calls.attempt(() -> catalog.fs.unlink(catalog.directory(), round), ErrorCode.NOT_FOUND);
+      }
+    }
+  }
+
+  /** The same, but the rounds stay, so that the job goes on with changes only. */
+  void prepareRename() throws AshlarException {
+    var _ = release(siteHolders());
+  }
+
+  /** The holders of the jobs for a site that cover the volume. */
+  private Set<String> siteHolders() throws AshlarException {
     SideRoles roles = new SideRoles(catalog.fs, catalog.directory(), volume.volume());
     roles.requireNoCopy();
-    Set<String> jobs =
-        catalog.fs.snapshots().siteJobs().stream()
-            .filter(job -> job.scope().covers(volume.volume()))
-            .map(job -> CopyHolds.jobId(job.peerCluster(), volume.volume()))
-            .collect(Collectors.toSet());
+    Set<String> holders = new HashSet<>();
+    for (SiteJob job : catalog.fs.snapshots().siteJobs()) {
+      if (job.scope().covers(volume.volume())) {
+        holders.add(CopyHolds.SOURCE + CopyHolds.jobId(job.peerCluster(), volume.volume()));
+        holders.addAll(
+            List.of(CopyHolds.SITE, CopyHolds.COPY, CopyHolds.PROMOTED, CopyHolds.HISTORY));
+      }
+    }
     for (ReplicaState state : roles.states()) {
-      if (!state.volume().isEmpty() && jobs.isEmpty()) {
+      String holder =
+          state.role() == Role.SOURCE ? CopyHolds.SOURCE + state.job() : CopyHolds.PROMOTED;
+      if (!state.volume().isEmpty() && !holders.contains(holder)) {
         throw new AshlarException(
             ErrorCode.PERMISSION,
             volume.title()
@@ -41,28 +78,23 @@ record ReplicatedRounds(Catalog catalog, VolumeName volume) {
             "");
       }
     }
-    List<String> rounds = new ArrayList<>();
-    for (MasterReply.Entry entry :
-        jobs.isEmpty() ? List.<MasterReply.Entry>of() : catalog.snapshots(volume)) {
-      if (entry.name().startsWith(volume + "@replica-")) {
-        rounds.add(entry.name());
-      } else if (!withSnapshots) {
-        return; // the removal will be refused
+    return holders;
+  }
+
+  /** Returns false, and releases nothing, if a lock or another holder will refuse the change. */
+  private boolean release(Set<String> holders) throws AshlarException {
+    Map<VolumeName, TreeReply.Protection> protections =
+        holders.isEmpty() ? Map.of() : catalog.protections(volume + "@");
+    if (protections.values().stream()
+        .anyMatch(each -> each.lockedUntilMs() != 0 || !holders.containsAll(each.holders()))) {
+      return false;
+    }
+    for (Map.Entry<VolumeName, TreeReply.Protection> each : protections.entrySet()) {
+      for (String holder : each.getValue().holders()) {
+        var _ =
+            catalog.fs.snapshots().release(catalog.directory(), each.getKey().toString(), holder);
       }
     }
-    Map<VolumeName, TreeReply.Protection> protections = catalog.protections(volume + "@");
-    if (protections.values().stream().anyMatch(each -> each.lockedUntilMs() != 0)) {
-      return;
-    }
-    for (String round : rounds) {
-      TreeReply.Protection protection = protections.get(VolumeName.parse(round));
-      for (String holder : protection == null ? List.<String>of() : protection.holders()) {
-        if (holder.startsWith(CopyHolds.PREFIX)) {
-          var _ = catalog.fs.snapshots().release(catalog.directory(), round, holder);
-        }
-      }
-      var _ =
-          Calls.attempt(() -> catalog.fs.unlink(catalog.directory(), round), ErrorCode.NOT_FOUND);
-    }
+    return true;
   }
 }

@@ -1,46 +1,65 @@
 package dev.ashlar.maintenance.site;
 
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
+import dev.ashlar.replication.internal.ReplicationJob;
+import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
- * Keeps the copies of volumes that have left a job. Such a copy stays read-only, and in the job's
- * record, until the owner promotes it or ends its replication.
+ * Keeps the copies of volumes that have left a job. Such a copy stays read-only, and in its site's
+ * record, until it has dropped out of the job's history or the owner promotes it.
  */
 final class RemovedVolumes {
   private RemovedVolumes() {}
 
-  /**
-   * Returns the members of the last round that the next one lacks, and that the copy still has.
-   *
-   * @param names the members of the next round
-   */
+  /** Returns the members of the next round, and those that have left and that a site still has. */
   static List<Member> update(
-      SiteAccess site, SiteJob copy, List<String> names, Consumer<String> notices)
+      SiteAccess site, SiteJob job, List<Member> next, Consumer<String> notices)
       throws IOException {
-    List<Member> left = copy.members().stream().filter(m -> !names.contains(m.name())).toList();
-    if (left.isEmpty()) {
-      return List.of();
-    }
-    Map<String, ReplicaState> roles = site.roles();
-    List<Member> kept = new ArrayList<>();
+    Set<String> names = next.stream().map(Member::name).collect(Collectors.toSet());
+    List<Member> left = job.members().stream().filter(m -> !names.contains(m.name())).toList();
+    Map<String, ReplicaState> roles = left.isEmpty() ? Map.of() : site.roles();
+    List<Member> members = new ArrayList<>(next);
     for (Member member : left) {
-      if (!member.removed()) {
-        site.release(List.of(member));
-        notices.accept(member.name() + " has left the job. Its copy keeps its history");
+      ReplicaState state = roles.get(member.name());
+      if (state == null || !state.role().isReadOnly()) {
+        continue;
       }
-      if (roles.containsKey(member.name()) && roles.get(member.name()).role().isReadOnly()) {
-        kept.add(
-            new Member(
-                member.directory(), member.volume(), member.round(), member.takenMs(), true));
+      if (!member.removed()) {
+        notices.accept(
+            member.name() + " has left the job. Its copy stays as long as the job's history");
+        members.add(member.leftAt(site.world.wallMs()));
+      } else if (!expire(site, member, notices)) {
+        members.add(member);
       }
     }
-    return kept;
+    return members;
+  }
+
+  /** A directory stays, because its owner has taken it out of the job. */
+  private static boolean expire(SiteAccess site, Member member, Consumer<String> notices)
+      throws IOException {
+    try {
+      if (!SiteAccess.isVolume(member.name())
+          || !ReplicationJob.expire(site.side(member.name()), member.leftMs())) {
+        return false;
+      }
+      site.volumes.remove(new VolumeName(member.name(), ""));
+    } catch (AshlarException e) { // a volume that is in use must not fail the round
+      notices.accept("Cannot remove the expired copy of " + member.name() + ": " + e.getMessage());
+      return false;
+    }
+    notices.accept(
+        "Removed the copy of " + member.name() + ", which has dropped out of the job's history");
+    return true;
   }
 }

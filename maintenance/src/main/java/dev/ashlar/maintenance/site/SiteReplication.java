@@ -15,6 +15,7 @@ import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -33,6 +34,9 @@ public final class SiteReplication {
     void notice(String line);
 
     void progress(Change change);
+
+    /** Receives, after each complete round, what the copy lacks until its owner acts. */
+    default void lacks(List<String> lines) {}
   }
 
   private final SiteAccess home;
@@ -85,6 +89,9 @@ public final class SiteReplication {
           throw new AshlarException(ErrorCode.INVALID, directory + " is no directory");
         }
       }
+      if (scope != null && scope.s3Keys()) {
+        SiteKeys.requireAccess(home, peer);
+      }
       boolean peerInUse = other.filter(SiteJob::isInUse).isPresent();
       define(home, peer, peerInUse ? Role.DEMOTED : Role.SOURCE, wanted, every);
       define(peer, home, Role.COPY, wanted, every);
@@ -108,7 +115,8 @@ public final class SiteReplication {
     }
     SiteJob job =
         stored == null
-            ? new SiteJob(name, 0, role, 0, other.cluster, other.address, scope, 0, 0, List.of())
+            ? new SiteJob(
+                name, 0, role, 0, other.cluster, other.address, scope, 0, 0, List.of(), List.of())
             : stored.withPeer(other.cluster, other.address);
     job = job.withSettings(scope, every == null ? job.everyMs() : every.toMillis());
     if (!job.equals(stored)) {
@@ -176,8 +184,16 @@ public final class SiteReplication {
         force && copy.role() == Role.DEMOTED ? copy.members() : List.<Member>of()) {
       Promotion.revoke(to.side(member.name()));
     }
+    // The keys go first, so that a removal arrives even while the data does not.
+    SiteKeys keys = new SiteKeys(from, source, to, copy);
+    List<String> lacks = new ArrayList<>(keys.copy());
     SiteRound.Mode mode = new SiteRound.Mode(options, force, thorough);
-    return new SiteRound(from, source, to, copy, mode, idle, listener).run();
+    SiteRound round = new SiteRound(from, keys.source(), to, keys.target(), mode, idle, listener);
+    SiteJob done = round.run();
+    lacks.forEach(lack -> listener.notice("The copy lacks " + lack));
+    lacks.addAll(round.missingLocks());
+    listener.lacks(lacks);
+    return done;
   }
 
   private static boolean awaitsPromotion(SiteJob job, ReplicaState state) {

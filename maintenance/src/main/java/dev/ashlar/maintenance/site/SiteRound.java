@@ -26,7 +26,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Gatherers;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One round of a job. It takes the snapshots of all members at one moment, sends each as a job of
@@ -86,9 +86,16 @@ final class SiteRound {
     }
     List<Member> sent = send(snapshots, takenMs);
     sent.forEach(member -> members.put(member.name(), member));
-    List<Member> left = RemovedVolumes.update(to, copy, names, listener::notice);
-    List<Member> all = Stream.concat(members.values().stream(), left.stream()).toList();
-    return commit(takenMs, sent, all);
+    return commit(takenMs, sent, List.copyOf(members.values()));
+  }
+
+  /** What the copy lacks after {@link #run}, if that includes object locks. */
+  List<String> missingLocks() throws IOException {
+    List<String> lacks = new ArrayList<>();
+    for (String directory : source.scope().directories()) {
+      job(directory).missingLocks().forEach(lack -> lacks.add("in " + directory + " " + lack));
+    }
+    return lacks;
   }
 
   /** The origins of clones come before those, and the directories last. */
@@ -96,10 +103,7 @@ final class SiteRound {
     Map<String, ReplicaState> roles = from.roles();
     Set<String> names = new LinkedHashSet<>();
     List<String> volumes =
-        from.volumesIn(source).stream()
-            // Such a volume had been removed at the other site, and is only history here.
-            .filter(name -> !roles.containsKey(name) || roles.get(name).role() != Role.COPY)
-            .toList();
+        from.volumesIn(source).stream().filter(name -> !isHistory(roles.get(name))).toList();
     for (String volume : volumes) {
       addWithOrigins(volume, volumes, new HashSet<>(), names);
     }
@@ -111,6 +115,14 @@ final class SiteRound {
     }
     names.addAll(source.scope().directories());
     return List.copyOf(names);
+  }
+
+  /** Whether a volume had been removed at the other site while that was in use. */
+  private boolean isHistory(@Nullable ReplicaState state) {
+    return state != null
+        && (state.role() == Role.COPY
+            || (state.role() == Role.DEMOTED
+                && source.member(state.name()).filter(Member::removed).isPresent()));
   }
 
   private void addWithOrigins(String volume, List<String> all, Set<String> seen, Set<String> names)
@@ -233,30 +245,60 @@ final class SiteRound {
     boolean force =
         mode.force || (volume && copy.member(name).isPresent() && job.newestCommon().isEmpty());
     try {
-      String round = job.roundOf(snapshot, mode.options, force).name();
+      Replica.Point former = volume && copy.member(name).isEmpty() ? formerRound(name) : null;
+      String round = job.roundOf(snapshot, former, mode.options, force).name();
+      if (former != null) {
+        from.replica(name).remove(former);
+      }
       if (volume) {
         CopySettings.copySchedule(from.fs, name, to.fs, name);
       }
-      return new Member(volume ? "" : name, volume ? name : "", round, takenMs, false);
+      return new Member(volume ? "" : name, volume ? name : "", round, takenMs, 0);
     } catch (AshlarException e) {
       throw new AshlarException(e.code(), name + ": " + e.getMessage(), e.reason(), e.argument());
     }
   }
 
+  /** The last round of a volume that has been renamed since. The copy has it under the old name. */
+  private Replica.@Nullable Point formerRound(String volume) throws IOException {
+    for (Replica.Point point : from.replica(volume).snapshots()) {
+      for (Member member : copy.members()) {
+        if (member.round().equals(point.name())
+            && SiteAccess.isVolume(member.name())
+            && to.replica(member.name()).snapshots().stream()
+                .anyMatch(each -> each.guid() == point.guid())) {
+          return new Replica.Point(volume + "@" + point.name(), point.guid(), point.createdNs());
+        }
+      }
+    }
+    return null;
+  }
+
   /** The round is complete once the copy's record has it. A promotion goes by that record. */
   private SiteJob commit(long takenMs, List<Member> sent, List<Member> all) throws IOException {
+    List<Member> there = RemovedVolumes.update(to, copy, all, listener::notice);
+    List<Member> here = RemovedVolumes.update(from, source, all, listener::notice);
     to.hold(sent);
     from.hold(sent);
     var _ =
         to.store(
             copy.withRole(Role.COPY, source.isInUse() ? source.term() : copy.term())
                 .withSettings(source.scope(), source.everyMs())
-                .withRound(takenMs, all));
-    SiteJob done = from.store(source.withRound(takenMs, all));
+                .withRound(takenMs, there));
+    SiteJob done = from.store(source.withRound(takenMs, here));
     for (Member member : sent) {
       to.releaseOthers(member);
       from.releaseOthers(member);
     }
+    to.release(without(copy.members(), all));
+    from.release(without(source.members(), all));
     return done;
+  }
+
+  /** The members of the last round that have left with this one. */
+  private static List<Member> without(List<Member> last, List<Member> next) {
+    return last.stream()
+        .filter(m -> !m.removed() && next.stream().noneMatch(n -> n.name().equals(m.name())))
+        .toList();
   }
 }

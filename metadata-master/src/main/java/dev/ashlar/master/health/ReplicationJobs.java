@@ -34,7 +34,8 @@ public final class ReplicationJobs {
     for (ReplicaState side : sides) {
       if (side.role() == Role.DEMOTED
           && jobs.stream()
-              .noneMatch(job -> !job.isInUse() && job.member(side.name()).isPresent())) {
+              .noneMatch(job ->
+                  job.member(side.name()).filter(m -> !job.isInUse() || m.removed()).isPresent())) {
         problems.add(demoted(side));
       } else if (side.role() != Role.DEMOTED
           && side.role() != Role.PROMOTED

@@ -40,6 +40,7 @@ public record ObjectQueries(Tables t) {
       case ObjectRequest.Verify m -> AccessKeyTable.verify(t, m);
       case ObjectRequest.Authenticate m -> AccessKeyTable.authenticate(t, m.signature());
       case ObjectRequest.ListKeyLimits _ -> AccessKeyTable.limits(t);
+      case ObjectRequest.ExportAccessKeys _ -> AccessKeyTable.export(t);
       case ObjectRequest.GetLifecycle m -> LifecycleTable.get(t, m.bucket());
       case ObjectRequest.ListLifecycles m -> LifecycleTable.list(t, m.after());
       case ObjectRequest.ListLockBuckets m -> BucketTable.withLock(t, m);

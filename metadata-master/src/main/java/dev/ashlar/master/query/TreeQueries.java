@@ -293,8 +293,10 @@ public final class TreeQueries {
             permissions == null
                 ? job
                 : job.withRound(job.takenMs(), List.of())
+                    .withSharedKeys(List.of())
                     .withSettings(
-                        new SiteJob.Scope(List.of(), job.scope().volumes(), job.scope().prefix()),
+                        new SiteJob.Scope(
+                            List.of(), job.scope().volumes(), job.scope().prefix(), false),
                         job.everyMs()))
         .toList();
   }

@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MasterRequest;
 import dev.ashlar.protocol.message.PosixRequest;
 import dev.ashlar.protocol.rpc.RpcRequest;
+import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import org.jspecify.annotations.Nullable;
 
@@ -59,6 +60,11 @@ final class Authorizer {
       throw new AshlarException(
           ErrorCode.PERMISSION,
           FeatureLevel.tooLow(level, FeatureLevel.JOURNAL, "A credential with limits"));
+    }
+    if (peer.role() == IdentityRole.REPLICATION && level < FeatureLevel.REPLICA_ROLES) {
+      throw new AshlarException(
+          ErrorCode.PERMISSION,
+          FeatureLevel.tooLow(level, FeatureLevel.REPLICA_ROLES, "The replication role"));
     }
     if (!peer.groups().isEmpty() && level < FeatureLevel.POSIX_PERMISSIONS) {
       throw new AshlarException(

@@ -187,7 +187,8 @@ final class MasterRequestHandler implements RpcHandler {
     PeerIdentity sender = r.identity();
     if (sender != null) {
       leader.credentials().note(sender);
-      if (sender.role() == IdentityRole.CLIENT && leader.laterChanges().isComparing()) {
+      if ((sender.role() == IdentityRole.CLIENT || sender.role() == IdentityRole.REPLICATION)
+          && leader.laterChanges().isComparing()) {
         throw new AshlarException(
             ErrorCode.RETRY, "The restored masters are still looking for later revocations");
       }

@@ -112,6 +112,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           ObjectRequest.Verify _,
           ObjectRequest.Authenticate _,
           ObjectRequest.ListKeyLimits _,
+          ObjectRequest.ExportAccessKeys _,
           ObjectRequest.GetLifecycle _,
           ObjectRequest.ListLifecycles _,
           ObjectRequest.ListLockBuckets _,

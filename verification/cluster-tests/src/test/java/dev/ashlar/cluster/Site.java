@@ -22,6 +22,7 @@ final class Site implements AutoCloseable {
   final Volumes volumes;
   final Path credentials;
   private final Path adminCredentials;
+  private final Path jobCredentials;
 
   Site(Path dir) throws IOException {
     this(dir, _ -> {});
@@ -34,6 +35,7 @@ final class Site implements AutoCloseable {
     cluster.start();
     credentials = cluster.issueDirectory(PeerIdentity.of("client", IdentityRole.CLIENT));
     adminCredentials = cluster.issueDirectory(PeerIdentity.of("operator", IdentityRole.ADMIN));
+    jobCredentials = cluster.issueDirectory(PeerIdentity.of("site", IdentityRole.REPLICATION));
     fs = cluster.connect(Credentials.load(credentials));
     volumes = new Volumes(fs, RealWorld.INSTANCE, "the test", Duration.ofSeconds(30));
   }
@@ -41,6 +43,15 @@ final class Site implements AutoCloseable {
   /** The options that make this site the target of {@code replicate}. */
   String target() {
     return " --to " + cluster.address() + " --to-credentials " + credentials;
+  }
+
+  /** The same, with the replication role. */
+  String trustedTarget() {
+    return " --to " + cluster.address() + " --to-credentials " + jobCredentials;
+  }
+
+  AshlarFileSystem connectAsAdmin() throws IOException {
+    return cluster.connect(Credentials.load(adminCredentials));
   }
 
   /** Runs a command line whose words are separated by single spaces. */

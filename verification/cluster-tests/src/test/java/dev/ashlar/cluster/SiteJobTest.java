@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
@@ -12,7 +13,13 @@ import dev.ashlar.maintenance.site.SiteAccess;
 import dev.ashlar.maintenance.site.SiteReplication;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorReason;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.KeyLimits;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
@@ -25,8 +32,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -228,6 +237,96 @@ class SiteJobTest {
     write(first, other, 2);
     replicate("");
     assertEquals(2, read(second, other));
+  }
+
+  @Test
+  void renamedVolumeGoesOnWithChangesOnlyAndItsOldCopyExpires() throws IOException {
+    String renamed = job + "-renamed";
+    first.run("volume rename " + other + " " + renamed);
+    assertTrue(replicate("").contains("(0 B of data"));
+    assertEquals(1, read(second, renamed));
+    assertEquals(1, first.volumes.names(renamed + "@").size());
+    assertTrue(second.refused("volume rename " + disk + " x").contains("read-only copy"));
+
+    backdateDeparture(Duration.ofDays(6));
+    replicate("");
+    assertEquals(1, read(second, other));
+    backdateDeparture(Duration.ofDays(4));
+    second.run("volume snapshot " + other + "@mine");
+    replicate("");
+    assertEquals(1, read(second, other));
+    second.run("volume rm " + other + "@mine");
+    replicate("");
+    assertEquals(List.of(), second.volumes.names(other));
+    assertEquals(1, read(second, renamed));
+  }
+
+  /** Makes the second site believe that its volumes have left the job so much earlier. */
+  private void backdateDeparture(Duration age) throws AshlarException {
+    SiteJob stored =
+        new SiteAccess(second.fs, RealWorld.INSTANCE, "the test", _ -> {}).find(job).orElseThrow();
+    List<SiteJob.Member> members =
+        stored.members().stream()
+            .map(m -> m.removed() ? m.leftAt(m.leftMs() - age.toMillis()) : m)
+            .toList();
+    var _ =
+        second
+            .fs
+            .commandChannel(FeatureLevel.REPLICA_ROLES, "")
+            .submit(
+                new TreeCommand.PutSiteJob(stored.withRound(stored.takenMs(), members)),
+                MasterReply.Done.class);
+  }
+
+  @Test
+  void volumeThatWasRemovedAtTheSecondSiteDoesNotReturnWithTheFailback() throws IOException {
+    second.administer("replication promote " + job);
+    second.run("volume rm " + other);
+    replicate("--back");
+    replicate("");
+    assertEquals(List.of(), second.volumes.names(other));
+    assertEquals(1, read(first, other));
+    assertTrue(first.run("replication status " + job).text().contains("has left the job"));
+  }
+
+  @Test
+  void keysAndQuotasTravelWithTheReplicationRole() throws IOException {
+    String scope = files + " --prefix " + job + "- --s3-keys";
+    assertTrue(first.refused(command(scope)).contains("--replication"));
+    String trusted = "replicate --job " + job + second.trustedTarget() + " ";
+    try (AshlarFileSystem one = first.connectAsAdmin();
+        AshlarFileSystem two = second.connectAsAdmin()) {
+      KeyLimits limits = new KeyLimits("anna/", true, 0, "");
+      one.accessKeys().add(key("ANNA", "backup"), "secret", limits);
+      one.accessKeys().add(key("GONE", "gone"), "secret", KeyLimits.NONE);
+      one.accessKeys().add(key("CLASH", "clash"), "secret", KeyLimits.NONE);
+      two.accessKeys().add(key("CLASH", "clash"), "another", KeyLimits.NONE);
+      two.accessKeys().add(key("OWN", "backup"), "secret", KeyLimits.NONE);
+      first.administer("quota set " + files + " --files 100");
+      assertTrue(first.administer(trusted + scope).contains("lacks the S3 key CLASH"));
+      assertEquals(List.of("ANNA", "CLASH", "GONE", "OWN"), ids(two));
+      assertEquals(Map.of("ANNA", limits), two.accessKeys().limits());
+      one.accessKeys().remove("GONE");
+      one.accessKeys().remove("CLASH");
+      assertTrue(first.administer(trusted + "--switch").contains("has the quota of its source"));
+      assertEquals(List.of("ANNA", "CLASH", "OWN"), ids(two));
+      first.administer(trusted + "--back");
+      assertEquals(List.of("ANNA", "CLASH", "OWN"), ids(one));
+
+      one.accessKeys().remove("OWN"); // after the last round
+      second.administer("replication promote " + job);
+      first.administer(trusted + "--back");
+      assertEquals(List.of("ANNA", "CLASH"), ids(one));
+      assertEquals(ids(one), ids(two));
+    }
+  }
+
+  private static AccessKey key(String id, String name) {
+    return new AccessKey(id, name, List.of(), false, 1);
+  }
+
+  private static List<String> ids(AshlarFileSystem fs) throws AshlarException {
+    return fs.accessKeys().list().stream().map(AccessKey::id).sorted().toList();
   }
 
   /**

@@ -16,6 +16,8 @@ public enum Privilege {
       "the admin or master role, or the client role without a uid, path, volume or --read-only"),
   OBSERVE("the admin or master role"),
   ADMIN("the admin role"),
+  /** What a job for a site needs beyond the rights of a client. */
+  REPLICATE("the admin or replication role"),
   MASTER("the master role"),
   CHUNK_SERVER("the chunk-server role"),
   SERVER("the master or chunk-server role"),
@@ -43,6 +45,7 @@ public enum Privilege {
       case WRITE_ALL -> READ_ALL.isGrantedTo(peer) && !peer.readOnly();
       case OBSERVE -> role == IdentityRole.ADMIN || role == IdentityRole.MASTER;
       case ADMIN -> role == IdentityRole.ADMIN;
+      case REPLICATE -> role == IdentityRole.ADMIN || role == IdentityRole.REPLICATION;
       case MASTER -> role == IdentityRole.MASTER;
       case CHUNK_SERVER -> role == IdentityRole.CHUNK_SERVER;
       case SERVER -> role == IdentityRole.MASTER || role == IdentityRole.CHUNK_SERVER;

@@ -224,12 +224,16 @@ public final class RoleTable {
         ObjectRequest.Verify.class,
         ObjectRequest.Authenticate.class);
     require(
-        Privilege.ADMIN,
+        Privilege.REPLICATE,
         ObjectCommand.CreateAccessKey.class,
+        ObjectCommand.CreateLimitedKey.class,
         ObjectCommand.RemoveAccessKey.class,
+        ObjectRequest.ExportAccessKeys.class,
+        TreeCommand.SetReplicatedQuota.class);
+    require(
+        Privilege.ADMIN,
         ObjectRequest.ListAccessKeys.class,
         ObjectRequest.ListKeyLimits.class,
-        ObjectCommand.CreateLimitedKey.class,
         MasterRequest.Administer.class,
         FeatureRequest.Upgrade.class,
         MonitorRequest.GetConsole.class,
@@ -243,7 +247,6 @@ public final class RoleTable {
         RecoveryRequest.Accept.class,
         RecoveryRequest.Purge.class,
         TreeCommand.SetQuota.class,
-        TreeCommand.SetReplicatedQuota.class,
         ManifestRequest.ReadManifest.class,
         ManifestRequest.ReadBackupBlock.class,
         LossRequest.LocateRemains.class,

@@ -3,8 +3,12 @@ package dev.ashlar.protocol.internal;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.MasterRequest;
 
-/** Sends the commands that the client's API does not offer, in a client's session. Thread-safe. */
+/**
+ * Sends the commands and queries that the client's API does not offer, in a client's session.
+ * Thread-safe.
+ */
 public interface CommandChannel {
   /** The user that owns the client's new files. */
   int uid();
@@ -14,4 +18,6 @@ public interface CommandChannel {
 
   /** The command takes effect at most once, however often it has to be sent. */
   <T extends MasterReply> T submit(Command command, Class<T> reply) throws AshlarException;
+
+  <T extends MasterReply> T query(MasterRequest request, Class<T> reply) throws AshlarException;
 }

@@ -21,6 +21,9 @@ public final class CopyHolds {
   /** The holder of the snapshots of the last round that is complete for a whole site. */
   public static final String SITE = "replication-site";
 
+  /** The holder of the scheduled snapshots that a job has sent, and so removes. */
+  public static final String HISTORY = "replication-history";
+
   /** The note of a base: the job, its reverse, the time of the round, and the other side. */
   public static final Pattern NOTE =
       Pattern.compile("(\\S+) (\\S+) (-?\\d{1,18}) (.*)", Pattern.DOTALL);

@@ -73,6 +73,17 @@ public sealed interface ObjectReply extends MasterReply.ObjectAnswer {
   @Tag(4523)
   record LimitedKeys(List<String> ids, List<KeyLimits> limits) implements ObjectReply {}
 
+  /** A key with all that another site needs to create it. */
+  record ExportedKey(AccessKey key, String secret, KeyLimits limits) {
+    @Override
+    public String toString() {
+      return key.toString();
+    }
+  }
+
+  @Tag(7152)
+  record ExportedKeys(List<ExportedKey> keys) implements ObjectReply {}
+
   /**
    * @param path empty if the bucket has no rules, or has left the directory in which it got them
    * @param revision changes with the rules

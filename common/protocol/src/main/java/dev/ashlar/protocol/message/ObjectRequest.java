@@ -82,6 +82,10 @@ public sealed interface ObjectRequest extends MasterRequest.ObjectQuery {
   @Tag(4513)
   record ListKeyLimits() implements ObjectRequest {}
 
+  /** Needs feature level 7. Answered by {@link ObjectReply.ExportedKeys}. */
+  @Tag(7102)
+  record ExportAccessKeys() implements ObjectRequest {}
+
   /** Needs feature level 5. Answered by {@link ObjectReply.Lifecycle}. */
   @Tag(4514)
   record GetLifecycle(long bucket) implements ObjectRequest {}

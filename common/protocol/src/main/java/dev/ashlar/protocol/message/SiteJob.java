@@ -16,7 +16,9 @@ import java.util.regex.Pattern;
  * @param peer names the other site for people
  * @param everyMs the interval of the rounds, or 0
  * @param takenMs the moment of the last complete round, by the clock of its source; or 0
- * @param members the snapshots that make up that round, and the volumes that have left the job
+ * @param members the snapshots that make up that round, and the copies at this site that have left
+ *     the job
+ * @param sharedKeys the ids of the S3 keys that the job has found or created at both sites
  */
 public record SiteJob(
     String name,
@@ -28,7 +30,8 @@ public record SiteJob(
     Scope scope,
     long everyMs,
     long takenMs,
-    List<Member> members) {
+    List<Member> members,
+    List<String> sharedKeys) {
   public static final Pattern NAME = Pattern.compile("\\w[\\w.-]{0,63}");
 
   /** The most directories and volumes of a job, which one log entry must freeze. */
@@ -40,8 +43,9 @@ public record SiteJob(
    * What a job copies.
    *
    * @param volumes whether it copies the volumes whose names begin with the prefix
+   * @param s3Keys whether it copies the S3 keys
    */
-  public record Scope(List<String> directories, boolean volumes, String prefix) {
+  public record Scope(List<String> directories, boolean volumes, String prefix, boolean s3Keys) {
     public boolean covers(String volume) {
       return volumes && volume.startsWith(prefix);
     }
@@ -54,10 +58,17 @@ public record SiteJob(
    * @param volume its name; empty for a directory
    * @param round its snapshot. That of an unchanged volume is from an earlier round
    * @param takenMs when that snapshot was taken
-   * @param removed whether the source no longer has the volume
+   * @param leftMs when the job found that the source no longer has it; otherwise 0
    */
-  public record Member(
-      String directory, String volume, String round, long takenMs, boolean removed) {
+  public record Member(String directory, String volume, String round, long takenMs, long leftMs) {
+    public boolean removed() {
+      return leftMs != 0;
+    }
+
+    public Member leftAt(long wallMs) {
+      return new Member(directory, volume, round, takenMs, wallMs);
+    }
+
     /** The path of the directory, or the name of the volume. */
     public String name() {
       return directory + volume;
@@ -81,7 +92,7 @@ public record SiteJob(
 
   /** The number of directories and volumes in the last complete round. */
   public long size() {
-    return members.stream().filter(member -> !member.removed).count();
+    return members.stream().filter(member -> !member.removed()).count();
   }
 
   /** The number of directories and volumes that an incomplete round has sent. */
@@ -96,34 +107,79 @@ public record SiteJob(
 
   /** When a side was last known to be current. An unchanged volume is as current as its job. */
   public long takenMs(ReplicaState side) {
-    return member(side.name()).filter(each -> !each.removed).isPresent()
+    return member(side.name()).filter(each -> !each.removed()).isPresent()
         ? Math.max(takenMs, side.takenMs())
         : side.takenMs();
   }
 
   public SiteJob withRole(Role next, long nextTerm) {
     return new SiteJob(
-        name, revision, next, nextTerm, peerCluster, peer, scope, everyMs, takenMs, members);
+        name,
+        revision,
+        next,
+        nextTerm,
+        peerCluster,
+        peer,
+        scope,
+        everyMs,
+        takenMs,
+        members,
+        sharedKeys);
   }
 
   public SiteJob withPeer(long cluster, String address) {
     return new SiteJob(
-        name, revision, role, term, cluster, address, scope, everyMs, takenMs, members);
+        name, revision, role, term, cluster, address, scope, everyMs, takenMs, members, sharedKeys);
   }
 
   public SiteJob withSettings(Scope nextScope, long nextEveryMs) {
     return new SiteJob(
-        name, revision, role, term, peerCluster, peer, nextScope, nextEveryMs, takenMs, members);
+        name,
+        revision,
+        role,
+        term,
+        peerCluster,
+        peer,
+        nextScope,
+        nextEveryMs,
+        takenMs,
+        members,
+        sharedKeys);
   }
 
   public SiteJob withRound(long nextTakenMs, List<Member> nextMembers) {
     return new SiteJob(
-        name, revision, role, term, peerCluster, peer, scope, everyMs, nextTakenMs, nextMembers);
+        name,
+        revision,
+        role,
+        term,
+        peerCluster,
+        peer,
+        scope,
+        everyMs,
+        nextTakenMs,
+        nextMembers,
+        sharedKeys);
+  }
+
+  public SiteJob withSharedKeys(List<String> ids) {
+    return new SiteJob(
+        name, revision, role, term, peerCluster, peer, scope, everyMs, takenMs, members, ids);
   }
 
   /** This record as it is stored. */
   public SiteJob revised() {
     return new SiteJob(
-        name, revision + 1, role, term, peerCluster, peer, scope, everyMs, takenMs, members);
+        name,
+        revision + 1,
+        role,
+        term,
+        peerCluster,
+        peer,
+        scope,
+        everyMs,
+        takenMs,
+        members,
+        sharedKeys);
   }
 }

@@ -7,7 +7,13 @@ public enum IdentityRole {
   MASTER,
   CHUNK_SERVER,
   ADMIN,
-  CLIENT;
+  CLIENT,
+
+  /**
+   * A client without limits that can also copy S3 keys and quotas between sites. Needs feature
+   * level 7.
+   */
+  REPLICATION;
 
   /** The spelling in certificates and on the command line, such as {@code chunk-server}. */
   public String label() {
@@ -22,6 +28,6 @@ public enum IdentityRole {
       }
     }
     throw new IllegalArgumentException(
-        "Unknown role '" + label + "': use master, chunk-server, admin or client");
+        "Unknown role '" + label + "': use master, chunk-server, admin, client or replication");
   }
 }

@@ -66,6 +66,8 @@ class RoleTableTest {
   private static final String OBJECTS =
       "CheckLimitedLockTerm PutDirectory Remove Verify Authenticate Delete SetVersioning SetBucketLock "
           + "SetLimitedBucketLock LiftReplicatedQuota SetRetention SetLegalHold SetLifecycle Transition ";
+  private static final String REPLICATE =
+      "CreateAccessKey CreateLimitedKey RemoveAccessKey ExportAccessKeys SetReplicatedQuota ";
   private static final String BACKUP =
       " ReadBackup PinBackup KeepBackup WriteManifest TestArchive ListArchive ReadArchive GetMasterPosition";
 
@@ -81,6 +83,13 @@ class RoleTableTest {
   }
 
   @Test
+  void jobsOfOtherSites() {
+    assertAllows(
+        PeerIdentity.of("site1", IdentityRole.REPLICATION),
+        READ + WRITE + SCAN + OBJECTS + REPLICATE);
+  }
+
+  @Test
   void admins() {
     assertAllows(
         PeerIdentity.of("a", IdentityRole.ADMIN),
@@ -88,10 +97,11 @@ class RoleTableTest {
             + WRITE
             + SCAN
             + OBJECTS
-            + "CreateAccessKey CreateLimitedKey RemoveAccessKey ListAccessKeys ListKeyLimits "
+            + REPLICATE
+            + "ListAccessKeys ListKeyLimits "
             + "LocateRemains AcceptLoss NoteOutcome RepairBlock "
             + "Administer Upgrade Start Accept Purge Revoke RotateKeys SalvageJournal GetConsole"
-            + " ListCredentials SetQuota SetReplicatedQuota ReadManifest ReadBackupBlock"
+            + " ListCredentials SetQuota ReadManifest ReadBackupBlock"
             + " GetProgress"
             + " ListEvents AddTarget RemoveTarget ListTargets TestTarget Acknowledge"
             + BACKUP);
@@ -147,7 +157,7 @@ class RoleTableTest {
   void commandForAKeyNeedsItsOwnPrivilege() {
     var submit = new MasterRequest.Submit(1, 1, 1, new ObjectCommand.RemoveAccessKey("id"));
     assertEquals(
-        Privilege.ADMIN, RoleTable.required(new MasterRequest.SubmitForKey("k", "b", submit)));
+        Privilege.REPLICATE, RoleTable.required(new MasterRequest.SubmitForKey("k", "b", submit)));
   }
 
   private static void assertAllows(PeerIdentity peer, String expected) {

@@ -54,7 +54,7 @@ record PermittedExports(Exports all, PeerIdentity client, Consumer<String> refus
     String volume = client.volume();
     return switch (client.role()) {
       case ADMIN -> true;
-      case MASTER, CHUNK_SERVER -> false;
+      case MASTER, CHUNK_SERVER, REPLICATION -> false;
       case CLIENT ->
           volume == null
               ? !Caller.of(client).isRestricted()

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
@@ -82,6 +83,18 @@ public final class AccessKeyTable {
     return t.rows(Row.class, Table.ACCESS_KEYS.key()).stream().map(Row::key).toList();
   }
 
+  public static ObjectReply.ExportedKeys export(Tables t) {
+    t.requireLevel(FeatureLevel.REPLICA_ROLES, "Copying S3 keys");
+    return new ObjectReply.ExportedKeys(
+        t.rows(Row.class, Table.ACCESS_KEYS.key()).stream()
+            .map(row -> new ObjectReply.ExportedKey(row.key, row.secret, limits(t, row.key.id())))
+            .toList());
+  }
+
+  private static KeyLimits limits(Tables t, String id) {
+    return t.getOrDefault(KeyLimits.class, Table.KEY_LIMITS.key(id), KeyLimits.NONE);
+  }
+
   /** For gateways that know no limits. */
   public static ObjectReply.Verified verify(Tables t, ObjectRequest.Verify m) {
     ObjectReply.Authenticated result = authenticate(t, m);
@@ -101,8 +114,7 @@ public final class AccessKeyTable {
       throw new Refusal(ErrorCode.CONFLICT, "The signature does not match");
     }
     return new ObjectReply.Authenticated(
-        new ObjectReply.Verified(row.key, signingKey),
-        t.getOrDefault(KeyLimits.class, Table.KEY_LIMITS.key(m.id()), KeyLimits.NONE));
+        new ObjectReply.Verified(row.key, signingKey), limits(t, m.id()));
   }
 
   private static Row existing(Tables t, String id) {

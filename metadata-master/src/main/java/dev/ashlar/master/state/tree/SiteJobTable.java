@@ -12,7 +12,7 @@ import java.util.List;
 /** Stores the replication jobs that cover several directories and volumes. */
 public final class SiteJobTable {
   private static final int MAX_JOBS = 16;
-  private static final int MAX_BYTES = 128 << 10;
+  private static final int MAX_BYTES = 256 << 10;
 
   private SiteJobTable() {}
 
