@@ -141,16 +141,11 @@ public final class Restorer {
       AshlarFileSystem fs, World world, TreeLock lock, Snapshot round, Consumer<String> notices)
       throws IOException {
     if (TreeReceiver.firstChange(fs, round, round.directory()) != null) {
-      new Restorer(fs, world, lock, round)
-          .restoreOrUndo(
-              List.of(),
-              ClusterDirectories::isUpload,
-              safety ->
-                  notices.accept(
-                      "It returns to the last complete round; "
-                          + safety.name()
-                          + " has the state before"),
-              notices);
+      Restorer restorer = new Restorer(fs, world, lock, round);
+      Snapshot safety = restorer.takeSafety();
+      notices.accept(
+          "It returns to the last complete round; " + safety.name() + " has the state before");
+      restorer.restoreAll(safety);
     }
   }
 

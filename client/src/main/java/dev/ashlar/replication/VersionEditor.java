@@ -200,6 +200,9 @@ final class VersionEditor {
       if (history == null && !locks.isLocked(file.getKey())) {
         fs.unlink(file.getValue().directory(), file.getValue().name());
         vacated.add(file.getValue());
+      } else if (history == null && fs.featureLevel() >= FeatureLevel.REPLICA_ROLES) {
+        // It may be newer than the current version, which must keep its id.
+        fs.setxattr(file.getValue().directory(), BucketXattrs.MERGED, new byte[0], false, false);
       }
     }
     for (ObjectReply.Placed place : vacated) {

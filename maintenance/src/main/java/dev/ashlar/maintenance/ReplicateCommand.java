@@ -63,7 +63,7 @@ public final class ReplicateCommand extends DescribedCommand {
     super(
         """
         replicate DIR|--volume NAME --to HOST:PORT,... [--to-credentials DIR] [--every TIME]
-        replicate --job NAME [DIR]... [--volumes] --to HOST:PORT,... [--every TIME|--switch|--back]\
+        replicate --job NAME [DIR]... [--volumes] --to HOST:PORT,... [--every TIME|--serve|--switch|--back]\
         """,
         "copy the changes of directories and volumes to another cluster",
         """
@@ -110,6 +110,9 @@ public final class ReplicateCommand extends DescribedCommand {
         .addOption(
             CommandOptions.flag(
                 "switch", "hand the job's data over to the other cluster, without any loss"))
+        .addOption(
+            CommandOptions.flag(
+                "serve", "run the job as the clusters have stored it, at its interval"))
         .addOption(CommandOptions.flag("back", "take the job's data back from the other cluster"))
         .addOption(CommandOptions.value("every", "TIME", "start a round at this interval"))
         .addOption(
@@ -144,7 +147,7 @@ public final class ReplicateCommand extends DescribedCommand {
       runSiteJob(in);
       return ExitCode.GOOD;
     }
-    for (String option : List.of("volumes", "prefix", "s3-keys", "switch", "back")) {
+    for (String option : List.of("volumes", "prefix", "s3-keys", "serve", "switch", "back")) {
       if (in.has(option)) {
         throw new UsageException("--" + option + " needs --job NAME");
       }
@@ -156,8 +159,9 @@ public final class ReplicateCommand extends DescribedCommand {
     JobSettings.Options options = jobOptions(in);
     if (in.has("end") && !in.has("to")) {
       try (Connection here = Connection.open(in)) {
-        ReplicationJob.end(
-            null, side(in, here.fs(), source, _ -> {}), options.keep(), line -> say(in, line));
+        ReplicationJob.Side copy = side(in, here.fs(), source, _ -> {});
+        Promotion.requireNoMember(copy);
+        ReplicationJob.end(null, copy, options.keep(), line -> say(in, line));
       }
       return ExitCode.GOOD;
     }
@@ -216,7 +220,7 @@ public final class ReplicateCommand extends DescribedCommand {
       try (Connection here = Connection.open(in);
           AshlarFileSystem there =
               AshlarFileSystem.connect(remoteConfig(in), remoteCredentials(in))) {
-        var _ = job.define(here.fs(), there);
+        job.defineService(here.fs(), there);
       }
       return;
     }

@@ -19,6 +19,7 @@ import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.Job;
 import dev.ashlar.protocol.internal.JobReporter;
 import dev.ashlar.protocol.internal.JobRunner;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.JobStatus;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.MonitorRequest.ReportJob;
@@ -43,6 +44,8 @@ import org.jspecify.annotations.Nullable;
 final class SiteJobRun implements SiteReplication.Listener {
   private static final Duration RETRY = Duration.ofSeconds(5);
 
+  private static final Duration DEFAULT_INTERVAL = Duration.ofMinutes(5);
+
   /** How often a job whose sites have diverged looks for a failback. */
   private static final Duration STOPPED_PAUSE = Duration.ofSeconds(30);
 
@@ -62,10 +65,15 @@ final class SiteJobRun implements SiteReplication.Listener {
   private final AtomicLong sentBytes = new AtomicLong();
   private final AtomicLong failures = new AtomicLong();
   private volatile List<String> lacks = List.of();
+  private volatile boolean isOutage;
+
+  /** It applies until a round has succeeded. */
+  private boolean force;
 
   SiteJobRun(Invocation in, JobSettings.Options options) throws UsageException {
     this.in = in;
     this.options = options;
+    force = in.has("force");
     name = in.text("job", "");
     if (!SiteJob.NAME.matcher(name).matches()) {
       throw new UsageException("--job needs a name of up to 64 letters, digits and . _ -");
@@ -75,10 +83,14 @@ final class SiteJobRun implements SiteReplication.Listener {
         throw new UsageException("--job keeps all names, and cannot be combined with --" + option);
       }
     }
-    if (Stream.of("every", "switch", "back", "end").filter(in::has).count() > 1) {
-      throw new UsageException("Give only one of --every, --switch, --back and --end");
+    if (Stream.of("every", "serve", "switch", "back", "end").filter(in::has).count() > 1) {
+      throw new UsageException("Give only one of --every, --serve, --switch, --back and --end");
     }
     scope = scope(in);
+    if (in.has("serve") && (scope != null || !options.equals(JobSettings.Options.NONE))) {
+      throw new UsageException(
+          "--serve runs the job as it is stored: change it with a command of its own");
+    }
   }
 
   /** Null if the command line names nothing to copy. */
@@ -152,34 +164,41 @@ final class SiteJobRun implements SiteReplication.Listener {
     SiteReplication.end(site, null, name, options.keep(), this::notice);
   }
 
+  /** Creates or changes the job, and gives it an interval if it has none. */
+  void defineService(AshlarFileSystem here, AshlarFileSystem there) throws IOException {
+    SiteReplication job = define(here, there);
+    if (job.find().orElseThrow().everyMs() == 0) {
+      job.define(null, new JobSettings.Options(null, null, null, null, DEFAULT_INTERVAL), false);
+    }
+  }
+
   /** Creates or changes the job at both sites, and returns it. */
-  SiteReplication define(AshlarFileSystem here, AshlarFileSystem there) throws IOException {
+  private SiteReplication define(AshlarFileSystem here, AshlarFileSystem there) throws IOException {
     SiteReplication job = open(here, there);
-    job.define(scope, options.every());
+    job.define(scope, options, in.has("force"));
     return job;
   }
 
   private SiteReplication open(AshlarFileSystem here, AshlarFileSystem there)
       throws AshlarException {
-    return new SiteReplication(site(in, here), site(in, there), name, options, this);
+    return new SiteReplication(site(in, here), site(in, there), name, this);
   }
 
   void run(AshlarFileSystem here, AshlarFileSystem there) throws IOException, InterruptedException {
-    Duration every = options.every();
     if (in.has("end")) {
       open(here, there).end(options.keep());
     } else if (in.has("switch")) {
       define(here, there).switchOver();
     } else if (in.has("back")) {
       define(here, there).failBack();
-    } else if (every == null) {
-      round(define(here, there), in.has("force"), true);
+    } else if (options.every() == null && !in.has("serve")) {
+      round(define(here, there), true);
     } else {
-      serve(here, there, every);
+      serve(here, there);
     }
   }
 
-  private void round(SiteReplication job, boolean force, boolean thorough) throws IOException {
+  private void round(SiteReplication job, boolean thorough) throws IOException {
     long before = sentBytes.get();
     SiteJob done = job.round(force, thorough);
     copiedMs.set(done.takenMs());
@@ -189,29 +208,39 @@ final class SiteJobRun implements SiteReplication.Listener {
             .formatted(name, done.peer(), Sizes.human(sentBytes.get() - before), changed));
   }
 
-  /** Runs rounds for as long as this process has the job's lock, and otherwise waits for that. */
-  private void serve(AshlarFileSystem here, AshlarFileSystem there, Duration every)
+  /**
+   * Runs rounds for as long as this process has the job's lock, and otherwise waits for that.
+   * Returns when the job has been ended.
+   */
+  private void serve(AshlarFileSystem here, AshlarFileSystem there)
       throws IOException, InterruptedException {
     JobRunner runner =
         new JobRunner("replication", name + " to " + in.text("to", ""), RealWorld.INSTANCE);
-    boolean force = in.has("force");
-    boolean defined = false;
+    boolean defined = in.has("serve");
     while (true) {
-      try (JobLock lock =
-              new JobLock(
-                  here,
-                  name,
-                  JobLock.Kind.SERVICE,
-                  () -> notice("Another process runs this job; standing by"));
-          var _ =
-              new JobReporter(() -> here.admin().monitor(report(runner), MasterReply.Done.class))) {
-        SiteReplication job = defined ? open(here, there) : define(here, there);
-        defined = true;
-        while (lock.isHeld()) {
-          long startNs = System.nanoTime();
-          Duration pause = attempt(runner, job, force, every);
-          force &= runner.report().status().failing();
-          Thread.sleep(pause.minusNanos(System.nanoTime() - startNs));
+      try {
+        if (!defined) { // not at a takeover, which would undo later changes
+          var _ = define(here, there);
+          defined = true;
+        }
+        try (JobLock lock =
+                new JobLock(
+                    here,
+                    name,
+                    JobLock.Kind.SERVICE,
+                    () -> notice("Another process runs this job; standing by"));
+            var _ =
+                new JobReporter(
+                    () -> here.admin().monitor(report(runner), MasterReply.Done.class))) {
+          if (!repeat(open(here, there), lock, runner)) {
+            notice(
+                "Job "
+                    + name
+                    + " has ended. 'ashlar replication rm "
+                    + name
+                    + "' removes its service from this host");
+            return;
+          }
         }
       } catch (AshlarException e) {
         if (!defined && ARGUMENT_ERRORS.contains(e.code())) {
@@ -223,37 +252,62 @@ final class SiteJobRun implements SiteReplication.Listener {
     }
   }
 
-  /** Health warns when the copy is overdue, so only failures before the first round are its own. */
-  private ReportJob report(JobRunner runner) {
-    ReportJob report = runner.report();
-    return report.status().lastSuccessMs() == 0 ? report : new ReportJob(report.status(), lacks);
+  /** Returns true once the lock is lost, and false once the job has ended. */
+  private boolean repeat(SiteReplication job, JobLock lock, JobRunner runner)
+      throws IOException, InterruptedException {
+    Duration retry = RETRY;
+    while (lock.isHeld()) {
+      SiteJob stored = job.find().orElse(null);
+      if (stored == null) {
+        return false;
+      }
+      Duration every =
+          stored.everyMs() == 0 ? DEFAULT_INTERVAL : Duration.ofMillis(stored.everyMs());
+      long startNs = System.nanoTime();
+      Duration pause = every;
+      try {
+        if (!attempt(runner, job)) {
+          pause = STOPPED_PAUSE;
+        }
+        retry = RETRY;
+      } catch (AshlarException e) {
+        complain(e);
+        isOutage = Retry.isOutage(e);
+        pause = ReplicationJob.isRefusal(e) ? every : Collections.min(List.of(every, retry));
+        retry = isOutage ? RETRY : pause.multipliedBy(2);
+      }
+      Thread.sleep(pause.minusNanos(System.nanoTime() - startNs));
+    }
+    return true;
   }
 
-  /** Returns the time from the start of this round to that of the next. */
-  private Duration attempt(JobRunner runner, SiteReplication job, boolean force, Duration every)
-      throws IOException, InterruptedException {
+  /** While the other site cannot be reached, it is enough that health calls the copy overdue. */
+  private ReportJob report(JobRunner runner) {
+    ReportJob report = runner.report();
+    return report.failures().isEmpty() || (isOutage && report.status().lastSuccessMs() != 0)
+        ? new ReportJob(report.status(), lacks)
+        : report;
+  }
+
+  /** Returns false if the sites have diverged, which health reports. */
+  private boolean attempt(JobRunner runner, SiteReplication job) throws IOException {
     AtomicReference<Promotion.@Nullable JobStopped> stopped = new AtomicReference<>();
-    try {
-      runner.runOrThrow(
-          Job.measured(
-              () -> {
-                try {
-                  round(job, force, false);
-                } catch (Promotion.JobStopped e) {
-                  stopped.set(e); // health reports the demotion
-                }
-              },
-              () -> List.of(new JobStatus.Count("bytes_done", sentBytes.get()))));
-    } catch (AshlarException e) {
-      complain(e);
-      return ReplicationJob.isRefusal(e) ? every : Collections.min(List.of(every, RETRY));
-    }
+    runner.runOrThrow(
+        Job.measured(
+            () -> {
+              try {
+                round(job, false);
+                force = false;
+              } catch (Promotion.JobStopped e) {
+                stopped.set(e);
+              }
+            },
+            () -> List.of(new JobStatus.Count("bytes_done", sentBytes.get()))));
     Promotion.JobStopped reason = stopped.get();
-    if (reason == null) {
-      return every;
+    if (reason != null) {
+      complain(reason);
     }
-    complain(reason);
-    return Collections.max(List.of(every, STOPPED_PAUSE));
+    return reason == null;
   }
 
   private void complain(IOException failure) {

@@ -23,9 +23,9 @@ final class AcknowledgeCommand extends DescribedCommand {
         "accept a deliberate lack of redundancy or a SMART warning, so that health is silent",
         """
         NO_REDUNDANCY takes the path of the data that may have one copy. "may fail" then describes the other data.
-        HOST_LOSS_NOT_SURVIVED, DOMAIN_LOSS_NOT_SURVIVED, MASTERS_NOT_REDUNDANT, DATA_NOT_COPIED and
-        DISK_LOSS_NOT_ABSORBED take no path,
+        HOST_LOSS_NOT_SURVIVED, DOMAIN_LOSS_NOT_SURVIVED, MASTERS_NOT_REDUNDANT and DISK_LOSS_NOT_ABSORBED take no path,
         and change no figure. They end a minute after their warning has gone. 'health' lists what was acknowledged.
+        DATA_NOT_COPIED takes a path; without one, all paths that it names now are meant.
         A SMART warning takes a disk; without one, all disks that have it now are meant. It returns when it gets worse.
         """,
         "ashlar acknowledge NO_REDUNDANCY /scratch",

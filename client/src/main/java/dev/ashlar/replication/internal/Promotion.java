@@ -41,6 +41,7 @@ public final class Promotion {
   /** It may be repeated. */
   public static void promote(ReplicationJob.Side side, Consumer<String> notices)
       throws IOException {
+    requireNoMember(side);
     promote(side, null, notices, notices);
   }
 
@@ -55,9 +56,17 @@ public final class Promotion {
     promote(side, state, notices, _ -> {});
   }
 
-  /** Lets rounds replace a side that was promoted, but has lost to a later promotion. */
-  public static void revoke(ReplicationJob.Side side) throws IOException {
-    new SnapshotList(side.replica()).release(CopyHolds.PROMOTED);
+  /** Refuses to take one member out of a job for a site, which would stop or undo that. */
+  public static void requireNoMember(ReplicationJob.Side side) throws IOException {
+    SideRoles roles = SideRoles.of(side.replica()).orElse(null);
+    for (ReplicaState state : roles == null ? List.<ReplicaState>of() : roles.states()) {
+      if (state.role().isReadOnly() && !state.siteJob().isEmpty()) {
+        throw new AshlarException(
+            ErrorCode.CONFLICT,
+            "%1$s belongs to job %2$s, which fails over as a whole: run 'ashlar replication promote %2$s', or get writable clones with 'ashlar replication drill %2$s'"
+                .formatted(state.title(), state.siteJob()));
+      }
+    }
   }
 
   /**

@@ -72,7 +72,7 @@ public record ReplicationJob(
    */
   public Point round(JobSettings.Options options, boolean forced, boolean current)
       throws IOException {
-    Point round = roundOrDemote(options, forced, current, null, null);
+    Point round = roundOrDemote(options, forced, current);
     SideRoles roles = SideRoles.of(from.replica).orElse(null);
     ReplicaState demoted =
         roles == null || !forced
@@ -93,7 +93,14 @@ public record ReplicationJob(
       Point snapshot, @Nullable Point former, JobSettings.Options options, boolean forced)
       throws IOException {
     try {
-      return roundOrDemote(options, forced, true, snapshot, former);
+      if (forced) {
+        new SnapshotList(to.replica).release(CopyHolds.PROMOTED);
+      }
+      Point round = transferRound(options, forced, true, snapshot, former);
+      if (forced) { // see demoteMember
+        new SnapshotList(to.replica).release(CopyHolds.SOURCE + from.id);
+      }
+      return round;
     } catch (IOException | RuntimeException e) {
       try {
         if (to.replica.interrupted().isEmpty() && !new SnapshotList(to.replica).has(snapshot)) {
@@ -115,15 +122,10 @@ public record ReplicationJob(
     return snapshot.startsWith(JobHistory.prefix(to.id));
   }
 
-  private Point roundOrDemote(
-      JobSettings.Options options,
-      boolean forced,
-      boolean current,
-      @Nullable Point taken,
-      @Nullable Point former)
+  private Point roundOrDemote(JobSettings.Options options, boolean forced, boolean current)
       throws IOException {
     try {
-      return transferRound(options, forced, current, taken, former);
+      return transferRound(options, forced, current, null, null);
     } catch (Promotion.JobStopped e) {
       try {
         var _ = demoteSource();
@@ -134,6 +136,46 @@ public record ReplicationJob(
       }
       throw e;
     }
+  }
+
+  /**
+   * Like {@link #demoteSource}, for a member of a job for a site, which may not have sent a round
+   * yet.
+   *
+   * @param promoted the round that the other site has taken over, or null. Later ones are removed,
+   *     so that their writes count as unsent
+   */
+  public boolean demoteMember(@Nullable String promoted) throws IOException {
+    String holder = CopyHolds.SOURCE + to.id;
+    SnapshotList own = new SnapshotList(from.replica);
+    List<Point> held = own.heldBy(holder);
+    Point base =
+        Stream.of(
+                own.where(point -> point.name().equals(promoted)),
+                held,
+                own.heldBy(CopyHolds.PROMOTED))
+            .flatMap(List::stream)
+            .findFirst()
+            .orElse(null);
+    if (base == null) {
+      base = from.replica.snapshot(unusedName(JobHistory.prefix(to.id), own, own), false);
+    }
+    if (!held.equals(List.of(base))) {
+      JobNote.Job job = new JobNote.Job(to.id, JobSettings.initial(List.of(), true));
+      own.moveHold(
+          base,
+          holder,
+          own.note(holder).orElse(new JobNote(job, null, base.createdNs() / 1_000_000, to.title)));
+    }
+    if (base.name().equals(promoted)) {
+      List<Point> later =
+          own.points.subList(own.points.indexOf(base) + 1, own.points.size()).stream()
+              .filter(point -> isOwnRound(point.name()))
+              .toList();
+      own.release(CopyHolds.SITE, later);
+      var _ = own.remove(later);
+    }
+    return demoteSource();
   }
 
   /**
@@ -510,13 +552,25 @@ public record ReplicationJob(
    *
    * @param outgoing the id of the job from {@code to} to the other side
    */
-  public static void leave(@Nullable Side from, Side to, String outgoing, @Nullable Integer keep)
+  public static void leave(
+      @Nullable Side from,
+      Side to,
+      String outgoing,
+      @Nullable Integer keep,
+      Consumer<String> notices)
       throws IOException {
     SnapshotList own = new SnapshotList(to.replica);
     boolean wasCopy =
         !own.heldBy(CopyHolds.COPY).isEmpty() || !own.heldBy(CopyHolds.PROMOTED).isEmpty();
+    if (to.replica instanceof DirectoryReplica tree && tree.interrupted().isPresent()) {
+      try (TreeLock lock = new TreeLock(tree.fs(), Site.of(tree).top())) {
+        TreeReceiver.abandon(tree.fs(), Site.of(tree).world(), lock, tree.path(), notices);
+      }
+    }
     if (wasCopy) {
       end(from, to, keep, _ -> {});
+    } else {
+      var _ = own.remove(List.of(new Point(TreeReceiver.MARKER, 0, 0)));
     }
     own.release(CopyHolds.SOURCE + outgoing);
     var _ = own.remove(own.named(JobHistory.prefix(outgoing)));
@@ -524,6 +578,8 @@ public record ReplicationJob(
       SnapshotList source = new SnapshotList(from.replica);
       source.release(CopyHolds.COPY);
       source.release(CopyHolds.PROMOTED);
+      source.release(CopyHolds.SOURCE + to.id);
+      var _ = source.remove(source.named(JobHistory.prefix(to.id)));
     }
   }
 

@@ -109,7 +109,7 @@ public final class ReplicationCommand extends DescribedCommand {
     return options.addOption(
         CommandOptions.flag(
             "force",
-            "sync: replace the changes of the copy; back: also if the copy was not promoted; rm: remove only the service"));
+            "add: replace a site of the job that was lost; sync: replace the changes of the copy; back: also if the copy was not promoted; rm: remove only the service"));
   }
 
   @Override
@@ -140,7 +140,10 @@ public final class ReplicationCommand extends DescribedCommand {
     switch (action) {
       case "run" -> { // the service
         try {
-          if (job.containsKey("s3-keys")) {
+          if (job.containsKey(JOB)) {
+            job.put("serve", "");
+          }
+          if (Files.exists(home.resolve(OWN_CREDENTIALS))) {
             job.put("credentials", home.resolve(OWN_CREDENTIALS).toString());
           }
           return run(in, job, home);
@@ -197,8 +200,11 @@ public final class ReplicationCommand extends DescribedCommand {
     }
     Map<String, String> job =
         new TreeMap<>(Map.of(TO, String.join(",", invitation.masters()), "every", "5m"));
-    if (directory.size() > 1 || Stream.of("volumes", "prefix", "s3-keys").anyMatch(in::has)) {
+    if ((directory.size() != 1 && !in.has("volume"))
+        || Stream.of("volumes", "prefix", "s3-keys").anyMatch(in::has)) {
       job.put(JOB, name);
+      job.remove("every"); // the job keeps its interval
+      job.putAll(in.has("force") ? Map.of("force", "") : Map.of());
     }
     if (!directory.isEmpty()) {
       job.put(
@@ -211,7 +217,8 @@ public final class ReplicationCommand extends DescribedCommand {
     if (job.values().stream().anyMatch(value -> value.chars().anyMatch(Character::isISOControl))) {
       throw new UsageException("A job cannot store a name with control characters");
     }
-    if (in.has("s3-keys") && !Files.isReadable(host.ca.resolve(CertificateAuthority.KEY_FILE))) {
+    boolean hasCa = Files.isReadable(host.ca.resolve(CertificateAuthority.KEY_FILE));
+    if (in.has("s3-keys") && !hasCa) {
       throw new FailedException(
           "--s3-keys needs the CA in "
               + host.ca
@@ -224,7 +231,10 @@ public final class ReplicationCommand extends DescribedCommand {
       Host.makeDirectory(home, 0755);
       invitation.unpack(host, home.resolve("credentials"));
       host.giveToService(home.resolve("credentials"));
-      if (in.has("s3-keys")) {
+      if (job.containsKey(JOB)) {
+        job.keySet().retainAll(List.of(JOB, TO, "http")); // the clusters have stored the rest
+      }
+      if (job.containsKey(JOB) && hasCa) {
         Path own = home.resolve(OWN_CREDENTIALS);
         host.machine.issue(
             host.ca, PeerIdentity.of(holder(), IdentityRole.REPLICATION), List.of(), own);

@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.core.sync.RequestBody;
@@ -53,6 +54,34 @@ class BucketFailoverTest extends BucketSites {
                       new S3Site.Version("k", stray, 3, false))),
           () -> at.versions(bucket).toString());
     }
+  }
+
+  @Test
+  void promotionOfASiteUndoesABucketThatIsAheadAndKeepsItsLockedVersions() throws IOException {
+    createWithLock();
+    String kept = first.put(bucket, "k", 1);
+    first.retain(bucket, "k", kept, "COMPLIANCE", tomorrow);
+    String job = "replicate --job " + bucket + second.site.target();
+    String later = "/later-" + bucket;
+    first.site.run("mkdir " + later);
+    first.site.run(job + " " + path + " " + later);
+    String ahead = first.put(bucket, "k", 2);
+    first.retain(bucket, "k", ahead, "COMPLIANCE", tomorrow);
+    first.put(bucket, "unlocked", 3);
+    first.site.run("mkdir " + later + "/a " + later + "/b");
+    second.site.administer("quota set " + later + " --files 1");
+    assertTrue(first.site.refused(job).contains(later));
+
+    second.site.administer("replication promote " + bucket);
+    Set<S3Site.Version> wanted =
+        Set.of(new S3Site.Version("k", kept, 1, true), new S3Site.Version("k", ahead, 2, false));
+    assertEquals(wanted, Set.copyOf(second.versions(bucket)));
+    first.site.run(job + " --back");
+    assertEquals(wanted, Set.copyOf(first.versions(bucket)));
+    assertTrue(
+        S3Site.fails(
+            () -> first.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(ahead)), 403));
+    assertTrue(S3Site.fails(() -> second.hold(bucket, "k", kept, true), 403));
   }
 
   @Test

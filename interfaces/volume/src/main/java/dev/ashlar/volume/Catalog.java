@@ -16,6 +16,7 @@ import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.replication.internal.SideRoles;
 import dev.ashlar.volume.internal.files.AbsorptionWait;
 import dev.ashlar.volume.internal.files.Bases;
 import dev.ashlar.volume.internal.files.LogHead;
@@ -389,5 +390,9 @@ final class Catalog {
         Optional.empty(),
         ErrorCode.NOT_FOUND,
         ErrorCode.NO_ATTRIBUTE);
+  }
+
+  SideRoles roles(VolumeName volume) throws AshlarException {
+    return new SideRoles(fs, directory(), volume.volume());
   }
 }

@@ -54,7 +54,7 @@ record ReplicatedRounds(Catalog catalog, VolumeName volume) {
 
   /** The holders of the jobs for a site that cover the volume. */
   private Set<String> siteHolders() throws AshlarException {
-    SideRoles roles = new SideRoles(catalog.fs, catalog.directory(), volume.volume());
+    SideRoles roles = catalog.roles(volume);
     roles.requireNoCopy();
     Set<String> holders = new HashSet<>();
     for (SiteJob job : catalog.fs.snapshots().siteJobs()) {

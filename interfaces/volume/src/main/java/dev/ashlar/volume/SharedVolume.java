@@ -245,6 +245,7 @@ final class SharedVolume implements BlockDevice {
         return true;
       }
       requireAttached();
+      attacher.catalog().roles(name).requireNoCopy(); // a lease would hold up its job
       Claim claim = attacher.claim();
       if (claim != null && claimSeen == null) {
         claim.publish();

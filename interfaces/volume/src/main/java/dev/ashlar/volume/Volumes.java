@@ -162,6 +162,8 @@ public final class Volumes {
   /** Attaches a volume for writing. Waits for the lease of a dead writer to expire. */
   public AttachedVolume attach(VolumeName name, LongSupplier memoryBytes) throws AshlarException {
     requireKind(name, false);
+    var _ = catalog.get(name);
+    catalog.roles(name).requireNoCopy();
     return attacher.serve(name, attacher.takeOver(name), memoryBytes, false);
   }
 

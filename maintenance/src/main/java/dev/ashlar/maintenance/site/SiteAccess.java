@@ -5,6 +5,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.World;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.message.ClusterStatus;
@@ -115,6 +116,11 @@ public final class SiteAccess {
     return roles;
   }
 
+  boolean isCopy(String name) throws AshlarException {
+    ReplicaState state = roles().get(name);
+    return state != null && state.role() == ReplicaState.Role.COPY;
+  }
+
   /** The names of the volumes that a job covers. */
   List<String> volumesIn(SiteJob job) throws AshlarException {
     SiteJob.Scope scope = job.scope();
@@ -147,10 +153,17 @@ public final class SiteAccess {
 
   /** Also ends the holds that a killed process has left on the snapshots of incomplete rounds. */
   void releaseOthers(Member kept) throws IOException {
-    Replica.Protector protector = protector(kept);
+    releaseAllBut(kept.name(), kept.round());
+  }
+
+  void releaseAll(String name) throws IOException {
+    var _ = Calls.attempt(() -> releaseAllBut(name, ""), ErrorCode.NOT_FOUND);
+  }
+
+  private void releaseAllBut(String name, String kept) throws IOException {
+    Replica.Protector protector = Objects.requireNonNull(replica(name).protector());
     for (Map.Entry<String, TreeReply.Protection> each : protector.protections().entrySet()) {
-      if (!each.getKey().equals(kept.round())
-          && each.getValue().holders().contains(CopyHolds.SITE)) {
+      if (!each.getKey().equals(kept) && each.getValue().holders().contains(CopyHolds.SITE)) {
         protector.release(new Replica.Point(each.getKey(), 0, 0), CopyHolds.SITE);
       }
     }

@@ -7,6 +7,7 @@ import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
+import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Trees;
 import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
@@ -96,6 +97,11 @@ public final class SiteDrill {
     for (VolumeName clone : site.volumes.names(volumePrefix(job))) {
       if (!clone.isSnapshot()) {
         site.volumes.removeWithSnapshots(clone);
+      }
+    }
+    for (TreeReply.Snapshot left : site.fs.snapshots().list(0)) { // of an interrupted drill
+      if (left.name().equals("before-clone") && left.path().startsWith(home(job) + "/")) {
+        site.fs.snapshots().delete(left.directory(), left.name());
       }
     }
     new Trees(site.fs, site.world).delete(Attr.ROOT, home(job).substring(1));

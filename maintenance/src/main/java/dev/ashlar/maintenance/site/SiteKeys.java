@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gives the copy of a job the S3 keys of the site in use. It replaces or removes only keys that
@@ -87,30 +88,39 @@ final class SiteKeys {
         shared.remove(id);
       }
     }
+    List<ExportedKey> replaced =
+        wanted.values().stream()
+            .filter(
+                key -> shared.contains(key.key().id()) && isNewer(key, present.get(key.key().id())))
+            .toList();
+    // A key is on record only while both sites have it, or a kill would look like its removal.
+    replaced.forEach(key -> shared.remove(key.key().id()));
+    shared.retainAll(present.keySet());
+    record(List.copyOf(shared));
+    for (ExportedKey key : replaced) {
+      remove(to, present, key.key().id());
+    }
     List<String> lacks = new ArrayList<>();
     for (ExportedKey key : wanted.values()) {
       String id = key.key().id();
       ExportedKey other = present.get(id);
-      if (other == null || isSame(key, other)) {
+      if (other == null ? create(key) : isSame(key, other)) {
         shared.add(id);
-      } else if (shared.contains(id) && other.key().createdMs() < key.key().createdMs()) {
-        remove(to, present, id);
       } else {
         lacks.add(
-            "the S3 key " + id + ", because it has another key with that id: remove one of them");
-      }
-    }
-    // After a kill, a key that is not on record would outlive its removal at the source.
-    record(List.copyOf(shared));
-    for (ExportedKey key : wanted.values()) {
-      if (!present.containsKey(key.key().id()) && !create(key)) {
-        lacks.add(
             "the S3 key "
-                + key.key().id()
-                + ", because it has no room for it: remove other keys there");
+                + id
+                + (other == null
+                    ? ", because it has no room for it: remove other keys there"
+                    : ", because it has another key with that id: remove one of them"));
       }
     }
+    record(List.copyOf(shared));
     return lacks;
+  }
+
+  private static boolean isNewer(ExportedKey key, @Nullable ExportedKey other) {
+    return other != null && !isSame(key, other) && other.key().createdMs() < key.key().createdMs();
   }
 
   private static boolean isSame(ExportedKey one, ExportedKey other) {

@@ -7,15 +7,16 @@ import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.TreeReceiver;
 import dev.ashlar.replication.internal.Promotion;
+import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Puts the copy of a whole job into use, as of its last complete round. A member stays read-only
@@ -37,38 +38,59 @@ public final class SitePromotion {
     SiteJob job = claim(site, name, peerTerm);
     Map<String, ReplicaState> roles = site.roles();
     roles.values().removeIf(state -> !state.role().isReadOnly());
-    // A demoted member may be ahead of the round. It stays so, unless a failback has replaced some.
-    boolean anyCopy =
-        job.members().stream().anyMatch(m -> !m.removed() && is(Role.COPY, roles.get(m.name())));
-    List<Member> members = new ArrayList<>(job.members());
-    members.sort(Comparator.comparing(member -> is(Role.COPY, roles.get(member.name()))));
-    for (Member member : members) {
+    List<String> missing = new ArrayList<>();
+    for (Member member : job.members()) {
       ReplicaState state = roles.remove(member.name());
-      if (state != null && member.removed()) {
-        notices.accept(member.name() + " had left the job, and stays read-only");
+      if (member.removed()) {
+        if (state != null) {
+          notices.accept(member.name() + " had left the job, and stays read-only");
+        }
       } else if (state != null) {
+        // Until a failback begins, a site that was in use keeps its writes since the round.
         Promotion.promoteMember(
             site.side(member.name()),
-            anyCopy ? member.round() : null,
+            job.received() ? member.round() : null,
             notice -> notices.accept(member.name() + ": " + notice));
+      } else if (job.received() && !finish(site, member)) {
+        missing.add(member.name());
       }
     }
-    for (String volume : roles.keySet()) {
-      if (SiteAccess.isVolume(volume) && job.scope().covers(volume)) {
+    for (ReplicaState state : roles.values()) {
+      if (job.covers(state) && state.role() == Role.DEMOTED) { // it was never sent
+        Promotion.promoteMember(site.side(state.name()), null, notices);
+      } else if (job.covers(state)) {
         notices.accept(
-            volume
-                + " arrived after the last complete round, and stays read-only. To use it, run 'ashlar promote --volume "
-                + volume
-                + "'");
+            "%s arrived after the last complete round, and stays read-only. To use it, run 'ashlar promote %s'"
+                .formatted(
+                    state.name(),
+                    state.volume().isEmpty() ? state.name() : "--volume " + state.name()));
       }
+    }
+    if (job.received()) {
+      var _ = site.store(site.require(name).withReceived(false));
     }
     notices.accept(
         "This site has taken over, with the round of "
             + Instant.ofEpochSecond(job.takenMs() / 1_000));
+    if (!missing.isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.NOT_FOUND,
+          "Everything else is promoted, but "
+              + String.join(", ", missing)
+              + " has been renamed or removed at this site: find it with 'ashlar replication list', and run 'ashlar promote' for it");
+    }
   }
 
-  private static boolean is(Role role, @Nullable ReplicaState state) {
-    return state != null && state.role() == role;
+  /** Tidies up a member that an interrupted promotion has done. Returns false if it is gone. */
+  private static boolean finish(SiteAccess site, Member member) throws IOException {
+    Replica replica = site.replica(member.name());
+    if (SiteAccess.isVolume(member.name())) {
+      var _ =
+          Calls.attempt(
+              () -> site.volumes.remove(new VolumeName(member.name(), TreeReceiver.MARKER)),
+              ErrorCode.NOT_FOUND);
+    }
+    return replica.snapshots().stream().anyMatch(point -> point.name().equals(member.round()));
   }
 
   /** Keeps a running round from completing, and returns the record that counts from then on. */

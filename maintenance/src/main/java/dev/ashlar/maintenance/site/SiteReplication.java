@@ -2,23 +2,24 @@ package dev.ashlar.maintenance.site;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeCommand;
-import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.replication.Change;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -42,12 +43,10 @@ public final class SiteReplication {
   private final SiteAccess home;
   private final SiteAccess peer;
   private final String name;
-  private final JobSettings.Options options;
   private final Listener listener;
   private final IdleVolumes idle = new IdleVolumes();
 
-  public SiteReplication(
-      SiteAccess home, SiteAccess peer, String name, JobSettings.Options given, Listener listener)
+  public SiteReplication(SiteAccess home, SiteAccess peer, String name, Listener listener)
       throws AshlarException {
     if (home.cluster == peer.cluster) {
       throw new AshlarException(
@@ -57,93 +56,33 @@ public final class SiteReplication {
     this.peer = peer;
     this.name = name;
     this.listener = listener;
-    // The interval belongs to the job, so that health does not call an idle volume overdue.
-    options =
-        new JobSettings.Options(
-            given.keep(), given.retain(), given.lock(), given.withSnapshots(), Duration.ZERO);
   }
 
   /**
    * Creates the job at both sites, or changes it.
    *
    * @param scope null to keep it
-   * @param every null to keep it
+   * @param force whether this cluster or the other one may replace a site that the job has had
    */
-  public void define(SiteJob.@Nullable Scope scope, @Nullable Duration every) throws IOException {
+  public void define(SiteJob.@Nullable Scope scope, JobSettings.Options given, boolean force)
+      throws IOException {
     try (var _ = lock()) {
-      boolean isNew = home.find(name).isEmpty();
-      if (isNew && scope == null && peer.find(name).isEmpty()) {
-        throw new AshlarException(
-            ErrorCode.NOT_FOUND,
-            "There is no job '" + name + "': give its directories, or --volumes");
-      }
-      // A first site that was lost and set up again becomes the copy of the site in use.
-      Optional<SiteJob> other = peer.find(name);
-      SiteJob.Scope wanted =
-          scope != null ? scope : home.find(name).or(() -> other).orElseThrow().scope();
-      for (String directory :
-          scope == null || other.filter(SiteJob::isInUse).isPresent()
-              ? List.<String>of()
-              : scope.directories()) {
-        if (!home.fs.resolve(directory).attr().isDirectory()) {
-          throw new AshlarException(ErrorCode.INVALID, directory + " is no directory");
-        }
-      }
-      if (scope != null && scope.s3Keys()) {
-        SiteKeys.requireAccess(home, peer);
-      }
-      boolean peerInUse = other.filter(SiteJob::isInUse).isPresent();
-      define(home, peer, peerInUse ? Role.DEMOTED : Role.SOURCE, wanted, every);
-      define(peer, home, Role.COPY, wanted, every);
+      new SiteDefinition(home, peer, name).store(scope, given, force);
     }
   }
 
-  private void define(
-      SiteAccess site, SiteAccess other, Role role, SiteJob.Scope scope, @Nullable Duration every)
-      throws AshlarException {
-    for (SiteJob each : site.fs.snapshots().siteJobs()) {
-      if (!each.name().equals(name) && (role == Role.COPY || each.peerCluster() == other.cluster)) {
-        requireDisjoint(scope, each);
-      }
-    }
-    SiteJob stored = site.find(name).orElse(null);
-    if (stored != null && stored.peerCluster() != other.cluster && !stored.isInUse()) {
-      throw new AshlarException(
-          ErrorCode.EXISTS,
-          "Job %s at %s is the copy of another cluster, %s: promote it to get its data back, or choose another name"
-              .formatted(name, site.address, stored.peer()));
-    }
-    SiteJob job =
-        stored == null
-            ? new SiteJob(
-                name, 0, role, 0, other.cluster, other.address, scope, 0, 0, List.of(), List.of())
-            : stored.withPeer(other.cluster, other.address);
-    job = job.withSettings(scope, every == null ? job.everyMs() : every.toMillis());
-    if (!job.equals(stored)) {
-      var _ = site.store(job);
-    }
+  /** The job at the site that runs it; empty once it has ended. */
+  public Optional<SiteJob> find() throws AshlarException {
+    return home.find(name);
   }
 
-  private static void requireDisjoint(SiteJob.Scope scope, SiteJob other) throws AshlarException {
-    SiteJob.Scope taken = other.scope();
-    TreeReply.Copies mine = new TreeReply.Copies(scope.directories());
-    TreeReply.Copies theirs = new TreeReply.Copies(taken.directories());
-    if ((scope.volumes()
-            && taken.volumes()
-            && (scope.covers(taken.prefix()) || taken.covers(scope.prefix())))
-        || scope.directories().stream().anyMatch(theirs::contains)
-        || taken.directories().stream().anyMatch(mine::contains)) {
-      throw new AshlarException(
-          ErrorCode.EXISTS,
-          "Job "
-              + other.name()
-              + " already copies some of these: change that job, or leave them out");
-    }
-  }
-
+  /** It is at the same site for all processes, wherever they run. */
   private JobLock lock() throws AshlarException {
     return new JobLock(
-        home.fs, name, JobLock.Kind.ROUND, () -> listener.notice("Waiting for a running round"));
+        (home.cluster < peer.cluster ? home : peer).fs,
+        name,
+        JobLock.Kind.ROUND,
+        () -> listener.notice("Waiting for a running round"));
   }
 
   /**
@@ -155,23 +94,33 @@ public final class SiteReplication {
    */
   public SiteJob round(boolean force, boolean thorough) throws IOException {
     try (var _ = lock()) {
-      SiteAccess from = settleRoles();
-      SiteAccess to = other(from);
-      if (to.require(name).role() == Role.DEMOTED && !force) {
-        throw new Promotion.JobStopped(
-            "The site at %s has taken over, so %s is read-only and gets no rounds. To fail back, run 'ashlar replication back %s'"
-                .formatted(from.address, to.address, name));
+      try {
+        return round(sender(force), force, thorough);
+      } catch (AshlarException e) {
+        if (e.code() == ErrorCode.CONFLICT && !force) {
+          var _ = sender(false); // a promotion may have stopped the round
+        }
+        throw e;
       }
-      return round(from, force, thorough);
     }
+  }
+
+  private SiteAccess sender(boolean force) throws IOException {
+    SiteAccess from = settleRoles();
+    SiteAccess to = other(from);
+    if (to.require(name).role() == Role.DEMOTED && !force) {
+      throw new Promotion.JobStopped(
+          "The site at %s has taken over, so %s is read-only and gets no rounds. To fail back, run 'ashlar replication back %s'"
+              .formatted(from.address, to.address, name));
+    }
+    return from;
   }
 
   private SiteJob round(SiteAccess from, boolean force, boolean thorough) throws IOException {
     SiteAccess to = other(from);
     SiteJob copy = to.require(name);
     SiteJob source = from.require(name);
-    if (source.isInUse()
-        && from.roles().values().stream().anyMatch(s -> awaitsPromotion(source, s))) {
+    if (source.isBeingPromoted()) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
           "The promotion of "
@@ -180,25 +129,19 @@ public final class SiteReplication {
               + name
               + "' there");
     }
-    for (Member member :
-        force && copy.role() == Role.DEMOTED ? copy.members() : List.<Member>of()) {
-      Promotion.revoke(to.side(member.name()));
+    if (!copy.received()) {
+      copy = to.store(copy.withReceived(true));
     }
     // The keys go first, so that a removal arrives even while the data does not.
     SiteKeys keys = new SiteKeys(from, source, to, copy);
     List<String> lacks = new ArrayList<>(keys.copy());
-    SiteRound.Mode mode = new SiteRound.Mode(options, force, thorough);
+    SiteRound.Mode mode = new SiteRound.Mode(SiteDefinition.history(source), force, thorough);
     SiteRound round = new SiteRound(from, keys.source(), to, keys.target(), mode, idle, listener);
     SiteJob done = round.run();
     lacks.forEach(lack -> listener.notice("The copy lacks " + lack));
-    lacks.addAll(round.missingLocks());
+    lacks.addAll(round.lacks());
     listener.lacks(lacks);
     return done;
-  }
-
-  private static boolean awaitsPromotion(SiteJob job, ReplicaState state) {
-    return state.role().isReadOnly()
-        && job.member(state.name()).filter(m -> !m.removed()).isPresent();
   }
 
   private SiteAccess other(SiteAccess site) {
@@ -212,31 +155,52 @@ public final class SiteReplication {
     if (!here.isInUse() && !there.isInUse()) {
       throw new AshlarException(
           ErrorCode.CONFLICT,
-          "A handover is unfinished, so both sites are read-only: run 'ashlar replication %s %s' again"
-              .formatted(here.term() > there.term() ? "switch" : "back", name));
+          "A handover is unfinished, so both sites are read-only: run 'ashlar replication %1$s %2$s' again. To call it off, run 'ashlar replication promote %2$s' at %3$s"
+              .formatted(
+                  here.isHandingOver() ? "switch" : "back",
+                  name,
+                  (here.isHandingOver() ? home : peer).address));
     }
     SiteAccess winner =
         here.isInUse() && (!there.isInUse() || here.term() > there.term()) ? home : peer;
     SiteAccess loser = other(winner);
     SiteJob lost = winner == home ? there : here;
     if (lost.isInUse()) {
-      var _ = demoteMembers(loser, lost);
+      // A kill may have kept the last round out of one of the records.
+      SiteJob won = winner == home ? here : there;
+      if (won.takenMs() > lost.takenMs()) {
+        lost =
+            lost.withRound(
+                won.takenMs(),
+                Stream.concat(
+                        won.members().stream().filter(m -> !m.removed()),
+                        lost.members().stream().filter(m -> m.removed() && !won.has(m.name())))
+                    .toList());
+      }
+      var _ = demoteMembers(loser, lost, true);
       var _ = loser.store(lost.withRole(Role.DEMOTED, Math.max(here.term(), there.term())));
     }
     return winner;
   }
 
-  /** Returns whether any directory or volume was still writable. */
-  private boolean demoteMembers(SiteAccess site, SiteJob job) throws IOException {
+  /**
+   * Returns whether any directory or volume was still writable.
+   *
+   * @param promoted whether the other site has returned to the job's last complete round
+   */
+  private boolean demoteMembers(SiteAccess site, SiteJob job, boolean promoted) throws IOException {
     Map<String, ReplicaState> roles = site.roles();
     boolean any = false;
     for (String member :
         Stream.concat(site.volumesIn(job).stream(), job.scope().directories().stream()).toList()) {
-      if (!roles.containsKey(member) || !roles.get(member).role().isReadOnly()) {
+      boolean exists =
+          SiteAccess.isVolume(member)
+              || Calls.attempt(() -> site.fs.resolve(member), ErrorCode.NOT_FOUND);
+      if (exists && (!roles.containsKey(member) || !roles.get(member).role().isReadOnly())) {
         any |=
             new ReplicationJob(
                     site.world, site.side(member), other(site).side(member), _ -> {}, _ -> {})
-                .demoteSource();
+                .demoteMember(promoted ? job.member(member).map(Member::round).orElse(null) : null);
       }
     }
     return any;
@@ -257,9 +221,10 @@ public final class SiteReplication {
     try (var _ = lock()) {
       SiteJob source = from.require(name);
       SiteJob copy = to.require(name);
-      boolean resumes = !source.isInUse() && !copy.isInUse() && source.term() > copy.term();
+      boolean resumes = source.isHandingOver() && !copy.isInUse();
       if (!resumes && settleRoles() == to) {
         SitePromotion.promote(to, name, source.term(), _ -> {}); // it may have been cut short
+        finishHandover(from);
         listener.notice("The site at " + to.address + " is in use already");
         return;
       }
@@ -277,12 +242,22 @@ public final class SiteReplication {
         source = round(from, force, false);
         source = from.store(source.withRole(Role.COPY, source.term() + 1));
       }
-      var _ = demoteMembers(from, source);
+      var _ = demoteMembers(from, source, false);
       listener.notice("The site at " + from.address + " is read-only; sending its last changes");
       do {
         source = round(from, false, true);
-      } while (demoteMembers(from, source)); // a volume that was created meanwhile
+      } while (demoteMembers(from, source, false)); // a volume that was created meanwhile
       SitePromotion.promote(to, name, source.term(), listener::notice);
+      finishHandover(from);
+    }
+  }
+
+  private void finishHandover(SiteAccess from) throws AshlarException {
+    SiteJob job = from.require(name);
+    if (job.isHandingOver()) {
+      // With the other site's term, a later promotion here wins.
+      var _ =
+          from.store(job.withRole(Role.COPY, other(from).require(name).term()).withReceived(true));
     }
   }
 
@@ -295,9 +270,7 @@ public final class SiteReplication {
     try (var _ = lock()) {
       SiteAccess from = peer.find(name).filter(SiteJob::isInUse).isPresent() ? peer : home;
       end(other(from), from, name, keep, listener::notice);
-      for (Member member : from.find(name).map(SiteJob::members).orElse(List.of())) {
-        from.release(List.of(member));
-      }
+      from.release(from.find(name).map(SiteJob::members).orElse(List.of()));
       from.submit(new TreeCommand.RemoveSiteJob(name));
     }
   }
@@ -314,17 +287,30 @@ public final class SiteReplication {
       @Nullable Integer keep,
       Consumer<String> notices)
       throws IOException {
-    List<Member> members = site.find(name).map(SiteJob::members).orElse(List.of());
-    site.release(members);
-    if (source != null) {
-      source.release(members);
+    SiteJob job = site.find(name).orElse(null);
+    if (job == null) {
+      return;
     }
-    for (Member member : members) {
+    // A first round that was never complete has left members that the record lacks.
+    Set<String> members = new LinkedHashSet<>(job.scope().directories());
+    job.members().forEach(member -> members.add(member.name()));
+    site.roles().values().stream()
+        .filter(state -> job.covers(state) && state.peer().endsWith(" at " + job.peer()))
+        .forEach(state -> members.add(state.name()));
+    if (source != null) {
+      members.addAll(source.volumesIn(job));
+    }
+    for (String member : members) {
+      site.releaseAll(member);
+      if (source != null) {
+        source.releaseAll(member);
+      }
       ReplicationJob.leave(
-          source == null || member.removed() ? null : source.side(member.name()),
-          site.side(member.name()),
-          site.find(name).map(job -> CopyHolds.jobId(job.peerCluster(), member.name())).orElse(""),
-          keep);
+          source == null ? null : source.side(member),
+          site.side(member),
+          CopyHolds.jobId(job.peerCluster(), member),
+          keep,
+          notices);
     }
     site.submit(new TreeCommand.RemoveSiteJob(name));
     notices.accept("Job " + name + " has ended at " + site.address);

@@ -4,15 +4,18 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.CommandChannel;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.replication.Change;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.internal.CopySettings;
 import dev.ashlar.replication.internal.JobSettings;
+import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
 import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
@@ -24,7 +27,10 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
@@ -37,10 +43,21 @@ final class SiteRound {
    * How a round runs.
    *
    * @param force whether to replace changes of the copy, which safety snapshots then keep
-   * @param thorough whether to wait for mounts with write-back, and to send idle volumes too
+   * @param thorough whether to wait for mounts with write-back, to send idle volumes too, and to
+   *     finish the first transfers of new members
    */
   record Mode(JobSettings.Options options, boolean force, boolean thorough) {}
 
+  /** Twice what an interrupted volume sends again, so that a first transfer always gets on. */
+  private static final long MIN_TURN_BYTES = 128 << 20;
+
+  /** Ends the turn of a first transfer, which the next round resumes. */
+  private static final class TurnIsOver extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+  }
+
+  private final List<String> lacks = new ArrayList<>();
+  private final Set<String> leftOut = new HashSet<>();
   private final SiteAccess from;
   private final SiteAccess to;
   private final SiteJob source;
@@ -89,9 +106,8 @@ final class SiteRound {
     return commit(takenMs, sent, List.copyOf(members.values()));
   }
 
-  /** What the copy lacks after {@link #run}, if that includes object locks. */
-  List<String> missingLocks() throws IOException {
-    List<String> lacks = new ArrayList<>();
+  /** What the copy lacks after {@link #run}: new members that have failed, and object locks. */
+  List<String> lacks() throws IOException {
     for (String directory : source.scope().directories()) {
       job(directory).missingLocks().forEach(lack -> lacks.add("in " + directory + " " + lack));
     }
@@ -128,13 +144,18 @@ final class SiteRound {
   private void addWithOrigins(String volume, List<String> all, Set<String> seen, Set<String> names)
       throws AshlarException {
     if (seen.add(volume) && copy.member(volume).isEmpty()) {
-      String origin = from.volumes.info(new VolumeName(volume, "")).origin();
-      String parent = origin == null ? "" : origin.split("@", 2)[0];
+      String parent = originOf(volume);
       if (all.contains(parent)) {
         addWithOrigins(parent, all, seen, names);
       }
     }
     names.add(volume);
+  }
+
+  /** The volume of which it is a clone, or an empty string. */
+  private String originOf(String volume) throws AshlarException {
+    String origin = from.volumes.info(new VolumeName(volume, "")).origin();
+    return origin == null ? "" : origin.split("@", 2)[0];
   }
 
   /** After a change of direction, each member needs a round that makes its other side a copy. */
@@ -157,11 +178,15 @@ final class SiteRound {
   }
 
   private ReplicationJob job(String name) {
+    return job(name, listener::progress);
+  }
+
+  private ReplicationJob job(String name, Consumer<Change> progress) {
     return new ReplicationJob(
         from.world,
         from.side(name),
         to.side(name),
-        listener::progress,
+        progress,
         notice -> listener.notice(name + ": " + notice));
   }
 
@@ -225,7 +250,12 @@ final class SiteRound {
           throw new AshlarException(
               ErrorCode.CONFLICT, "The copy's role has changed during the round");
         }
-        sent.add(send(name, Objects.requireNonNull(waiting.remove(name)), takenMs));
+        Replica.Point snapshot = Objects.requireNonNull(waiting.remove(name));
+        if (mode.thorough || copy.has(name) || copy.takenMs() == 0) {
+          sent.add(send(name, snapshot, takenMs, listener::progress));
+        } else {
+          sendNew(name, snapshot, takenMs).ifPresent(sent::add);
+        }
       }
       return sent;
     } catch (IOException | RuntimeException e) {
@@ -238,12 +268,57 @@ final class SiteRound {
     }
   }
 
-  private Member send(String name, Replica.Point snapshot, long takenMs) throws IOException {
+  /**
+   * A new member must not hold up the others. If it fails, or is a volume that needs longer than
+   * the job's interval, the round goes on without it.
+   */
+  private Optional<Member> sendNew(String name, Replica.Point snapshot, long takenMs)
+      throws IOException {
     boolean volume = SiteAccess.isVolume(name);
-    ReplicationJob job = job(name);
+    String origin = volume ? originOf(name) : "";
+    if (leftOut.contains(origin)) { // it would not arrive as a clone
+      from.replica(name).remove(snapshot);
+    } else {
+      AtomicLong bytes = new AtomicLong();
+      try {
+        return Optional.of(
+            send(
+                name,
+                snapshot,
+                takenMs,
+                change -> {
+                  listener.progress(change);
+                  if (volume
+                      && bytes.addAndGet(change.dataBytes()) > MIN_TURN_BYTES
+                      && from.world.wallMs() - takenMs > source.everyMs()) {
+                    throw new TurnIsOver();
+                  }
+                }));
+      } catch (TurnIsOver e) {
+        listener.notice(name + ": its first transfer goes on in the next round");
+      } catch (AshlarException e) {
+        if (Retry.isOutage(e)) {
+          throw e;
+        }
+        listener.notice("The round goes on without " + e.getMessage());
+        lacks.add(String.valueOf(e.getMessage()));
+      }
+    }
+    leftOut.add(name);
+    return Optional.empty();
+  }
+
+  private Member send(String name, Replica.Point snapshot, long takenMs, Consumer<Change> progress)
+      throws IOException {
+    boolean volume = SiteAccess.isVolume(name);
+    ReplicationJob job = job(name, progress);
     // A new volume may have the name of a removed one, whose snapshots then stay as its history.
     boolean force =
-        mode.force || (volume && copy.member(name).isPresent() && job.newestCommon().isEmpty());
+        mode.force
+            || (volume
+                && copy.member(name).isPresent()
+                && to.isCopy(name)
+                && job.newestCommon().isEmpty());
     try {
       Replica.Point former = volume && copy.member(name).isEmpty() ? formerRound(name) : null;
       String round = job.roundOf(snapshot, former, mode.options, force).name();
@@ -254,6 +329,12 @@ final class SiteRound {
         CopySettings.copySchedule(from.fs, name, to.fs, name);
       }
       return new Member(volume ? "" : name, volume ? name : "", round, takenMs, 0);
+    } catch (Promotion.JobStopped e) {
+      throw new AshlarException(
+          ErrorCode.CONFLICT,
+          "%s: its copy has been promoted. Rename or remove that, or replace it with 'ashlar replication sync %s --force'"
+              .formatted(name, source.name()),
+          e);
     } catch (AshlarException e) {
       throw new AshlarException(e.code(), name + ": " + e.getMessage(), e.reason(), e.argument());
     }
@@ -283,7 +364,7 @@ final class SiteRound {
     var _ =
         to.store(
             copy.withRole(Role.COPY, source.isInUse() ? source.term() : copy.term())
-                .withSettings(source.scope(), source.everyMs())
+                .withSettings(source.settings())
                 .withRound(takenMs, there));
     SiteJob done = from.store(source.withRound(takenMs, here));
     for (Member member : sent) {

@@ -73,11 +73,15 @@ public final class SiteStatus {
     long members = job.size();
     long ahead = job.ahead(sides);
     String progress =
-        job.role() == Role.DEMOTED
-            ? "waits for 'ashlar replication back " + job.name() + "'"
-            : ahead > 0
-                ? "the next round has " + ahead + " of its directories and volumes"
-                : job.takenMs() == 0 ? "no complete round" : members + " directories and volumes";
+        job.isHandingOver() || job.isBeingPromoted()
+            ? "the " + (job.isInUse() ? "promotion" : "handover") + " is unfinished"
+            : job.role() == Role.DEMOTED
+                ? "waits for 'ashlar replication back " + job.name() + "'"
+                : ahead > 0
+                    ? "the next round has " + ahead + " of its directories and volumes"
+                    : job.takenMs() == 0
+                        ? "no complete round"
+                        : members + " directories and volumes";
     return new Line(job.name(), job.role().label(), job.peer(), lag(job.takenMs()), progress);
   }
 
@@ -88,6 +92,8 @@ public final class SiteStatus {
       progress = "receiving";
     } else if (member != null && member.removed()) {
       progress = "has left the job";
+    } else if (job != null && member == null) {
+      progress = side.role() == Role.DEMOTED ? "was never sent" : "is not in a complete round yet";
     } else if (side.role() == Role.DEMOTED) {
       progress = "'" + side.listingCommand() + "' lists its later writes";
     }

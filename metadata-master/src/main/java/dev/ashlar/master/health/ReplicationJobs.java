@@ -27,6 +27,8 @@ public final class ReplicationJobs {
     for (SiteJob job : jobs) {
       if (job.role() == Role.DEMOTED) {
         problems.add(demoted(job));
+      } else if (job.isHandingOver() || job.isBeingPromoted()) {
+        problems.add(unfinished(job));
       } else if (job.takenMs() > 0 && isOverdue(job.everyMs(), job.takenMs(), wallMs)) {
         problems.add(overdue(job));
       }
@@ -35,7 +37,11 @@ public final class ReplicationJobs {
       if (side.role() == Role.DEMOTED
           && jobs.stream()
               .noneMatch(job ->
-                  job.member(side.name()).filter(m -> !job.isInUse() || m.removed()).isPresent())) {
+                  job.isInUse()
+                      ? job.member(side.name())
+                          .filter(m -> m.removed() || job.received())
+                          .isPresent()
+                      : job.covers(side))) {
         problems.add(demoted(side));
       } else if (side.role() != Role.DEMOTED
           && side.role() != Role.PROMOTED
@@ -83,6 +89,21 @@ public final class ReplicationJobs {
                 .formatted(job.name(), JobRunner.printable(job.peer())),
             "Use that site, or fail back with 'ashlar replication back %1$s'. 'ashlar replication status %1$s' lists the writes that it lacks, which a failback keeps in snapshots"
                 .formatted(job.name()))
+        .about(job.name());
+  }
+
+  private static Problem unfinished(SiteJob job) {
+    String promote = "'ashlar replication promote " + job.name() + "'";
+    return Problem.warn(
+            "FAILOVER_UNFINISHED",
+            "The %s of job %s has not finished, so directories and volumes of that job are read-only"
+                .formatted(job.isInUse() ? "promotion" : "handover", job.name()),
+            "If its command no longer runs, "
+                + (job.isInUse()
+                    ? "run " + promote + " again"
+                    : "repeat 'ashlar replication switch' or 'back'. To keep this site in use instead, run "
+                        + promote
+                        + " here"))
         .about(job.name());
   }
 

@@ -1,10 +1,15 @@
 package dev.ashlar.master.health;
 
+import dev.ashlar.master.state.AlertTables;
 import dev.ashlar.master.state.table.Keys;
 import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.master.state.tree.ReplicaStates;
+import dev.ashlar.master.state.tree.SiteJobTable;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
@@ -17,7 +22,7 @@ import java.util.List;
 import java.util.Set;
 
 /** Names the directories and volumes that no job copies, in a cluster that has a second site. */
-final class UncoveredData {
+public final class UncoveredData {
   private static final int MAX_EXAMINED = 10_000;
   private static final int MAX_NAMED = 10;
 
@@ -32,29 +37,45 @@ final class UncoveredData {
     this.jobs = jobs;
     sides.forEach(side -> covered.add(side.path()));
     jobs.forEach(job -> covered.addAll(job.scope().directories()));
+    new AlertTables(t)
+        .acknowledgements().stream()
+            .filter(each -> each.code().equals(Acknowledgement.DATA_NOT_COPIED))
+            .forEach(each -> covered.add(each.path()));
   }
 
   /** Only a job with an interval counts as a second site. */
   static List<Problem> problems(Tables t, List<SiteJob> jobs, List<ReplicaState> sides) {
-    if (jobs.stream().noneMatch(job -> job.isInUse() && job.everyMs() > 0)
-        && sides.stream().noneMatch(side -> side.role() == Role.SOURCE && side.everyMs() > 0)) {
+    List<String> found = find(t, jobs, sides);
+    return found.isEmpty() ? List.of() : List.of(problem(found));
+  }
+
+  /** The paths that health names. */
+  public static List<String> find(Tables t) {
+    return find(t, SiteJobTable.all(t), ReplicaStates.all(t));
+  }
+
+  private static List<String> find(Tables t, List<SiteJob> jobs, List<ReplicaState> sides) {
+    if (t.level() < FeatureLevel.REPLICA_ROLES
+        || (jobs.stream().noneMatch(job -> job.isInUse() && job.everyMs() > 0)
+            && sides.stream()
+                .noneMatch(side -> side.role() == Role.SOURCE && side.everyMs() > 0))) {
       return List.of();
     }
     UncoveredData search = new UncoveredData(t, jobs, sides);
     if (!search.covered.contains("/")) {
       search.examine(Attr.ROOT, "");
     }
-    return search.found.isEmpty() ? List.of() : List.of(problem(search.found));
+    return search.found;
   }
 
   private static Problem problem(List<String> found) {
     return Problem.warn(
-        "DATA_NOT_COPIED",
+        Acknowledgement.DATA_NOT_COPIED,
         "No job copies "
             + JobRunner.printable(String.join(", ", found.stream().limit(MAX_NAMED).toList()))
             + (found.size() > MAX_NAMED ? " and " + (found.size() - MAX_NAMED) + " more" : "")
             + " to the second site",
-        "Add them to a job with 'ashlar replication add'. If they need no copy, run 'ashlar acknowledge DATA_NOT_COPIED'");
+        "Add them to a job with 'ashlar replication add'. If they need no copy, run 'ashlar acknowledge DATA_NOT_COPIED', or add a path to that command to acknowledge only one");
   }
 
   private void examine(long directory, String path) {
@@ -77,7 +98,7 @@ final class UncoveredData {
       if (!volumes) {
         examine(next.getFirst().row(), path + "/" + name);
       } else if (jobs.stream().noneMatch(job -> job.scope().covers(name))) {
-        found.add("volume " + name);
+        found.add(path + "/" + name);
       }
     }
   }

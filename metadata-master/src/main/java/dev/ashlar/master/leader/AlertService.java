@@ -2,6 +2,7 @@ package dev.ashlar.master.leader;
 
 import dev.ashlar.master.alert.DeliveryBoard;
 import dev.ashlar.master.health.Problem;
+import dev.ashlar.master.health.UncoveredData;
 import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.raft.Replicator;
 import dev.ashlar.master.state.AlertCommand;
@@ -11,6 +12,7 @@ import dev.ashlar.master.state.Roster;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.Acknowledgement;
 import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.JobRunner;
 import dev.ashlar.protocol.internal.NotifyTarget;
@@ -67,7 +69,11 @@ public final class AlertService {
           disks.acknowledge(m.acknowledgement(), m.undo());
           yield new MasterReply.Done();
         }
-        yield metadata.proposeAndWait(new AlertCommand.Acknowledge(m.acknowledgement(), m.undo()));
+        Message reply = new MasterReply.Done();
+        for (Acknowledgement each : byPath(m.acknowledgement(), m.undo())) {
+          reply = metadata.proposeAndWait(new AlertCommand.Acknowledge(each, m.undo()));
+        }
+        yield reply;
       }
       case AlertRequest.ListAcknowledgements _ ->
           new AlertReply.Acknowledgements(
@@ -85,6 +91,24 @@ public final class AlertService {
     if (!fault.isEmpty()) {
       throw new AshlarException(ErrorCode.INVALID, fault);
     }
+  }
+
+  /** Without a path, DATA_NOT_COPIED means the present cases, so that it hides no later one. */
+  private List<Acknowledgement> byPath(Acknowledgement given, boolean undo) throws AshlarException {
+    if (!given.code().equals(Acknowledgement.DATA_NOT_COPIED)) {
+      return List.of(given);
+    }
+    FeatureLevel.require(metadata.level(), FeatureLevel.REPLICA_ROLES, given.code());
+    if (!given.path().isEmpty()) {
+      return List.of(given);
+    }
+    return undo
+        ? read(AlertTables::acknowledgements).stream()
+            .filter(each -> each.code().equals(given.code()))
+            .toList()
+        : metadata.read(UncoveredData::find).stream()
+            .map(path -> new Acknowledgement(given.code(), path))
+            .toList();
   }
 
   private <T> T read(Function<AlertTables, T> query) {

@@ -295,9 +295,10 @@ public final class TreeQueries {
                 : job.withRound(job.takenMs(), List.of())
                     .withSharedKeys(List.of())
                     .withSettings(
-                        new SiteJob.Scope(
-                            List.of(), job.scope().volumes(), job.scope().prefix(), false),
-                        job.everyMs()))
+                        new SiteJob.Settings(
+                            new SiteJob.Scope(
+                                List.of(), job.scope().volumes(), job.scope().prefix(), false),
+                            job.everyMs())))
         .toList();
   }
 

@@ -24,8 +24,8 @@ public record AcknowledgedTrees(Tables t, List<String> paths) {
         t,
         new AlertTables(t)
             .acknowledgements().stream()
+                .filter(each -> each.code().equals(Acknowledgement.NO_REDUNDANCY))
                 .map(Acknowledgement::path)
-                .filter(path -> !path.isEmpty())
                 .toList());
   }
 

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 /** The rows and log entries of feature level 7 for roles and for the jobs of a site. */
 final class ReplicaFormatsTest {
   private static final String STORED_JOB =
-      "410473697465020204060a686f7374313a373432300c01052f686f6d650102766d01080a020c052f686f6d65000272310c000a0003766d310272320e1001034b4559";
+      "4c0473697465020204060a686f7374313a37343230170c01052f686f6d650102766d01080104010238640114000a020c052f686f6d65000272310c000a0003766d310272320e1001034b455901";
   private static final SiteJob JOB =
       new SiteJob(
           "site",
@@ -27,13 +27,14 @@ final class ReplicaFormatsTest {
           2,
           3,
           "host1:7420",
-          new SiteJob.Scope(List.of("/home"), true, "vm", true),
-          4,
+          new SiteJob.Settings(
+              new SiteJob.Scope(List.of("/home"), true, "vm", true), 4, 2, "8d", 10L, null),
           5,
           List.of(
               new SiteJob.Member("/home", "", "r1", 6, 0),
               new SiteJob.Member("", "vm1", "r2", 7, 8)),
-          List.of("KEY"));
+          List.of("KEY"),
+          true);
 
   @Test
   void rowsKeepTheirMeaning() {
@@ -57,7 +58,7 @@ final class ReplicaFormatsTest {
             assertEntry(
                 "d62f18010702027231040100010d06080a01080c06766d31407232",
                 new TreeCommand.CreateSnapshotSet(List.of(snapshot), List.of(freeze))),
-        () -> assertEntry("d72f42" + STORED_JOB, new TreeCommand.PutSiteJob(JOB)),
+        () -> assertEntry("d72f4d" + STORED_JOB, new TreeCommand.PutSiteJob(JOB)),
         () -> assertEntry("d82f050473697465", new TreeCommand.RemoveSiteJob("site")));
   }
 

@@ -13,8 +13,13 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.internal.Release;
+import dev.ashlar.protocol.message.MasterReply;
+import dev.ashlar.protocol.message.ReplicaState;
+import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.testing.SourceTree;
 import dev.ashlar.torture.Await;
@@ -346,8 +351,31 @@ class MonitoringTest {
       open("replication");
       browser.awaitText("tbody", "/many-copy at ");
       browser.awaitText("tbody", "2 rounds and 24h,8d");
+      browser.awaitText("tbody", "source");
       putObject();
-      List<String> samples = scrapeAll();
+      List<String> samples;
+      try (AshlarFileSystem fs = AshlarFileSystem.connect(ClientConfig.of(cluster.address()))) {
+        CommandChannel channel = fs.commandChannel(FeatureLevel.REPLICA_ROLES, "A job");
+        SiteJob.Scope scope = new SiteJob.Scope(List.of(), true, "none", false);
+        SiteJob job =
+            new SiteJob(
+                "site",
+                0,
+                ReplicaState.Role.COPY,
+                0,
+                1,
+                "site1",
+                new SiteJob.Settings(scope, 0),
+                2_000,
+                List.of(),
+                List.of(),
+                true);
+        var _ = channel.submit(new TreeCommand.PutSiteJob(job), MasterReply.Done.class);
+        samples = scrapeAll();
+        var _ = channel.submit(new TreeCommand.RemoveSiteJob("site"), MasterReply.Done.class);
+      }
+      assertTrue(samples.contains("ashlar_site_job_role{name=\"site\",role=\"copy\"} 1.0"));
+      assertTrue(samples.contains("ashlar_site_job_round_timestamp_seconds{name=\"site\"} 2.0"));
       assertTrue(
           samples.contains(
               "ashlar_volume_bytes_total{operation=\"write\",volume=\"db\"} 1048576.0"));

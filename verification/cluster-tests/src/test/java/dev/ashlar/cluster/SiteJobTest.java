@@ -6,168 +6,25 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.FileReader;
-import dev.ashlar.client.FileWriter;
-import dev.ashlar.client.StageOptions;
-import dev.ashlar.maintenance.site.SiteAccess;
-import dev.ashlar.maintenance.site.SiteReplication;
 import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
-import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.AccessKey;
 import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
-import dev.ashlar.replication.Change;
-import dev.ashlar.replication.DirectoryReplica;
-import dev.ashlar.replication.Replica;
-import dev.ashlar.replication.Restorer;
-import dev.ashlar.replication.internal.JobSettings;
-import dev.ashlar.testing.Seed;
-import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** A job for several directories and volumes, between two sites. */
 @Tag("extended")
-class SiteJobTest {
-  private static final int BYTES = 4_096;
-
-  @TempDir static Path dir;
-  private static Site first;
-  private static Site second;
-  private static int jobs;
-
-  private final String job = "j" + ++jobs;
-  private final String files = "/" + job;
-  private final String disk = job + "-a";
-  private final String other = job + "-b";
-
-  @BeforeAll
-  static void start() throws IOException {
-    first = new Site(Files.createDirectory(dir.resolve("first")));
-    second = new Site(Files.createDirectory(dir.resolve("second")));
-  }
-
-  @AfterAll
-  static void stop() {
-    try (var _ = first) {
-      second.close();
-    }
-  }
-
-  @BeforeEach
-  void setUpJob() throws IOException {
-    first.fs.mkdirs(files, 0755);
-    for (String volume : List.of(disk, other)) {
-      first.volumes.create(VolumeName.parse(volume), 1 << 20, "");
-    }
-    writeAll(first, 1);
-    replicate(files + " --prefix " + job + "-");
-  }
-
-  private String command(String options) {
-    return "replicate --job " + job + second.target() + " " + options;
-  }
-
-  private String replicate(String options) {
-    return first.run(command(options)).text();
-  }
-
-  private static void write(Site site, String name, int value) throws IOException {
-    ByteBuffer bytes = ByteBuffer.allocate(BYTES).putInt(0, value);
-    if (name.startsWith("/")) {
-      try (FileWriter writer = site.fs.stage(name + "/file", StageOptions.DEFAULT)) {
-        writer.write(bytes);
-        writer.commit();
-      }
-    } else {
-      try (AttachedVolume volume = site.volumes.attach(VolumeName.parse(name), () -> 8 << 20)) {
-        volume.write(0, bytes);
-        volume.flush();
-      }
-    }
-  }
-
-  private static int read(Site site, String name) throws IOException {
-    ByteBuffer bytes = ByteBuffer.allocate(BYTES);
-    if (name.startsWith("/")) {
-      try (FileReader reader = site.fs.reader(name + "/file")) {
-        reader.read(0, bytes);
-      }
-    } else {
-      try (AttachedVolume volume =
-          site.volumes.attachReadOnly(VolumeName.parse(name), () -> 8 << 20)) {
-        volume.read(0, bytes);
-      }
-    }
-    return bytes.getInt(0);
-  }
-
-  private List<String> members() {
-    return List.of(disk, other, files);
-  }
-
-  private void writeAll(Site site, int value) throws IOException {
-    for (String name : members()) {
-      write(site, name, value);
-    }
-  }
-
-  private List<Integer> readAll(Site site) throws IOException {
-    List<Integer> values = new ArrayList<>();
-    for (String name : members()) {
-      values.add(read(site, name));
-    }
-    return values;
-  }
-
-  private void assertReadOnly(Site site) {
-    for (String name : members()) {
-      AshlarException refusal = assertThrows(AshlarException.class, () -> write(site, name, -1));
-      assertTrue(ErrorReason.READ_ONLY_COPY.isCauseOf(refusal), refusal::toString);
-    }
-  }
-
-  /** A job whose process dies at its so many-th change. */
-  private SiteReplication dyingAt(int change) throws AshlarException {
-    AtomicInteger left = new AtomicInteger(change);
-    return new SiteReplication(
-        new SiteAccess(first.fs, RealWorld.INSTANCE, "the test", _ -> {}),
-        new SiteAccess(second.fs, RealWorld.INSTANCE, "the test", _ -> {}),
-        job,
-        JobSettings.Options.NONE,
-        new SiteReplication.Listener() {
-          @Override
-          public void notice(String line) {}
-
-          @Override
-          public void progress(Change each) {
-            if (each instanceof Change.Data && left.decrementAndGet() == 0) {
-              throw new CancellationException();
-            }
-          }
-        });
-  }
-
+class SiteJobTest extends SiteJobs {
   @Test
   void plannedSwitchLosesNothingAndNewVolumesReturn() throws IOException {
     assertReadOnly(second);
@@ -207,8 +64,7 @@ class SiteJobTest {
     assertTrue(first.refused(command("")).contains("replication back " + job));
     assertReadOnly(first);
     assertTrue(first.run("replication status " + job).text().contains("volume diff " + other));
-    InProcessCluster.await(
-        "health", () -> first.attempt("health", new byte[0]).text().contains("SOURCE_DEMOTED"));
+    awaitHealth(first, "SOURCE_DEMOTED");
     replicate("--back");
     assertEquals(List.of(3, 1, 1), readAll(first));
     VolumeName kept = first.volumes.names(other + "@before-restore-").getFirst();
@@ -263,8 +119,7 @@ class SiteJobTest {
 
   /** Makes the second site believe that its volumes have left the job so much earlier. */
   private void backdateDeparture(Duration age) throws AshlarException {
-    SiteJob stored =
-        new SiteAccess(second.fs, RealWorld.INSTANCE, "the test", _ -> {}).find(job).orElseThrow();
+    SiteJob stored = access(second, _ -> {}).find(job).orElseThrow();
     List<SiteJob.Member> members =
         stored.members().stream()
             .map(m -> m.removed() ? m.leftAt(m.leftMs() - age.toMillis()) : m)
@@ -327,80 +182,6 @@ class SiteJobTest {
 
   private static List<String> ids(AshlarFileSystem fs) throws AshlarException {
     return fs.accessKeys().list().stream().map(AccessKey::id).sorted().toList();
-  }
-
-  /**
-   * Each write stores the next number in one member. A site's state is right if all members have
-   * what they had at one and the same moment, and a write is kept if some state or snapshot has it.
-   */
-  @Test
-  @Tag("slow")
-  void randomWritesKillsAndFailoversTearNoCopyAndLoseNoWrite() throws IOException {
-    Random random = Seed.random();
-    Site inUse = first;
-    List<Integer> state = new ArrayList<>(List.of(1, 1, 1));
-    List<Integer> lastRound = List.copyOf(state);
-    for (int step = 2; step < 40; step++) {
-      Site copy = inUse == first ? second : first;
-      switch (random.nextInt(8)) {
-        case 0 -> {
-          replicate("");
-          lastRound = List.copyOf(state);
-          assertEquals(lastRound, readAll(copy));
-        }
-        case 1, 2 -> {
-          try {
-            var _ = dyingAt(1 + random.nextInt(3)).round(false, random.nextBoolean());
-            lastRound = List.copyOf(state);
-          } catch (CancellationException e) {
-            assertReadOnly(copy);
-          }
-        }
-        case 3 -> {
-          replicate(inUse == first ? "--switch" : "--back");
-          assertReadOnly(inUse);
-          inUse = copy;
-          lastRound = List.copyOf(state);
-          assertEquals(state, readAll(inUse));
-        }
-        case 4 -> {
-          copy.administer("replication promote " + job);
-          assertEquals(lastRound, readAll(copy));
-          assertTrue(first.refused(command("")).contains("has taken over"));
-          assertReadOnly(inUse);
-          assertEquals(state, readAll(inUse));
-          replicate("--force");
-          for (int i = 0; i < state.size(); i++) {
-            assertTrue(
-                state.get(i).equals(lastRound.get(i))
-                    || isKept(inUse, members().get(i), state.get(i)));
-          }
-          assertEquals(lastRound, readAll(inUse));
-          inUse = copy;
-          state = new ArrayList<>(lastRound);
-        }
-        default -> {
-          int member = random.nextInt(state.size());
-          write(inUse, members().get(member), step);
-          state.set(member, step);
-        }
-      }
-    }
-  }
-
-  private static boolean isKept(Site site, String name, int value) throws IOException {
-    boolean directory = name.startsWith("/");
-    Replica replica =
-        directory
-            ? new DirectoryReplica(site.fs, RealWorld.INSTANCE, name, _ -> {})
-            : site.volumes.replica(VolumeName.parse(name), _ -> {});
-    for (Replica.Point each : replica.snapshots()) {
-      if (each.name().startsWith(Restorer.SAFETY_PREFIX)
-          && read(site, name + (directory ? "/.snapshots/" : "@") + each.name()) == value) {
-        return true;
-      }
-    }
-    return false;
   }
 
   @Test

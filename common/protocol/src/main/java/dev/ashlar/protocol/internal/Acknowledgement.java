@@ -6,19 +6,20 @@ import java.util.List;
  * An admin's statement that a lack of redundancy is deliberate, or that a drive's fault is known,
  * so that health does not warn.
  *
- * @param path the tree that may have one copy; for a SMART warning the disk, or empty for all that
- *     have it; empty for the other codes
+ * @param path the tree that may have one copy, or needs none at a second site; for a SMART warning
+ *     the disk, or empty for all that have it; empty for the other codes
  */
 public record Acknowledgement(String code, String path) {
   public static final String NO_REDUNDANCY = "NO_REDUNDANCY";
 
+  public static final String DATA_NOT_COPIED = "DATA_NOT_COPIED";
   public static final List<String> CODES =
       List.of(
           NO_REDUNDANCY,
           "HOST_LOSS_NOT_SURVIVED",
           "DOMAIN_LOSS_NOT_SURVIVED",
           "MASTERS_NOT_REDUNDANT",
-          "DATA_NOT_COPIED",
+          DATA_NOT_COPIED,
           "DISK_LOSS_NOT_ABSORBED");
 
   public static final List<String> SMART_CODES =
@@ -50,7 +51,7 @@ public record Acknowledgement(String code, String path) {
           + ", or a SMART warning: "
           + String.join(", ", SMART_CODES);
     }
-    if (!code.equals(NO_REDUNDANCY)) {
+    if (!code.equals(NO_REDUNDANCY) && (path.isEmpty() || !code.equals(DATA_NOT_COPIED))) {
       return path.isEmpty() ? "" : code + " concerns the whole cluster: leave out the path";
     }
     return path.startsWith("/") && path.length() <= MAX_PATH

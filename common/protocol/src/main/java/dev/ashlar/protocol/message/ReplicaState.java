@@ -14,6 +14,7 @@ import java.util.Locale;
  * @param takenMs when the source took that snapshot, by its own clock
  * @param everyMs the interval of the rounds, or 0
  * @param receiving whether a transfer into the directory is unfinished, and has kept others out
+ * @param siteJob the job for a site whose last complete round has it; or empty
  */
 public record ReplicaState(
     String directory,
@@ -24,7 +25,8 @@ public record ReplicaState(
     String round,
     long takenMs,
     long everyMs,
-    boolean receiving) {
+    boolean receiving,
+    String siteJob) {
   /** The order is the stored format: append only. */
   public enum Role {
     /** It is in use, and may be copied. */
@@ -75,7 +77,9 @@ public record ReplicaState(
   /** The reason and the remedy for a change that is refused. */
   public String whyReadOnly() {
     String promote =
-        "'ashlar promote " + (volume.isEmpty() ? directory : "--volume " + volume) + "'";
+        !siteJob.isEmpty()
+            ? "'ashlar replication promote " + siteJob + "'"
+            : "'ashlar promote " + (volume.isEmpty() ? directory : "--volume " + volume) + "'";
     return title()
         + switch (role) {
           case COPY ->

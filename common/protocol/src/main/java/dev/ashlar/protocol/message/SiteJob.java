@@ -4,6 +4,7 @@ import dev.ashlar.protocol.message.ReplicaState.Role;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A replication job for several directories and volumes, as the masters of one of its two sites
@@ -14,11 +15,12 @@ import java.util.regex.Pattern;
  * @param term grows with each promotion and handover. Of two sites in use, the higher term wins
  * @param peerCluster the id of the other cluster
  * @param peer names the other site for people
- * @param everyMs the interval of the rounds, or 0
  * @param takenMs the moment of the last complete round, by the clock of its source; or 0
  * @param members the snapshots that make up that round, and the copies at this site that have left
  *     the job
  * @param sharedKeys the ids of the S3 keys that the job has found or created at both sites
+ * @param received whether a round has begun to write to this site since it was last in use. It ends
+ *     when a promotion is complete
  */
 public record SiteJob(
     String name,
@@ -27,11 +29,11 @@ public record SiteJob(
     long term,
     long peerCluster,
     String peer,
-    Scope scope,
-    long everyMs,
+    Settings settings,
     long takenMs,
     List<Member> members,
-    List<String> sharedKeys) {
+    List<String> sharedKeys,
+    boolean received) {
   public static final Pattern NAME = Pattern.compile("\\w[\\w.-]{0,63}");
 
   /** The most directories and volumes of a job, which one log entry must freeze. */
@@ -48,6 +50,24 @@ public record SiteJob(
   public record Scope(List<String> directories, boolean volumes, String prefix, boolean s3Keys) {
     public boolean covers(String volume) {
       return volumes && volume.startsWith(prefix);
+    }
+  }
+
+  /**
+   * What the owner has chosen. All processes of a job go by the record. Null leaves the history of
+   * each directory and volume as it is.
+   *
+   * @param everyMs the interval of the rounds, or 0
+   */
+  public record Settings(
+      Scope scope,
+      long everyMs,
+      @Nullable Integer keep,
+      @Nullable String retain,
+      @Nullable Long lockMs,
+      @Nullable Boolean withSnapshots) {
+    public Settings(Scope scope, long everyMs) {
+      this(scope, everyMs, null, null, null, null);
     }
   }
 
@@ -75,6 +95,29 @@ public record SiteJob(
     }
   }
 
+  public Scope scope() {
+    return settings.scope;
+  }
+
+  public long everyMs() {
+    return settings.everyMs;
+  }
+
+  /** Whether this site has stopped writing, and the other has not taken over yet. */
+  public boolean isHandingOver() {
+    return role == Role.COPY && !received && takenMs > 0;
+  }
+
+  /** Whether some members may not have returned to the last complete round yet. */
+  public boolean isBeingPromoted() {
+    return isInUse() && received;
+  }
+
+  /** Whether the last complete round has a directory or volume. */
+  public boolean has(String directoryOrVolume) {
+    return member(directoryOrVolume).filter(each -> !each.removed()).isPresent();
+  }
+
   public boolean isInUse() {
     return !role.isReadOnly();
   }
@@ -86,8 +129,8 @@ public record SiteJob(
   /** Whether a directory or volume is in the job's scope. */
   public boolean covers(ReplicaState side) {
     return side.volume().isEmpty()
-        ? scope.directories.contains(side.directory())
-        : scope.covers(side.volume());
+        ? scope().directories.contains(side.directory())
+        : scope().covers(side.volume());
   }
 
   /** The number of directories and volumes in the last complete round. */
@@ -107,9 +150,7 @@ public record SiteJob(
 
   /** When a side was last known to be current. An unchanged volume is as current as its job. */
   public long takenMs(ReplicaState side) {
-    return member(side.name()).filter(each -> !each.removed()).isPresent()
-        ? Math.max(takenMs, side.takenMs())
-        : side.takenMs();
+    return has(side.name()) ? Math.max(takenMs, side.takenMs()) : side.takenMs();
   }
 
   public SiteJob withRole(Role next, long nextTerm) {
@@ -120,19 +161,29 @@ public record SiteJob(
         nextTerm,
         peerCluster,
         peer,
-        scope,
-        everyMs,
+        settings,
         takenMs,
         members,
-        sharedKeys);
+        sharedKeys,
+        received);
   }
 
   public SiteJob withPeer(long cluster, String address) {
     return new SiteJob(
-        name, revision, role, term, cluster, address, scope, everyMs, takenMs, members, sharedKeys);
+        name,
+        revision,
+        role,
+        term,
+        cluster,
+        address,
+        settings,
+        takenMs,
+        members,
+        sharedKeys,
+        received);
   }
 
-  public SiteJob withSettings(Scope nextScope, long nextEveryMs) {
+  public SiteJob withSettings(Settings next) {
     return new SiteJob(
         name,
         revision,
@@ -140,11 +191,11 @@ public record SiteJob(
         term,
         peerCluster,
         peer,
-        nextScope,
-        nextEveryMs,
+        next,
         takenMs,
         members,
-        sharedKeys);
+        sharedKeys,
+        received);
   }
 
   public SiteJob withRound(long nextTakenMs, List<Member> nextMembers) {
@@ -155,16 +206,31 @@ public record SiteJob(
         term,
         peerCluster,
         peer,
-        scope,
-        everyMs,
+        settings,
         nextTakenMs,
         nextMembers,
-        sharedKeys);
+        sharedKeys,
+        received);
   }
 
   public SiteJob withSharedKeys(List<String> ids) {
     return new SiteJob(
-        name, revision, role, term, peerCluster, peer, scope, everyMs, takenMs, members, ids);
+        name, revision, role, term, peerCluster, peer, settings, takenMs, members, ids, received);
+  }
+
+  public SiteJob withReceived(boolean next) {
+    return new SiteJob(
+        name,
+        revision,
+        role,
+        term,
+        peerCluster,
+        peer,
+        settings,
+        takenMs,
+        members,
+        sharedKeys,
+        next);
   }
 
   /** This record as it is stored. */
@@ -176,10 +242,10 @@ public record SiteJob(
         term,
         peerCluster,
         peer,
-        scope,
-        everyMs,
+        settings,
         takenMs,
         members,
-        sharedKeys);
+        sharedKeys,
+        received);
   }
 }

@@ -6,6 +6,7 @@ import dev.ashlar.master.state.posix.LockTable;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.ReplicaRow;
 import dev.ashlar.master.state.table.ReplicaRow.Subject;
@@ -15,8 +16,10 @@ import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.ErrorReason;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.internal.BucketXattrs;
+import dev.ashlar.protocol.internal.CopyHolds;
 import dev.ashlar.protocol.internal.ReceiveMarker;
 import dev.ashlar.protocol.message.BucketSettings;
 import dev.ashlar.protocol.message.Command;
@@ -51,6 +54,13 @@ public record ReplicaGuard(Changes c) {
     }
     switch (command) {
       case TreeCommand.DeleteSnapshot m -> requireRemovable(m);
+      case TreeCommand.HoldSnapshot m
+          when m.holder().startsWith(CopyHolds.PREFIX)
+              && !m.holder().startsWith(CopyHolds.SOURCE) ->
+          requireJobsRights(m.directory(), m.name());
+      case TreeCommand.ReleaseSnapshot m when m.holder().startsWith(CopyHolds.PREFIX) ->
+          requireJobsRights(m.directory(), m.name());
+      case TreeCommand.Reinstate m -> requireJobsRights(m.directory(), m.round());
       case TreeCommand _ -> {}
       case PosixCommand.HoldFile m when m.wish() == PosixCommand.LeaseWish.NONE -> {}
       case Command.Truncate m -> requireWritable(m.inode());
@@ -95,6 +105,18 @@ public record ReplicaGuard(Changes c) {
 
   private boolean isClientListInCopy(long inode, String xattr) {
     return xattr.startsWith(VolumeFiles.CLIENTS_ATTRIBUTE_PREFIX) && closedTree(inode) != null;
+  }
+
+  /** A tenant must not change the role of a member, or free the round that a promotion needs. */
+  private void requireJobsRights(long directory, String snapshot) {
+    Caller caller = c.caller();
+    Subject subject = Subject.of(new Target(directory, snapshot));
+    if (caller != null
+        && caller.isRestricted()
+        && ReplicaRow.of(c, subject).role().isReadOnly()
+        && !describe(subject).siteJob().isEmpty()) {
+      throw refusal(subject);
+    }
   }
 
   /** Without its marker, a copy would pass off a part of a round as complete. */
@@ -167,8 +189,12 @@ public record ReplicaGuard(Changes c) {
     return applies() && volume.isVolume() && ReplicaRow.of(c, volume).isReadOnly();
   }
 
+  private ReplicaState describe(Subject subject) {
+    return ReplicaStates.describe(c, subject, ReplicaRow.of(c, subject), SiteJobTable.all(c));
+  }
+
   private Refusal refusal(Subject subject) {
-    ReplicaState state = ReplicaStates.describe(c, subject, ReplicaRow.of(c, subject));
-    return new Refusal(ErrorCode.PERMISSION, ErrorReason.READ_ONLY_COPY, "", state.whyReadOnly());
+    return new Refusal(
+        ErrorCode.PERMISSION, ErrorReason.READ_ONLY_COPY, "", describe(subject).whyReadOnly());
   }
 }

@@ -1,0 +1,239 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.maintenance.site.SitePromotion;
+import dev.ashlar.maintenance.site.SiteReplication;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.replication.DirectoryReplica;
+import dev.ashlar.replication.Replica;
+import dev.ashlar.replication.Restorer;
+import dev.ashlar.testing.Seed;
+import dev.ashlar.volume.AttachedVolume;
+import dev.ashlar.volume.VolumeName;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A job for a site under kills, mistakes and members that fail. */
+@Tag("slow")
+class SiteMishapTest extends SiteJobs {
+  @Test
+  void siteThatHasSentNoRoundIsDemotedWithItsNewVolumes() throws IOException {
+    replicate("--switch");
+    String added = job + "-new";
+    second.volumes.create(VolumeName.parse(added), 1 << 20, "");
+    write(second, added, 2);
+    first.administer("replication promote " + job);
+    assertTrue(first.refused(command("")).contains("has taken over"));
+    assertReadOnly(second);
+    assertThrows(AshlarException.class, () -> write(second, added, 3));
+    assertTrue(second.run("replication status " + job).text().contains("was never sent"));
+    replicate("--force");
+    replicate("--switch");
+    write(second, added, 4);
+    replicate("");
+    assertEquals(4, read(first, added));
+  }
+
+  @Test
+  void oneMemberCannotBePromotedEndedOrReleasedByItsTenant() throws IOException {
+    String remedy = "ashlar replication promote " + job;
+    assertTrue(
+        assertThrows(AshlarException.class, () -> write(second, disk, 2))
+            .getMessage()
+            .contains(remedy));
+    assertTrue(second.refused("replicate " + files + " --end").contains(remedy));
+    Path tenant =
+        second.cluster.issueDirectory(
+            PeerIdentity.of("tenant", IdentityRole.CLIENT).withVolume(disk));
+    VolumeName round = second.volumes.names(disk + "@").getFirst();
+    assertTrue(
+        second
+            .refused("volume release " + round + " replication-copy --credentials " + tenant)
+            .contains(remedy));
+    assertReadOnly(second);
+  }
+
+  @Test
+  void newMemberThatFailsOrIsSlowHoldsUpNoOther() throws IOException {
+    String taken = job + "-0taken";
+    String large = job + "-0large";
+    for (Site site : List.of(first, second)) {
+      site.volumes.create(VolumeName.parse(taken), 1 << 20, "");
+      write(site, taken, site == first ? 2 : 3);
+    }
+    first.volumes.create(VolumeName.parse(large), 1 << 30, "");
+    try (AttachedVolume volume = first.volumes.attach(VolumeName.parse(large), () -> 32 << 20)) {
+      for (int i = 0; i < 160; i++) {
+        volume.write((long) i << 20, ByteBuffer.allocate(1 << 20).putInt(0, 7).putInt(4, i));
+      }
+      volume.flush();
+    }
+    writeAll(first, 2);
+    List<String> notices = new ArrayList<>();
+    SiteJob done = job(notices::add, _ -> {}).round(false, false);
+    assertEquals(List.of(2, 2, 2), readAll(second));
+    assertEquals(3, read(second, taken));
+    assertEquals(3, done.size());
+    assertTrue(notices.toString().contains("without " + taken), notices::toString);
+    assertTrue(job(_ -> {}, _ -> {}).round(false, false).has(large));
+    assertEquals(7, read(second, large));
+  }
+
+  @Test
+  void jobEndsInTheMiddleOfARound() throws IOException {
+    writeAll(first, 2);
+    assertThrows(CancellationException.class, () -> dyingAt(3).round(false, true));
+    replicate("--end");
+    assertEquals(List.of(2, 2, 1), readAll(second));
+    writeAll(second, 3);
+    assertEquals(List.of(), first.volumes.names(disk + "@"));
+  }
+
+  @Test
+  void settingsStayWithTheJobAndAnotherScopeNeedsAnotherName() throws IOException {
+    replicate("--lock 1h");
+    String added = job + "-new";
+    first.volumes.create(VolumeName.parse(added), 1 << 20, "");
+    replicate("");
+    assertTrue(
+        second.volumes.protections(VolumeName.parse(added)).values().stream()
+            .anyMatch(each -> each.lockedUntilMs() > 0));
+    second.fs.mkdirs("/own", 0755);
+    assertTrue(
+        second
+            .refused("replicate --job " + job + " /own" + first.target())
+            .contains("another name"));
+  }
+
+  @Test
+  void handoverThatCannotFinishIsReportedAndCanBeCalledOff() throws IOException {
+    SiteReplication dying =
+        job(
+            notice -> {
+              if (notice.contains("sending its last changes")) {
+                throw new CancellationException();
+              }
+            },
+            _ -> {});
+    assertThrows(CancellationException.class, dying::switchOver);
+    awaitHealth(first, "FAILOVER_UNFINISHED");
+    assertTrue(first.refused(command("")).contains("To call it off"));
+    first.administer("replication promote " + job);
+    writeAll(first, 2);
+    replicate("");
+    assertEquals(List.of(2, 2, 2), readAll(second));
+  }
+
+  /**
+   * Each write stores the next number in one member. A site's state is right if all members have
+   * what they had at one and the same moment, and a write is kept if some state or snapshot has it.
+   * Each operation is first killed at a random message or change, and then repeated.
+   */
+  @Test
+  void randomWritesKillsAndFailoversTearNoCopyAndLoseNoWrite() throws IOException {
+    Random random = Seed.random();
+    Site inUse = first;
+    List<Integer> state = new ArrayList<>(List.of(1, 1, 1));
+    List<Integer> lastRound = List.copyOf(state);
+    for (int step = 2; step < 26; step++) {
+      for (int member = 0; member < state.size(); member++) {
+        if (random.nextBoolean()) {
+          write(inUse, members().get(member), step);
+          state.set(member, step);
+        }
+      }
+      Site copy = inUse == first ? second : first;
+      Runnable fuse = fuse(1 + random.nextInt(8));
+      SiteReplication dying = job(_ -> fuse.run(), _ -> fuse.run());
+      switch (random.nextInt(4)) {
+        case 0, 1 -> {
+          boolean thorough = random.nextBoolean();
+          if (survives(() -> dying.round(false, thorough))) {
+            lastRound = List.copyOf(state);
+            assertEquals(lastRound, readAll(copy));
+          }
+          assertReadOnly(copy);
+        }
+        case 2 -> {
+          var _ = survives(inUse == first ? dying::switchOver : dying::failBack);
+          replicate(inUse == first ? "--switch" : "--back");
+          assertReadOnly(inUse);
+          inUse = copy;
+          lastRound = List.copyOf(state);
+          assertEquals(state, readAll(inUse));
+        }
+        default -> {
+          Runnable early = fuse(1 + random.nextInt(3));
+          var _ =
+              survives(() ->
+                  SitePromotion.promote(access(copy, _ -> early.run()), job, _ -> early.run()));
+          copy.administer("replication promote " + job);
+          assertEquals(lastRound, readAll(copy));
+          assertTrue(first.refused(command("")).contains("has taken over"));
+          assertReadOnly(inUse);
+          assertEquals(state, readAll(inUse));
+          var _ = survives(() -> dying.round(true, true));
+          replicate("--force");
+          for (int i = 0; i < state.size(); i++) {
+            assertTrue(
+                state.get(i).equals(lastRound.get(i))
+                    || isKept(inUse, members().get(i), state.get(i)));
+          }
+          assertEquals(lastRound, readAll(inUse));
+          inUse = copy;
+          state = new ArrayList<>(lastRound);
+        }
+      }
+    }
+  }
+
+  /** Kills its caller at the so many-th call. */
+  private static Runnable fuse(int calls) {
+    AtomicInteger left = new AtomicInteger(calls);
+    return () -> {
+      if (left.decrementAndGet() == 0) {
+        throw new CancellationException();
+      }
+    };
+  }
+
+  private static boolean survives(Calls.Action<IOException> operation) throws IOException {
+    try {
+      operation.run();
+      return true;
+    } catch (CancellationException e) {
+      return false;
+    }
+  }
+
+  private static boolean isKept(Site site, String name, int value) throws IOException {
+    boolean directory = name.startsWith("/");
+    Replica replica =
+        directory
+            ? new DirectoryReplica(site.fs, RealWorld.INSTANCE, name, _ -> {})
+            : site.volumes.replica(VolumeName.parse(name), _ -> {});
+    for (Replica.Point each : replica.snapshots()) {
+      if (each.name().startsWith(Restorer.SAFETY_PREFIX)
+          && read(site, name + (directory ? "/.snapshots/" : "@") + each.name()) == value) {
+        return true;
+      }
+    }
+    return false;
+  }
+}
