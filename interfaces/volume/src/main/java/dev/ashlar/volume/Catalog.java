@@ -52,6 +52,9 @@ final class Catalog {
   /** When a snapshot was received, in nanoseconds of the cluster's time. */
   static final String RECEIVED_AT = "system.volume.received-at";
 
+  /** The highest feature level of the program that has received a snapshot; absent below 7. */
+  static final String RECEIVER_LEVEL = "system.volume.receiver-level";
+
   /** The size that the volume was last asked to grow to. It also alerts the other gateways. */
   static final String GROW_TO = "system.volume.grow-to";
 
@@ -295,7 +298,8 @@ final class Catalog {
     long inode = get(snapshot).inode();
     if (hasStores()
         && !SnapshotIds.isFrozen(inode)
-        && find(snapshot.withoutSnapshot()).isPresent()) {
+        && find(snapshot.withoutSnapshot()).isPresent()
+        && !new ConversionDelay(this, snapshot.withoutSnapshot()).applies()) {
       var _ =
           new AbsorptionWait(volumeDirectory(), snapshot.volume())
               .until(() -> LogHead.isStub(fs.getattr(inode).size()));

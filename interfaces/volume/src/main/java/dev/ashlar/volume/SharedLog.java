@@ -4,6 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.ExtentCommand;
+import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.volume.engine.Volume;
 import dev.ashlar.volume.internal.files.LogExtents;
 import dev.ashlar.volume.internal.files.LogHead;
@@ -40,17 +41,22 @@ record SharedLog(Catalog catalog, long inode) {
    */
   Bounds bounds(VolumeName name, boolean confirm) throws AshlarException {
     // The snapshots come first: one may be cloned and removed meanwhile.
-    long snapshots = snapshotBytes(name);
+    List<MasterReply.Entry> entries = catalog.entries(name + "@");
+    long snapshots = snapshotBytes(entries);
     // A rollback could bring back shared segments that this log no longer has.
     long cloned = snapshots == 0 ? confirmedBytes(confirm) : clonedBytes();
     long shared = Math.max(Math.max(cloned, snapshots), catalog.frozenLogBytes(inode));
     // Without stores, nothing else would ever clean what each new snapshot takes over.
-    return new Bounds(shared, catalog.hasStores() ? Math.max(cloned, snapshots) : cloned);
+    boolean absorbs =
+        snapshots > 0
+            && catalog.hasStores()
+            && !new ConversionDelay(catalog, name).applies(entries);
+    return new Bounds(shared, absorbs ? Math.max(cloned, snapshots) : cloned);
   }
 
   /** The longest log that was taken from this one, and has not been replaced by a stub. */
-  private long snapshotBytes(VolumeName name) throws AshlarException {
-    return catalog.entries(name + "@").stream()
+  private static long snapshotBytes(List<MasterReply.Entry> entries) {
+    return entries.stream()
         .filter(entry -> StoreName.parse(entry.name()).filter(StoreName::isLinked).isEmpty())
         .mapToLong(entry -> entry.attr().size())
         .filter(bytes -> !LogHead.isStub(bytes))

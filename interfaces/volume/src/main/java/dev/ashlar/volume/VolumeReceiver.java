@@ -2,6 +2,7 @@ package dev.ashlar.volume;
 
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.replication.Change;
@@ -274,6 +275,7 @@ final class VolumeReceiver implements Replica.Receiver {
 
   private void finish(AttachedVolume volume) throws AshlarException {
     save(volume, Long.MAX_VALUE);
+    catalog.setAttribute(inode, Catalog.RECEIVER_LEVEL, Integer.toString(FeatureLevel.LATEST));
     catalog.setAttribute(inode, Catalog.GUID, Long.toString(header.guid()));
     // Record the time: mtime is from a client's clock, and serving the log changes ctime.
     catalog.setAttribute(
