@@ -286,6 +286,19 @@ final class InProcessCluster implements AutoCloseable {
     };
   }
 
+  /** The arguments with which another process can run as a chunk server with one disk. */
+  String[] serverArguments(int number) {
+    String name = "server-" + number;
+    return new String[] {
+      "chunk-server",
+      "--name=" + name,
+      "--listen=127.0.0.1:" + serverPorts.get(number - 1),
+      "--masters=" + address(),
+      "--disk=" + dir.resolve("servers").resolve(name).resolve("disk-1") + "=1g",
+      "--http=off"
+    };
+  }
+
   Path masterDir(int number) {
     return dir.resolve("masters/master-" + number);
   }
