@@ -158,7 +158,13 @@ class BucketReplicationTest extends BucketSites {
     createWithLock();
     String id = first.put(bucket, "k", 1);
     first.site.run(replicate(""));
-    second.retain(bucket, "k", id, "COMPLIANCE", tomorrow);
+    second
+        .site
+        .fs
+        .objects("/")
+        .versions()
+        .setRetention(
+            inode(second, path + "/k"), ObjectLock.Mode.COMPLIANCE, tomorrow.toEpochMilli(), false);
     first.s3.deleteObject(b -> b.bucket(bucket).key("k").versionId(id));
     first.put(bucket, "k", 2);
     Attr before = second.site.fs.resolve(path).attr();

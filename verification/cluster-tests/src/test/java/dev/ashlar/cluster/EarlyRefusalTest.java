@@ -233,6 +233,7 @@ class EarlyRefusalTest {
     put("/copy/a", 30);
     put("/copy/local", 40);
     assertNeedsQuota(copy, 100, 0, () -> round("/copy", true, _ -> {}));
+    run("replicate ~/copy --end"); // makes it writable
     put("/copy/local", 40);
     put("/source/b", 50);
     fs.quotas().set(copy, 149, 0);

@@ -134,6 +134,7 @@ class SiteJobTest extends SiteJobs {
   }
 
   @Test
+  @Tag("slow")
   void volumeThatWasRemovedAtTheSecondSiteDoesNotReturnWithTheFailback() throws IOException {
     second.administer("replication promote " + job);
     second.run("volume rm " + other);
