@@ -35,6 +35,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
@@ -218,17 +219,14 @@ final class SiteJobRun implements SiteReplication.Listener {
         new JobRunner("replication", name + " to " + in.text("to", ""), RealWorld.INSTANCE);
     boolean defined = in.has("serve");
     while (true) {
+      AtomicBoolean announced = new AtomicBoolean();
       try {
         if (!defined) { // not at a takeover, which would undo later changes
           var _ = define(here, there);
           defined = true;
         }
         try (JobLock lock =
-                new JobLock(
-                    here,
-                    name,
-                    JobLock.Kind.SERVICE,
-                    () -> notice("Another process runs this job; standing by"));
+                new JobLock(here, name, JobLock.Kind.SERVICE, () -> standBy(here, announced));
             var _ =
                 new JobReporter(
                     () -> here.admin().monitor(report(runner), MasterReply.Done.class))) {
@@ -248,6 +246,18 @@ final class SiteJobRun implements SiteReplication.Listener {
         }
         complain(e);
         Thread.sleep(RETRY);
+      }
+    }
+  }
+
+  /** The metrics follow the other process, or they would show a copy that is overdue. */
+  private void standBy(AshlarFileSystem here, AtomicBoolean announced) throws AshlarException {
+    if (!announced.getAndSet(true)) {
+      notice("Another process runs this job; standing by");
+    }
+    for (SiteJob job : here.snapshots().siteJobs()) {
+      if (job.name().equals(name)) {
+        copiedMs.accumulateAndGet(job.takenMs(), Math::max);
       }
     }
   }

@@ -4,6 +4,7 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.Closeable;
 import java.time.Duration;
@@ -32,17 +33,16 @@ public final class JobLock implements Closeable {
   /**
    * Waits for as long as another process has the lock.
    *
-   * @param onWait runs once, if it has to wait
+   * @param onWait runs before each minute of waiting
    */
-  public JobLock(AshlarFileSystem fs, String job, Kind kind, Runnable onWait)
+  public JobLock(AshlarFileSystem fs, String job, Kind kind, Calls.Action<AshlarException> onWait)
       throws AshlarException {
     posix = new PosixFileSystem(fs);
     long offset =
         FIRST_OFFSET + 2 * Integer.toUnsignedLong(job.hashCode()) + (kind == Kind.ROUND ? 1 : 0);
     try {
-      if (!tryLock(offset, Duration.ZERO)) {
+      for (Duration wait = Duration.ZERO; !tryLock(offset, wait); wait = POLL) {
         onWait.run();
-        while (!tryLock(offset, POLL)) {}
       }
     } catch (AshlarException e) {
       try (posix) {
