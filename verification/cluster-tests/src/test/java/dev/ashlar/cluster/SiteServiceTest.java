@@ -34,8 +34,8 @@ class SiteServiceTest {
 
   @BeforeAll
   static void start() throws IOException {
-    first = LocalCluster.embedded(3, "rs-2-1");
-    second = LocalCluster.embedded(3, "rs-2-1");
+    first = LocalCluster.startEmpty(1, 3, "rs-2-1");
+    second = LocalCluster.startEmpty(1, 3, "rs-2-1");
     try (AshlarFileSystem fs = first.connect()) {
       fs.mkdirs("/home", 0755);
       for (int i = 0; i < VOLUMES; i++) {
