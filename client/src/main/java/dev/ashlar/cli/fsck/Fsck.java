@@ -202,7 +202,6 @@ public final class Fsck implements AutoCloseable {
   }
 
   private void checkFile(FileContent file, @Nullable ContentVerifier verifier) throws IOException {
-
     if (!file.continued()) {
       files++;
       bytes += file.attr().size();
@@ -215,7 +214,6 @@ public final class Fsck implements AutoCloseable {
               file.path(), place.index(), policies.computeIfAbsent(chunk.policy(), Policy::parse));
       Problem loss = unreadable.visit(place.chunk(), file.attr().inode());
       if (checked.add(place.chunk())) {
-
         checkChunk(file.attr().inode(), use, place);
         if (verifier != null) {
           verifier.start(use, place);
