@@ -88,12 +88,13 @@ final class ReceiveFenceTest {
 
   @Test
   void fenceHoldsAmongManyTransfers() {
-    long last = 0;
+    long inner = 0;
     for (int i = 0; i < 1_100; i++) {
-      last = w.mkdir(Attr.ROOT, "copy-" + i);
+      long last = w.mkdir(Attr.ROOT, "copy-" + i);
+      inner = w.mkdir(last, "inner");
       created(snapshot(last, ReceiveMarker.NAME, 0));
     }
-    StateFixture.refused(ErrorCode.CONFLICT, snapshot(w.mkdir(last, "inner"), "manual", 0));
+    StateFixture.refused(ErrorCode.CONFLICT, snapshot(inner, "manual", 0));
   }
 
   @Test
