@@ -137,22 +137,32 @@ public sealed interface TreeCommand extends Command.Extension {
   record Reinstate(long directory, String round) implements TreeCommand {}
 
   /** Commands about the whole cluster, which need credentials without limits. */
-  sealed interface OfSite extends TreeCommand {
-    @Override
-    default long directory() {
-      return Attr.ROOT;
-    }
-  }
+  sealed interface OfSite extends TreeCommand {}
 
   /** Takes all of these snapshots at one moment, or none. */
   @Tag(6102)
   record CreateSnapshotSet(List<CreateSnapshot> directories, List<ExtentCommand.Freeze> volumes)
-      implements OfSite {}
+      implements OfSite {
+    @Override
+    public long directory() {
+      return Attr.ROOT;
+    }
+  }
 
   /** Stores a job under its next revision; CONFLICT unless it has the stored revision. */
   @Tag(6103)
-  record PutSiteJob(SiteJob job) implements OfSite {}
+  record PutSiteJob(SiteJob job) implements OfSite {
+    @Override
+    public long directory() {
+      return Attr.ROOT;
+    }
+  }
 
   @Tag(6104)
-  record RemoveSiteJob(String name) implements OfSite {}
+  record RemoveSiteJob(String name) implements OfSite {
+    @Override
+    public long directory() {
+      return Attr.ROOT;
+    }
+  }
 }
