@@ -36,16 +36,20 @@ final class RemovedVolumes {
       }
       if (!member.removed()) {
         notices.accept(
-            member.name() + " has left the job. Its copy stays as long as the job's history");
+            member.name()
+                + " has left the job. Its copy stays"
+                + (SiteAccess.isVolume(member.name()) && job.scope().covers(member.name())
+                    ? " as long as the job's history"
+                    : ""));
         members.add(member.leftAt(site.world.wallMs()));
-      } else if (!expire(site, member, notices)) {
+      } else if (!job.scope().covers(member.name()) || !expire(site, member, notices)) {
         members.add(member);
       }
     }
     return members;
   }
 
-  /** A directory stays, because its owner has taken it out of the job. */
+  /** Only for volumes that the source has removed. What the scope leaves out stays. */
   private static boolean expire(SiteAccess site, Member member, Consumer<String> notices)
       throws IOException {
     try {

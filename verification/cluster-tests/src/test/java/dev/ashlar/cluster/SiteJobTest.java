@@ -117,6 +117,14 @@ class SiteJobTest extends SiteJobs {
     assertEquals(1, read(second, renamed));
   }
 
+  @Test
+  void copiesOfVolumesThatTheScopeLeavesOutNeverExpire() throws IOException {
+    replicate(files);
+    backdateDeparture(Duration.ofDays(30));
+    replicate("");
+    assertEquals(List.of(1, 1, 1), readAll(second));
+  }
+
   /** Makes the second site believe that its volumes have left the job so much earlier. */
   private void backdateDeparture(Duration age) throws AshlarException {
     SiteJob stored = access(second, _ -> {}).find(job).orElseThrow();
