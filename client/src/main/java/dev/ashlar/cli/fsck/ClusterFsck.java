@@ -47,7 +47,7 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
 
   private final AshlarFileSystem fs;
   private final RpcClient servers;
-  private final StripeVerifier verifier = new StripeVerifier(this::read);
+  private final StripeVerifier verifier = new StripeVerifier(this::read, this::reportDamage);
   private final ObjectNames objects;
 
   /**
@@ -92,6 +92,16 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
         place.server(),
         new ChunkRequest.ReadBlock(key, place.disk(), tokenFor(chunk.token()), offset, length),
         TIMEOUT);
+  }
+
+  /** Otherwise the block would stay damaged until a client or the scrub reads it. */
+  private void reportDamage(ChunkPlace chunk, int index) {
+    try {
+      reportBad(
+          new BlockKey(chunk.chunk(), chunk.version(), index), chunk.blocks().get(index).disk());
+    } catch (AshlarException _) {
+      // The report of fsck names the block in any case.
+    }
   }
 
   @Override

@@ -23,7 +23,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the masters' metadata against the blocks on the disks, without changing anything.
+ * Checks the masters' metadata against the blocks on the disks. It changes nothing itself, but
+ * tells the masters of the damaged blocks that it reads.
  *
  * <ol>
  *   <li>{@link DiskListings} lists all blocks on all disks.

@@ -37,11 +37,19 @@ final class StripeVerifier {
     RpcReply read(ChunkPlace chunk, int index, long offset, int length) throws AshlarException;
   }
 
+  /** Receives the wrong or unreadable blocks of chunks that can still be decoded. */
+  @FunctionalInterface
+  interface DamageListener {
+    void damaged(ChunkPlace chunk, int index);
+  }
+
   private final Source source;
+  private final DamageListener listener;
   private final CodeCache codes = new CodeCache();
 
-  StripeVerifier(Source source) {
+  StripeVerifier(Source source, DamageListener listener) {
     this.source = source;
+    this.listener = listener;
   }
 
   /**
@@ -70,6 +78,11 @@ final class StripeVerifier {
     }
     for (Block b : blocks) {
       b.checkRoot(problems);
+    }
+    // The other chunks get a survey, which reports their damage.
+    if (Arrays.stream(blocks).filter(b -> b.length > 0 && (b.failed || b.damaged)).count()
+        <= policy.m()) {
+      Arrays.stream(blocks).filter(b -> b.damaged).forEach(b -> listener.damaged(c, b.index));
     }
     return problems;
   }
@@ -118,6 +131,7 @@ final class StripeVerifier {
     private final long length;
     private final int[] crcs;
     private boolean failed;
+    private boolean damaged;
 
     Block(ChunkPlace chunk, int index, long length) {
       this.chunk = chunk;
@@ -163,6 +177,7 @@ final class StripeVerifier {
           throw e;
         }
         failed = true;
+        damaged = e.code() == ErrorCode.CORRUPT;
         problems.add(name() + ": " + Program.explain(e));
         return false;
       }
@@ -199,6 +214,7 @@ final class StripeVerifier {
       if (length > 0
           && !failed
           && Checksums.root(crcs, crcs.length, length) != chunk.roots()[index]) {
+        damaged = true;
         problems.add(name() + " holds bytes other than the writer committed");
       }
     }

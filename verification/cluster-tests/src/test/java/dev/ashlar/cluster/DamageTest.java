@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Corrupts files on the servers' disks. Reads must never return wrong bytes, and all damage must be
  * repaired automatically (P3 and P6 in CONSISTENCY.md). The damage hits a large file, so a read
- * finds part of it, which leads to the detection of the rest.
+ * finds part of it. The scrub or {@code fsck --verify} finds the rest.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("extended")
@@ -78,6 +78,19 @@ class DamageTest {
     cluster.kill("server-" + victim);
     cluster.up();
     assertReadableAndRepaired(dir);
+  }
+
+  /** One damaged block starts no scrub, so only the report of fsck leads to its repair. */
+  @Test
+  void damageThatOnlyFsckReadsIsRepaired(@TempDir Path dir) throws IOException {
+    byte[] content = new byte[1 << 20];
+    random.nextBytes(content);
+    try (LocalCluster mirrored = LocalCluster.embedded(2, "mirror-2")) {
+      Path file = Files.write(dir.resolve("file"), content);
+      mirrored.run("put", file.toString(), "/file").mustSucceed();
+      flipBit(largestFile(mirrored.disk(2)), Arrays.copyOfRange(content, 4_096, 4_160));
+      awaitRepair(mirrored);
+    }
   }
 
   /** Uses its own small cluster with a short scrub period. */
