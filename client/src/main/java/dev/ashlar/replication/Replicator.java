@@ -2,6 +2,7 @@ package dev.ashlar.replication;
 
 import dev.ashlar.protocol.World;
 import dev.ashlar.replication.Replica.Point;
+import dev.ashlar.replication.internal.JobEnd;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.ReplicationJob;
 import java.io.IOException;
@@ -49,6 +50,6 @@ public record Replicator(
    */
   public void end() throws IOException {
     ReplicationJob job = job();
-    ReplicationJob.end(job.from(), job.to(), null, _ -> {});
+    JobEnd.end(job.from(), job.to(), null, _ -> {});
   }
 }

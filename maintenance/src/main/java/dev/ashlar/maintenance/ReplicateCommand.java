@@ -35,6 +35,7 @@ import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.internal.CopySettings;
+import dev.ashlar.replication.internal.JobEnd;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
@@ -161,7 +162,7 @@ public final class ReplicateCommand extends DescribedCommand {
       try (Connection here = Connection.open(in)) {
         ReplicationJob.Side copy = side(in, here.fs(), source, _ -> {});
         Promotion.requireNoMember(copy);
-        ReplicationJob.end(null, copy, options.keep(), line -> say(in, line));
+        JobEnd.end(null, copy, options.keep(), line -> say(in, line));
       }
       return ExitCode.GOOD;
     }
@@ -180,7 +181,7 @@ public final class ReplicateCommand extends DescribedCommand {
           new Rounds(in, here.fs(), source, there, target, options, counters, new AtomicBoolean());
       if (in.has("end")) {
         ReplicationJob ended = job.open(_ -> {}, _ -> {});
-        ReplicationJob.end(ended.from(), ended.to(), options.keep(), line -> say(in, line));
+        JobEnd.end(ended.from(), ended.to(), options.keep(), line -> say(in, line));
       } else if (every.isZero()) {
         job.round(in.has("force"), true);
       } else {

@@ -4,7 +4,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
-import dev.ashlar.replication.internal.ReplicationJob;
+import dev.ashlar.replication.internal.JobEnd;
 import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -32,6 +32,16 @@ final class RemovedVolumes {
     for (Member member : left) {
       ReplicaState state = roles.get(member.name());
       if (state == null || !state.role().isReadOnly()) {
+        // A kill during its expiry has the same result as a promotion: it may have been written to.
+        if (member.removed()
+            && SiteAccess.isVolume(member.name())
+            && site.replica(member.name()).hasContent()) {
+          notices.accept(
+              member.name()
+                  + " is no longer a copy, and stays at "
+                  + site.address
+                  + " until you remove it");
+        }
         continue;
       }
       if (!member.removed()) {
@@ -54,7 +64,7 @@ final class RemovedVolumes {
       throws IOException {
     try {
       if (!SiteAccess.isVolume(member.name())
-          || !ReplicationJob.expire(site.side(member.name()), member.leftMs())) {
+          || !JobEnd.expire(site.side(member.name()), member.leftMs())) {
         return false;
       }
       site.volumes.remove(new VolumeName(member.name(), ""));

@@ -10,6 +10,7 @@ import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.SiteJob.Member;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.replication.Change;
+import dev.ashlar.replication.internal.JobEnd;
 import dev.ashlar.replication.internal.JobSettings;
 import dev.ashlar.replication.internal.Promotion;
 import dev.ashlar.replication.internal.ReplicationJob;
@@ -305,7 +306,7 @@ public final class SiteReplication {
       if (source != null) {
         source.releaseAll(member);
       }
-      ReplicationJob.leave(
+      JobEnd.leave(
           source == null ? null : source.side(member),
           site.side(member),
           CopyHolds.jobId(job.peerCluster(), member),
