@@ -13,6 +13,7 @@ import dev.ashlar.torture.Await;
 import dev.ashlar.volume.AttachedVolume;
 import dev.ashlar.volume.VolumeName;
 import dev.ashlar.volume.Volumes;
+import dev.ashlar.volume.internal.files.VolumeDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -91,7 +92,13 @@ class SiteServiceTest {
                 @Override
                 public void progress(Change change) {}
               });
-      var _ = job.round(false, false); // a new process compares each volume once
+      // Both clusters first absorb the new snapshots, after which each volume is compared once
+      // more.
+      Await.until(
+          "the clusters' own jobs have ended",
+          VolumeRig.LIMIT,
+          () -> isAbsorbed(here) && isAbsorbed(there));
+      var _ = job.round(false, false);
       long reads = here.stats().blockReads() + there.stats().blockReads();
       long entries = Long.MAX_VALUE;
       for (int i = 0; i < 3; i++) { // the clusters' own jobs add entries at times
@@ -103,6 +110,12 @@ class SiteServiceTest {
       assertEquals(reads, here.stats().blockReads() + there.stats().blockReads());
       assertTrue(entries < 2 * VOLUMES, entries + " entries");
     }
+  }
+
+  private static boolean isAbsorbed(AshlarFileSystem fs) throws AshlarException {
+    return StoreFixture.isAbsorbed(
+        new VolumeDirectory(fs, RealWorld.INSTANCE, fs.resolve("/.volumes").attr().inode())
+            .entries(""));
   }
 
   private static long applied(AshlarFileSystem fs) throws AshlarException {

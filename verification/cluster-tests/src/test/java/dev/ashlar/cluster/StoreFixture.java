@@ -98,12 +98,15 @@ abstract class StoreFixture extends VolumeClusterFixture {
         "all logs to be absorbed",
         () -> {
           assertEquals(Map.of(), job.failures());
-          return entries().stream()
-              .noneMatch(entry ->
-                  entry.name().contains("@.log-")
-                      || (entry.name().matches("[^@]*@[^.].*")
-                          && !LogHead.isStub(entry.attr().size())));
+          return isAbsorbed(entries());
         });
+  }
+
+  static boolean isAbsorbed(List<MasterReply.Entry> entries) {
+    return entries.stream()
+        .noneMatch(entry ->
+            entry.name().contains("@.log-")
+                || (entry.name().matches("[^@]*@[^.].*") && !LogHead.isStub(entry.attr().size())));
   }
 
   boolean isStub(String snapshot) throws AshlarException {
