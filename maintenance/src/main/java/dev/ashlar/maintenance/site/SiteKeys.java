@@ -80,7 +80,9 @@ final class SiteKeys {
       throws AshlarException {
     Set<String> shared = new TreeSet<>(target.sharedKeys());
     for (String id : target.sharedKeys()) {
-      if (target.role() == Role.DEMOTED && !present.containsKey(id)) {
+      if (target.role() == Role.DEMOTED
+          && source.sharedKeys().contains(id)
+          && !present.containsKey(id)) {
         remove(from, wanted, id); // it was removed there after the last round
       }
       if (!wanted.containsKey(id)) {
@@ -93,13 +95,19 @@ final class SiteKeys {
             .filter(
                 key -> shared.contains(key.key().id()) && isNewer(key, present.get(key.key().id())))
             .toList();
-    // A key is on record only while both sites have it, or a kill would look like its removal.
+    // A key is in both records only while both sites have it, or a kill would look like its
+    // removal.
     replaced.forEach(key -> shared.remove(key.key().id()));
     shared.retainAll(present.keySet());
     record(List.copyOf(shared));
     for (ExportedKey key : replaced) {
       remove(to, present, key.key().id());
     }
+    // The copy's record names a key before it arrives, so that a kill cannot make it the copy's
+    // own.
+    Set<String> expected = new TreeSet<>(shared);
+    wanted.keySet().stream().filter(id -> !present.containsKey(id)).forEach(expected::add);
+    recordAtTarget(List.copyOf(expected));
     List<String> lacks = new ArrayList<>();
     for (ExportedKey key : wanted.values()) {
       String id = key.key().id();
@@ -137,10 +145,14 @@ final class SiteKeys {
     }
   }
 
-  private void record(List<String> shared) throws AshlarException {
+  private void recordAtTarget(List<String> shared) throws AshlarException {
     if (!target.sharedKeys().equals(shared)) {
       target = to.store(target.withSharedKeys(shared));
     }
+  }
+
+  private void record(List<String> shared) throws AshlarException {
+    recordAtTarget(shared);
     if (!source.sharedKeys().equals(shared)) {
       source = from.store(source.withSharedKeys(shared));
     }

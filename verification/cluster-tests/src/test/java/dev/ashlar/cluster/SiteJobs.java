@@ -146,9 +146,15 @@ abstract class SiteJobs {
   }
 
   SiteReplication job(Consumer<String> notices, Consumer<Change> progress) throws AshlarException {
+    return job(access(first, notices), access(second, notices), notices, progress);
+  }
+
+  SiteReplication job(
+      SiteAccess home, SiteAccess peer, Consumer<String> notices, Consumer<Change> progress)
+      throws AshlarException {
     return new SiteReplication(
-        access(first, notices),
-        access(second, notices),
+        home,
+        peer,
         job,
         new SiteReplication.Listener() {
           @Override

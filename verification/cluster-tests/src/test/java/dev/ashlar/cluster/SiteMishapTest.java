@@ -1,14 +1,19 @@
 package dev.ashlar.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.maintenance.site.SiteAccess;
 import dev.ashlar.maintenance.site.SitePromotion;
 import dev.ashlar.maintenance.site.SiteReplication;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.AccessKey;
+import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
@@ -23,9 +28,12 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -93,6 +101,41 @@ class SiteMishapTest extends SiteJobs {
     assertTrue(notices.toString().contains("without " + taken), notices::toString);
     assertTrue(job(_ -> {}, _ -> {}).round(false, false).has(large));
     assertEquals(7, read(second, large));
+  }
+
+  @Test
+  void keysThatAKilledRoundHasCopiedAreRemovedWithTheirOriginals() throws Exception {
+    String trusted = "replicate --job " + job + second.trustedTarget() + " ";
+    first.administer(trusted + files + " --prefix " + job + "- --s3-keys");
+    try (AshlarFileSystem one = first.connectAsAdmin();
+        AshlarFileSystem two = second.connectAsAdmin()) {
+      List<String> ids = IntStream.range(0, 60).mapToObj(i -> "KILLED" + i).toList();
+      for (String id : ids) {
+        one.accessKeys()
+            .add(
+                new AccessKey(id, id.toLowerCase(Locale.ROOT), List.of(), false, 1),
+                "secret",
+                KeyLimits.NONE);
+      }
+      CompletableFuture<Void> round;
+      try (AshlarFileSystem doomed = second.connectAsAdmin()) {
+        SiteReplication dying =
+            job(
+                new SiteAccess(one, RealWorld.INSTANCE, "the test", _ -> {}),
+                new SiteAccess(doomed, RealWorld.INSTANCE, "the test", _ -> {}),
+                _ -> {},
+                _ -> {});
+        round =
+            CompletableFuture.runAsync(() -> assertDoesNotThrow(() -> dying.round(false, false)));
+        InProcessCluster.await("the first key", () -> !two.accessKeys().list().isEmpty());
+      }
+      round.exceptionally(_ -> null).get();
+      for (String id : ids) {
+        one.accessKeys().remove(id);
+      }
+      first.administer(trusted.strip());
+      assertEquals(List.of(), two.accessKeys().list());
+    }
   }
 
   @Test
