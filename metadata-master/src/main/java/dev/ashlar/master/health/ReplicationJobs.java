@@ -31,6 +31,11 @@ public final class ReplicationJobs {
         problems.add(unfinished(job));
       } else if (job.takenMs() > 0 && isOverdue(job.everyMs(), job.takenMs(), wallMs)) {
         problems.add(overdue(job));
+      } else if (job.takenMs() == 0
+          && sides.stream()
+              .anyMatch(
+                  side -> job.covers(side) && isOverdue(job.everyMs(), side.takenMs(), wallMs))) {
+        problems.add(incomplete(job));
       }
     }
     for (ReplicaState side : sides) {
@@ -79,6 +84,14 @@ public final class ReplicationJobs {
                     + " at the other site. If this site is to take over, run 'ashlar replication promote "
                     + job.name()
                     + "'")
+        .about(job.name());
+  }
+
+  private static Problem incomplete(SiteJob job) {
+    return Problem.warn(
+            "COPY_OVERDUE",
+            "Job " + job.name() + " has no complete round yet, so its copy cannot take over",
+            "Wait if 'ashlar jobs' at the source shows that it is sending. Otherwise correct the error there, or start the job again with 'ashlar replication add'")
         .about(job.name());
   }
 

@@ -3,7 +3,9 @@ package dev.ashlar.master.state;
 import static dev.ashlar.master.state.StateFixture.done;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.master.health.ReplicationJobs;
 import dev.ashlar.master.state.table.Tables;
 import dev.ashlar.master.state.tree.ReplicaStates;
 import dev.ashlar.master.store.MemoryStore;
@@ -23,6 +25,7 @@ import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.ObjectCommand;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
+import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
 import dev.ashlar.protocol.message.TypedError;
@@ -82,6 +85,24 @@ final class ReplicaRolesTest {
 
   private Command.SetXattr touch(long inode) {
     return new Command.SetXattr(inode, "user.a", new byte[1], false, false);
+  }
+
+  @Test
+  void jobThatNeverCompletesARoundBecomesOverdue() {
+    upgrade();
+    SiteJob.Settings settings =
+        new SiteJob.Settings(new SiteJob.Scope(List.of("/data"), false, "", false), 60_000);
+    done(
+        w.ask(
+            new TreeCommand.PutSiteJob(
+                new SiteJob(
+                    "site", 0, Role.COPY, 0, 3, "site", settings, 0, List.of(), List.of(), true))));
+    round("r1", CopyHolds.COPY);
+    try (ReadTxn txn = w.store.read()) {
+      assertEquals(List.of(), ReplicationJobs.problems(new Tables(txn), 60_000));
+      String late = ReplicationJobs.problems(new Tables(txn), 300_000).toString();
+      assertTrue(late.contains("no complete round"), late);
+    }
   }
 
   @Test
