@@ -35,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record ReplicationJob(
     World world, Side from, Side to, Consumer<Change> progress, Consumer<String> notices) {
+  private static final String AT_COPY = "At the copy: ";
+
   /** The failures of a transfer whose process was paused while another did its work. */
   private static final Set<ErrorCode> OVERTAKEN =
       Set.of(ErrorCode.EXISTS, ErrorCode.NOT_FOUND, ErrorCode.CONFLICT, ErrorCode.LEASE_LOST);
@@ -119,6 +121,12 @@ public record ReplicationJob(
 
   public boolean isOwnRound(String snapshot) {
     return snapshot.startsWith(JobHistory.prefix(to.id));
+  }
+
+  /** Whether the source holds a round as its base, which is the last step of sending it. */
+  public boolean isSettled(String round) throws IOException {
+    return new SnapshotList(from.replica)
+        .heldBy(CopyHolds.SOURCE + to.id).stream().map(Point::name).toList().equals(List.of(round));
   }
 
   private Point roundOrDemote(JobSettings.Options options, boolean forced, boolean current)
@@ -290,8 +298,7 @@ public record ReplicationJob(
             Promotion.requireHandedBack(source, new SnapshotList(to.replica)); // during this round
       }
       if (e instanceof AshlarException full && full.code() == ErrorCode.NO_SPACE) {
-        throw new AshlarException(
-            full.code(), "At the copy: " + full.getMessage(), full.reason(), full.argument());
+        throw atCopy(full);
       }
       if (!force
           && e instanceof AshlarException refusal
@@ -466,8 +473,7 @@ public record ReplicationJob(
 
   private void send(@Nullable Point base, boolean compare, Point snapshot, boolean force)
       throws IOException {
-    try (Replica.Receiver receiver =
-        to.replica.receive(from.replica.header(base, snapshot), force)) {
+    try (Replica.Receiver receiver = receive(from.replica.header(base, snapshot), force)) {
       ChangeSink sink = receiver.observed(progress);
       try {
         var _ =
@@ -488,6 +494,22 @@ public record ReplicationJob(
         throw e;
       }
     }
+  }
+
+  /** Both sides may have the same name, and a remedy such as a detach must not hit the source. */
+  private Replica.Receiver receive(Change.Header header, boolean force) throws IOException {
+    try {
+      return to.replica.receive(header, force);
+    } catch (AshlarException e) {
+      throw atCopy(e);
+    }
+  }
+
+  private static AshlarException atCopy(AshlarException e) {
+    String message = String.valueOf(e.getMessage());
+    return message.startsWith(AT_COPY)
+        ? e
+        : new AshlarException(e.code(), AT_COPY + message, e.reason(), e.argument());
   }
 
   /** Whether a transfer would fail in the same way again until a user acts. */

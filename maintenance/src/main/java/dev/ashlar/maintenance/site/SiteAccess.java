@@ -57,7 +57,11 @@ public final class SiteAccess {
         status.masters().stream().map(ClusterStatus.Master::clientAddress).findFirst().orElse("?");
     FeatureLevel.require(
         fs.featureLevel(), FeatureLevel.REPLICA_ROLES, "At " + address + ", a job for a site");
-    volumes = new Volumes(fs, world, process, IO_TIMEOUT);
+    volumes = volumes(fs, world, process);
+  }
+
+  static Volumes volumes(AshlarFileSystem fs, World world, String process) {
+    return new Volumes(fs, world, process, IO_TIMEOUT);
   }
 
   static boolean isVolume(String name) {
@@ -116,9 +120,18 @@ public final class SiteAccess {
     return roles;
   }
 
-  boolean isCopy(String name) throws AshlarException {
-    ReplicaState state = roles().get(name);
-    return state != null && state.role() == ReplicaState.Role.COPY;
+  /** The volumes that a job has sent here, whether or not a complete round has them. */
+  Map<String, ReplicaState> volumesFrom(SiteAccess source, SiteJob job) throws AshlarException {
+    Map<String, ReplicaState> copies = roles();
+    copies
+        .values()
+        .removeIf(state ->
+            state.role() != ReplicaState.Role.COPY
+                || !isVolume(state.name())
+                || !job.covers(state)
+                || (job.member(state.name()).isEmpty()
+                    && !state.peer().equals(source.side(state.name()).title())));
+    return copies;
   }
 
   /** The names of the volumes that a job covers. */
@@ -132,11 +145,9 @@ public final class SiteAccess {
             .toList();
   }
 
-  /** Keeps the snapshots of a round while later rounds are incomplete. */
-  void hold(List<Member> members) throws IOException {
-    for (Member member : members) {
-      protector(member).hold(point(member), CopyHolds.SITE, "");
-    }
+  /** Keeps the snapshot of a round while later rounds are incomplete. */
+  void hold(Member member) throws IOException {
+    protector(member).hold(point(member), CopyHolds.SITE, "");
   }
 
   void release(List<Member> members) throws IOException {

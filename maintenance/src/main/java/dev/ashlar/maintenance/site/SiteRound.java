@@ -3,6 +3,7 @@ package dev.ashlar.maintenance.site;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.access.VolumeFiles;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.CommandChannel;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.ExtentCommand;
@@ -66,6 +67,9 @@ final class SiteRound {
   private final IdleVolumes idle;
   private final SiteReplication.Listener listener;
 
+  /** See {@link SiteAccess#volumesFrom}; as of the start of the round. */
+  private final Map<String, ReplicaState> arrived;
+
   SiteRound(
       SiteAccess from,
       SiteJob source,
@@ -73,7 +77,9 @@ final class SiteRound {
       SiteJob copy,
       Mode mode,
       IdleVolumes idle,
-      SiteReplication.Listener listener) {
+      SiteReplication.Listener listener)
+      throws AshlarException {
+    arrived = to.volumesFrom(from, copy);
     this.from = from;
     this.source = source;
     this.to = to;
@@ -86,10 +92,15 @@ final class SiteRound {
   /** Returns the source's record with the new round. */
   SiteJob run() throws IOException {
     List<String> names = names();
+    for (String name : names) {
+      if (!mayStayOut(name)) {
+        requireFreeName(name);
+      }
+    }
     idle.retain(names);
     Map<String, Member> members = new LinkedHashMap<>();
     for (String name : mode.thorough || mode.force ? List.<String>of() : names) {
-      Member last = copy.member(name).orElse(null);
+      Member last = lastSent(name);
       if (last != null && mayBeSkipped(last) && idle.isIdle(from, last)) {
         members.put(name, last);
       }
@@ -101,9 +112,45 @@ final class SiteRound {
       members.clear();
       snapshots = takeSnapshots(names, Set.of());
     }
-    List<Member> sent = send(snapshots, takenMs);
-    sent.forEach(member -> members.put(member.name(), member));
-    return commit(takenMs, sent, List.copyOf(members.values()));
+    send(snapshots, takenMs).forEach(member -> members.put(member.name(), member));
+    return commit(takenMs, List.copyOf(members.values()));
+  }
+
+  /**
+   * What the copy has of a volume. It may be from an incomplete round, which is then not in vain.
+   */
+  private @Nullable Member lastSent(String volume) throws IOException {
+    ReplicaState state = arrived.get(volume);
+    if (state == null || to.replica(volume).interrupted().isPresent()) {
+      return null;
+    }
+    Member recorded = copy.member(volume).orElse(null);
+    if (recorded != null && recorded.round().equals(state.round())) {
+      return recorded;
+    }
+    return job(volume).isSettled(state.round()) && formerRounds(volume).isEmpty()
+        ? new Member("", volume, state.round(), state.takenMs(), 0)
+        : null;
+  }
+
+  private boolean mayStayOut(String name) {
+    return !mode.thorough && !copy.has(name) && copy.takenMs() != 0;
+  }
+
+  /** Refuses to replace data that the other site has of its own. */
+  private void requireFreeName(String name) throws IOException {
+    Replica there = to.replica(name);
+    if (!mode.force
+        && !copy.has(name)
+        && !arrived.containsKey(name)
+        && there.hasContent()
+        && there.interrupted().isEmpty()
+        && job(name).newestCommon().isEmpty()) {
+      throw new AshlarException(
+          ErrorCode.NOT_EMPTY,
+          "%s: the site at %s has other data under this name. Rename or remove it there, or replace it with 'ashlar replication sync %s --force', which keeps it in a snapshot"
+              .formatted(name, to.address, source.name()));
+    }
   }
 
   /** What the copy lacks after {@link #run}: new members that have failed, and object locks. */
@@ -128,6 +175,14 @@ final class SiteRound {
           ErrorCode.TOO_LARGE,
           "A job copies at most %d volumes, but %s has %d: divide them among jobs by --prefix"
               .formatted(SiteJob.MAX_MEMBERS, source.name(), names.size()));
+    }
+    for (String directory : source.scope().directories()) {
+      if (!Calls.attempt(() -> from.fs.resolve(directory), ErrorCode.NOT_FOUND)) {
+        throw new AshlarException(
+            ErrorCode.NOT_FOUND,
+            "%s has been moved or removed at %s. Move it back, or repeat 'ashlar replication add %s' without it"
+                .formatted(directory, from.address, source.name()));
+      }
     }
     names.addAll(source.scope().directories());
     return List.copyOf(names);
@@ -160,8 +215,7 @@ final class SiteRound {
 
   /** After a change of direction, each member needs a round that makes its other side a copy. */
   private boolean mayBeSkipped(Member last) throws IOException {
-    return SiteAccess.isVolume(last.name())
-        && job(last.name()).isOwnRound(last.round())
+    return job(last.name()).isOwnRound(last.round())
         && from.replica(last.name()).snapshots().stream()
             .reduce((_, later) -> later)
             .filter(newest -> newest.name().equals(last.round()))
@@ -236,8 +290,20 @@ final class SiteRound {
 
   private void remove(Map<String, Replica.Point> snapshots) throws IOException {
     for (Map.Entry<String, Replica.Point> each : snapshots.entrySet()) {
-      from.replica(each.getKey()).remove(each.getValue());
+      remove(each.getKey(), each.getValue());
     }
+  }
+
+  /** It is gone already if its volume has been removed. */
+  private void remove(String name, Replica.Point snapshot) throws IOException {
+    var _ = Calls.attempt(() -> from.replica(name).remove(snapshot), ErrorCode.NOT_FOUND);
+  }
+
+  /** A renamed volume has taken its snapshots along, and a round without it would be torn. */
+  private boolean isRemoved(String name, String round) throws AshlarException {
+    return SiteAccess.isVolume(name)
+        && from.volumes.names().stream()
+            .noneMatch(each -> each.volume().equals(name) || each.snapshot().equals(round));
   }
 
   /** Stops at the first failure, and then removes the snapshots that have not had their turn. */
@@ -251,10 +317,16 @@ final class SiteRound {
               ErrorCode.CONFLICT, "The copy's role has changed during the round");
         }
         Replica.Point snapshot = Objects.requireNonNull(waiting.remove(name));
-        if (mode.thorough || copy.has(name) || copy.takenMs() == 0) {
-          sent.add(send(name, snapshot, takenMs, listener::progress));
-        } else {
-          sendNew(name, snapshot, takenMs).ifPresent(sent::add);
+        try {
+          if (mayStayOut(name)) {
+            sendNew(name, snapshot, takenMs).ifPresent(sent::add);
+          } else {
+            sent.add(send(name, snapshot, takenMs, listener::progress));
+          }
+        } catch (AshlarException e) {
+          if (e.code() != ErrorCode.NOT_FOUND || !isRemoved(name, snapshot.name())) {
+            throw e;
+          }
         }
       }
       return sent;
@@ -277,10 +349,16 @@ final class SiteRound {
     boolean volume = SiteAccess.isVolume(name);
     String origin = volume ? originOf(name) : "";
     if (leftOut.contains(origin)) { // it would not arrive as a clone
-      from.replica(name).remove(snapshot);
+      remove(name, snapshot);
     } else {
       AtomicLong bytes = new AtomicLong();
       try {
+        try {
+          requireFreeName(name);
+        } catch (AshlarException e) {
+          remove(name, snapshot);
+          throw e;
+        }
         return Optional.of(
             send(
                 name,
@@ -297,7 +375,7 @@ final class SiteRound {
       } catch (TurnIsOver e) {
         listener.notice(name + ": its first transfer goes on in the next round");
       } catch (AshlarException e) {
-        if (Retry.isOutage(e)) {
+        if (Retry.isOutage(e) || e.code() == ErrorCode.NOT_FOUND) {
           throw e;
         }
         listener.notice("The round goes on without " + e.getMessage());
@@ -313,19 +391,14 @@ final class SiteRound {
     boolean volume = SiteAccess.isVolume(name);
     ReplicationJob job = job(name, progress);
     // A new volume may have the name of a removed one, whose snapshots then stay as its history.
-    boolean force =
-        mode.force
-            || (volume
-                && copy.member(name).isPresent()
-                && to.isCopy(name)
-                && job.newestCommon().isEmpty());
+    boolean force = mode.force || (arrived.containsKey(name) && job.newestCommon().isEmpty());
     try {
       Replica.Point former = volume && copy.member(name).isEmpty() ? formerRound(name) : null;
       String round = job.roundOf(snapshot, former, mode.options, force).name();
-      if (former != null) {
-        from.replica(name).remove(former);
-      }
       if (volume) {
+        for (Replica.Point old : formerRounds(name)) {
+          remove(name, old);
+        }
         CopySettings.copySchedule(from.fs, name, to.fs, name);
       }
       return new Member(volume ? "" : name, volume ? name : "", round, takenMs, 0);
@@ -340,27 +413,43 @@ final class SiteRound {
     }
   }
 
-  /** The last round of a volume that has been renamed since. The copy has it under the old name. */
+  /** The rounds that a renamed volume has from its former names. */
+  private List<Replica.Point> formerRounds(String volume) throws IOException {
+    ReplicationJob own = job(volume);
+    return from.replica(volume).snapshots().stream()
+        .filter(point -> !own.isOwnRound(point.name()) && formerName(point).isPresent())
+        .toList();
+  }
+
+  private Optional<String> formerName(Replica.Point round) {
+    return arrived.keySet().stream().filter(name -> job(name).isOwnRound(round.name())).findFirst();
+  }
+
+  /** The newest of those that the copy has, under the former name. */
   private Replica.@Nullable Point formerRound(String volume) throws IOException {
-    for (Replica.Point point : from.replica(volume).snapshots()) {
-      for (Member member : copy.members()) {
-        if (member.round().equals(point.name())
-            && SiteAccess.isVolume(member.name())
-            && to.replica(member.name()).snapshots().stream()
-                .anyMatch(each -> each.guid() == point.guid())) {
-          return new Replica.Point(volume + "@" + point.name(), point.guid(), point.createdNs());
-        }
+    for (Replica.Point point : formerRounds(volume).reversed()) {
+      if (to.replica(formerName(point).orElseThrow()).snapshots().stream()
+          .anyMatch(each -> each.guid() == point.guid())) {
+        return new Replica.Point(volume + "@" + point.name(), point.guid(), point.createdNs());
       }
     }
     return null;
   }
 
   /** The round is complete once the copy's record has it. A promotion goes by that record. */
-  private SiteJob commit(long takenMs, List<Member> sent, List<Member> all) throws IOException {
-    List<Member> there = RemovedVolumes.update(to, copy, all, listener::notice);
+  private SiteJob commit(long takenMs, List<Member> all) throws IOException {
+    List<Member> sent =
+        all.stream()
+            .filter(
+                member -> !copy.members().contains(member) || !source.members().contains(member))
+            .toList();
+    List<Member> there = RemovedVolumes.update(to, withStrays(), all, listener::notice);
     List<Member> here = RemovedVolumes.update(from, source, all, listener::notice);
-    to.hold(sent);
-    from.hold(sent);
+    for (Member member : sent) {
+      to.hold(member);
+      // A volume that has been removed or renamed since its turn leaves with the next round.
+      var _ = Calls.attempt(() -> from.hold(member), ErrorCode.NOT_FOUND);
+    }
     var _ =
         to.store(
             copy.withRole(Role.COPY, source.isInUse() ? source.term() : copy.term())
@@ -374,6 +463,18 @@ final class SiteRound {
     to.release(without(copy.members(), all));
     from.release(without(source.members(), all));
     return done;
+  }
+
+  /** The copy's record, and the volumes that the source has removed before a round was complete. */
+  private SiteJob withStrays() throws AshlarException {
+    List<String> present = from.volumesIn(source);
+    List<Member> members = new ArrayList<>(copy.members());
+    arrived.forEach((name, state) -> {
+      if (copy.member(name).isEmpty() && !present.contains(name)) {
+        members.add(new Member("", name, state.round(), state.takenMs(), 0));
+      }
+    });
+    return copy.withRound(copy.takenMs(), members);
   }
 
   /** The members of the last round that have left with this one. */

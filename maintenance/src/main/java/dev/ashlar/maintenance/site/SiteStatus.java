@@ -7,14 +7,18 @@ import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.message.ReplicaState;
 import dev.ashlar.protocol.message.ReplicaState.Role;
 import dev.ashlar.protocol.message.SiteJob;
+import dev.ashlar.volume.VolumeName;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -33,12 +37,20 @@ public final class SiteStatus {
 
   private final List<SiteJob> jobs;
   private final List<ReplicaState> sides;
+  private final List<String> volumes;
   private final long nowMs;
 
   public SiteStatus(AshlarFileSystem fs, long nowMs) throws AshlarException {
     FeatureLevel.require(fs.featureLevel(), FeatureLevel.REPLICA_ROLES, "Listing the jobs");
     jobs = fs.snapshots().siteJobs();
     sides = fs.snapshots().replicas(0, "");
+    volumes =
+        jobs.stream().noneMatch(job -> job.isInUse() && job.scope().volumes())
+            ? List.of()
+            : SiteAccess.volumes(fs, RealWorld.INSTANCE, "ashlar replication").names().stream()
+                .filter(name -> !name.isSnapshot())
+                .map(VolumeName::volume)
+                .toList();
     this.nowMs = nowMs;
   }
 
@@ -62,6 +74,11 @@ public final class SiteStatus {
         .filter(side -> job == null ? side.name().equals(name) : job.covers(side))
         .sorted(Comparator.comparing(ReplicaState::name))
         .forEach(side -> lines.add(line(side, job)));
+    if (job != null) {
+      for (String member : unsent(job)) {
+        lines.add(new Line(member, Role.SOURCE.label(), "-", null, "has not been sent yet"));
+      }
+    }
     if (lines.isEmpty()) {
       throw new AshlarException(
           ErrorCode.NOT_FOUND, "There is no job '" + name + "': see 'ashlar replication list'");
@@ -69,20 +86,33 @@ public final class SiteStatus {
     print(in, lines);
   }
 
+  /** What the job covers at the site in use, but has never sent. */
+  private List<String> unsent(SiteJob job) {
+    Set<String> known = sides.stream().map(ReplicaState::name).collect(Collectors.toSet());
+    return Stream.concat(
+            job.scope().directories().stream(),
+            volumes.stream()
+                .filter(name -> job.scope().covers(name) && !SiteDrill.isClone(job, name)))
+        .filter(name -> job.isInUse() && !known.contains(name))
+        .toList();
+  }
+
   private Line line(SiteJob job) {
-    long members = job.size();
+    return new Line(job.name(), job.role().label(), job.peer(), lag(job.takenMs()), progress(job));
+  }
+
+  private String progress(SiteJob job) {
+    if (job.isHandingOver() || job.isBeingPromoted()) {
+      return "the " + (job.isInUse() ? "promotion" : "handover") + " is unfinished";
+    }
+    if (job.role() == Role.DEMOTED) {
+      return "waits for 'ashlar replication back " + job.name() + "'";
+    }
     long ahead = job.ahead(sides);
-    String progress =
-        job.isHandingOver() || job.isBeingPromoted()
-            ? "the " + (job.isInUse() ? "promotion" : "handover") + " is unfinished"
-            : job.role() == Role.DEMOTED
-                ? "waits for 'ashlar replication back " + job.name() + "'"
-                : ahead > 0
-                    ? "the next round has " + ahead + " of its directories and volumes"
-                    : job.takenMs() == 0
-                        ? "no complete round"
-                        : members + " directories and volumes";
-    return new Line(job.name(), job.role().label(), job.peer(), lag(job.takenMs()), progress);
+    int unsent = unsent(job).size();
+    return (job.takenMs() == 0 ? "no complete round" : job.size() + " directories and volumes")
+        + (ahead == 0 ? "" : "; the next round has " + ahead)
+        + (unsent == 0 ? "" : "; " + unsent + " not sent yet");
   }
 
   private Line line(ReplicaState side, @Nullable SiteJob job) {

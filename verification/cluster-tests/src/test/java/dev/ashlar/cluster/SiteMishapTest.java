@@ -2,6 +2,7 @@ package dev.ashlar.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -17,6 +18,7 @@ import dev.ashlar.protocol.message.KeyLimits;
 import dev.ashlar.protocol.message.SiteJob;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
+import dev.ashlar.replication.Change;
 import dev.ashlar.replication.DirectoryReplica;
 import dev.ashlar.replication.Replica;
 import dev.ashlar.replication.Restorer;
@@ -33,6 +35,7 @@ import java.util.Random;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -50,6 +53,10 @@ class SiteMishapTest extends SiteJobs {
     assertTrue(first.refused(command("")).contains("has taken over"));
     assertReadOnly(second);
     assertThrows(AshlarException.class, () -> write(second, added, 3));
+    assertTrue(
+        assertThrows(AshlarException.class, () -> write(second, disk, 3))
+            .getMessage()
+            .contains("makes that one read-only"));
     assertTrue(second.run("replication status " + job).text().contains("was never sent"));
     replicate("--force");
     replicate("--switch");
@@ -136,6 +143,111 @@ class SiteMishapTest extends SiteJobs {
       first.administer(trusted.strip());
       assertEquals(List.of(), two.accessKeys().list());
     }
+  }
+
+  @Test
+  void nameThatTheCopyUsesIsRefusedBeforeAnythingIsSent() throws IOException {
+    VolumeName taken = VolumeName.parse(job + "-taken");
+    first.volumes.create(taken, 1 << 20, "");
+    second.volumes.create(taken, 1 << 20, "");
+    writeAll(first, 2);
+    try (var _ = second.volumes.attach(taken, () -> 8 << 20)) {
+      String refusal = first.refused(command(""));
+      String peer = access(first, _ -> {}).find(job).orElseThrow().peer();
+      assertTrue(refusal.contains(peer + " has other data"), refusal);
+    }
+    assertEquals(List.of(1, 1, 1), readAll(second));
+    second.run("volume rename " + taken + " own-" + taken);
+    replicate("");
+    assertEquals(List.of(2, 2, 2), readAll(second));
+  }
+
+  @Test
+  void volumesThatAreRemovedDuringARoundDoNotStopIt() throws IOException {
+    String sending = job + "-aa";
+    first.volumes.create(VolumeName.parse(sending), 1 << 20, "");
+    write(first, sending, 2);
+    writeAll(first, 2);
+    SiteJob done =
+        job(
+                _ -> {},
+                atSecondData(() -> {
+                  first.run("volume rm " + disk);
+                  first.run("volume rm " + other);
+                }))
+            .round(false, false);
+    assertFalse(done.has(other));
+    assertEquals(List.of(2, 1, 2), readAll(second));
+    assertEquals(List.of(), first.volumes.names(other));
+  }
+
+  @Test
+  void roundDoesNotCompleteWithoutAVolumeThatIsRenamedDuringIt() throws IOException {
+    String renamed = job + "-c";
+    write(first, job + "-a", 2);
+    first.volumes.create(VolumeName.parse(job + "-aa"), 1 << 20, "");
+    write(first, job + "-aa", 2);
+    write(first, other, 2);
+    SiteReplication round =
+        job(_ -> {}, atSecondData(() -> first.run("volume rename " + other + " " + renamed)));
+    assertThrows(AshlarException.class, () -> round.round(false, false));
+    replicate("");
+    assertEquals(2, read(second, renamed));
+    assertEquals(1, first.volumes.names(renamed + "@").size());
+  }
+
+  private static Consumer<Change> atSecondData(Runnable action) {
+    AtomicInteger seen = new AtomicInteger();
+    return change -> {
+      if (change instanceof Change.Data && seen.incrementAndGet() == 2) {
+        action.run();
+      }
+    };
+  }
+
+  @Test
+  void copiesThatOnlyAnIncompleteRoundHasSentCanBeReplacedAndLeave() throws IOException {
+    String reused = job + "-0";
+    String gone = job + "-1";
+    for (String name : List.of(reused, gone)) {
+      first.volumes.create(VolumeName.parse(name), 1 << 20, "");
+      write(first, name, 2);
+    }
+    writeAll(first, 2);
+    assertThrows(CancellationException.class, () -> dyingAt(3).round(false, true));
+    first.run("volume rm " + reused);
+    first.run("volume rm " + gone);
+    first.volumes.create(VolumeName.parse(reused), 1 << 20, "");
+    write(first, reused, 3);
+    assertTrue(replicate("").contains(gone + " has left the job"));
+    assertEquals(3, read(second, reused));
+  }
+
+  @Test
+  void retryOfARoundSendsOnlyTheVolumesThatHaveChangedAgain() throws IOException {
+    writeAll(first, 2);
+    assertThrows(CancellationException.class, () -> dyingAt(3).round(false, false));
+    List<VolumeName> before = second.volumes.names(disk + "@");
+    write(first, other, 3);
+    var _ = dyingAt(0).round(false, false);
+    assertEquals(before, second.volumes.names(disk + "@"));
+
+    replicate("--keep 1 " + files + " --prefix " + job + "-");
+    writeAll(first, 4);
+    assertThrows(CancellationException.class, () -> dyingAt(3).round(false, false));
+    var _ = dyingAt(0).round(false, false);
+    writeAll(first, 5);
+    assertThrows(CancellationException.class, () -> dyingAt(3).round(false, false));
+    second.administer("replication promote " + job);
+    assertEquals(List.of(4, 4, 4), readAll(second));
+  }
+
+  @Test
+  void statusNamesWhatHasNotBeenSent() throws IOException {
+    first.volumes.create(VolumeName.parse(job + "-new"), 1 << 20, "");
+    String status = first.run("replication status " + job).text();
+    assertTrue(status.matches("(?s).*" + job + "-new +source .* has not been sent yet.*"), status);
+    assertTrue(first.run("replication list").text().contains("1 not sent yet"));
   }
 
   @Test

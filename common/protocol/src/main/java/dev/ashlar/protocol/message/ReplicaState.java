@@ -90,7 +90,10 @@ public record ReplicaState(
           case DEMOTED ->
               " is read-only, because its copy "
                   + peer
-                  + " has taken over: use that, or fail back. To use both sides although they will differ, run "
+                  + " has taken over: use that, or fail back. "
+                  + (siteJob.isEmpty()
+                      ? "To use both sides although they will differ, run "
+                      : "To use this site without the changes there, which makes that one read-only, run ")
                   + promote;
           case SOURCE, PROMOTED ->
               " is read-only until a transfer into it has finished: wait for it, or see 'ashlar health' if it was abandoned";
