@@ -6,6 +6,7 @@ import dev.ashlar.client.internal.buffer.CacheBudget;
 import dev.ashlar.client.internal.buffer.MemoryBudget;
 import dev.ashlar.client.internal.buffer.WriteBackMemory;
 import dev.ashlar.client.internal.compact.Reencoder;
+import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.file.FileCloner;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.file.PutOptions;
@@ -112,7 +113,7 @@ public final class AshlarFileSystem implements AutoCloseable {
     this.masters = services.masters();
     this.masterFeed = new MasterFeed(masters);
     this.admin = new ClusterAdmin(services, masterFeed, credentials);
-    this.compatibility = new Compatibility(services);
+    this.compatibility = new Compatibility(services, new WriterThrottle(services));
     this.smallFiles = new SmallFileCommitter(services, compatibility::packWriter);
     this.revocations =
         new RevocationFeed(

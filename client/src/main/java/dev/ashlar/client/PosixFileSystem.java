@@ -72,7 +72,12 @@ public final class PosixFileSystem implements Closeable {
     HoldRegistry holds = new HoldRegistry(services, lease);
     this.files =
         new OpenFileTable(
-            services, lease, holds, fs.smallFiles(), caller != null && caller.isRestricted());
+            services,
+            lease,
+            holds,
+            fs.smallFiles(),
+            fs.compatibility().throttle(),
+            caller != null && caller.isRestricted());
     this.queries = new NodeQueries(services);
     // The permission checks for a uid cannot be predicted.
     this.writeBack =

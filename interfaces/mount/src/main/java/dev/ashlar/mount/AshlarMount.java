@@ -90,7 +90,7 @@ public final class AshlarMount implements Closeable {
             new MountDirectories(posix, inodes, volumes, new DirectoryOffsets()),
             new MountFiles(posix, inodes, handles, retried, xattrs, device, retry, volumes),
             xattrs,
-            new MountLocks(posix.locks(), inodes, handles, device, timeout),
+            new MountLocks(posix.locks(), inodes, handles, device),
             ErrorNumbers::of,
             features,
             READERS);

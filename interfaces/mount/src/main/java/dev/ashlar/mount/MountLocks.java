@@ -9,7 +9,6 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,11 +30,9 @@ final class MountLocks implements LockOperations {
    */
   private final Map<LockOwner, Long> owners = new ConcurrentHashMap<>();
 
-  private final PendingUnlocks releasing;
+  private final PendingUnlocks releasing = new PendingUnlocks();
 
-  MountLocks(
-      FileLocks locks, Inodes inodes, HandleTable handles, KernelCache kernel, Duration timeout) {
-    this.releasing = new PendingUnlocks(timeout);
+  MountLocks(FileLocks locks, Inodes inodes, HandleTable handles, KernelCache kernel) {
     this.locks = locks;
     this.inodes = inodes;
     this.handles = handles;

@@ -1,7 +1,6 @@
 package dev.ashlar.mount;
 
 import java.io.IOException;
-import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -27,12 +26,8 @@ final class PendingUnlocks {
   private record Close(long inode, long timeNs, CountDownLatch released) {}
 
   private final Map<Long, Close> closes = new ConcurrentHashMap<>();
-  private final Duration timeout;
-  private final Map<CountDownLatch, Long> inodes = new ConcurrentHashMap<>();
 
-  PendingUnlocks(Duration timeout) {
-    this.timeout = timeout;
-  }
+  private final Map<CountDownLatch, Long> inodes = new ConcurrentHashMap<>();
 
   Unlock begin(long inode) {
     CountDownLatch done = new CountDownLatch(1);
@@ -61,9 +56,11 @@ final class PendingUnlocks {
     }
   }
 
-  /** Waits for the unlocks of one file, and fails after the timeout. */
+  /**
+   * Waits for the unlocks of one file. Each may publish writes first, and has its own time limit.
+   */
   void await(long inode) throws IOException {
-    long deadlineNs = System.nanoTime() + timeout.toNanos();
+
     try {
       for (Close close : closes.values()) {
         if (close.inode == inode) {
@@ -73,12 +70,8 @@ final class PendingUnlocks {
         }
       }
       for (Map.Entry<CountDownLatch, Long> unlock : inodes.entrySet()) {
-        if (unlock.getValue() == inode
-            && !unlock.getKey().await(deadlineNs - System.nanoTime(), TimeUnit.NANOSECONDS)) {
-          throw new IOException(
-              "An earlier unlock did not finish within "
-                  + timeout.toSeconds()
-                  + " s: check that the cluster is reachable");
+        if (unlock.getValue() == inode) {
+          unlock.getKey().await();
         }
       }
     } catch (InterruptedException e) {

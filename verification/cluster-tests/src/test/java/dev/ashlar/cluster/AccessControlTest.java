@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ChangeWatcher;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileBatch;
 import dev.ashlar.client.FileChange;
 import dev.ashlar.client.FileHandle;
@@ -43,6 +44,7 @@ import dev.ashlar.protocol.security.Credentials;
 import dev.ashlar.protocol.security.IdentityRole;
 import dev.ashlar.protocol.security.PeerIdentity;
 import dev.ashlar.testing.RandomRecords;
+import dev.ashlar.torture.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -209,8 +211,11 @@ class AccessControlTest {
 
   @Test
   void aWriterCompactsAndReencodesWithinItsLimits() throws Exception {
-    try (AshlarFileSystem fs =
-        cluster.connect(cluster.issue(user("writer").withPath("/tmp/writer")))) {
+    Credentials credentials = cluster.issue(user("writer").withPath("/tmp/writer"));
+    try (InterceptedClient client =
+        new InterceptedClient(ClientConfig.of(cluster.address()), credentials)) {
+      client.intercept(new AddedSeams(AddedSeams.CLIENT_ALLOWANCE));
+      AshlarFileSystem fs = client.files();
       fs.mkdirs("/tmp/writer", 0700);
       byte[] content = bytes(2, 240_000);
       long inode = put(fs, "/tmp/writer/f", 0600, content).inode();
@@ -220,8 +225,15 @@ class AccessControlTest {
           fs.write(file, at, ByteBuffer.wrap(content, at, 1));
         }
         fs.fsync(file);
+        for (int i = 0; i < 2 * 256; i++) { // every 256th write starts a step of merging
+          fs.write(file, 0, ByteBuffer.wrap(content, 0, 1));
+        }
+        fs.fsync(file);
       }
-      assertTrue(fs.usage(inode).usage().seams() < 2_048);
+      Await.until(
+          "the writer has merged its extents",
+          Duration.ofMinutes(1),
+          () -> admin.usage(inode).usage().seams() < 2_048);
       fs.reencode(inode, "mirror-3", (_, _) -> {});
       assertEquals(0, fs.usage(inode).usage().foreignBytes());
       assertArrayEquals(content, get(admin, "/tmp/writer/f"));

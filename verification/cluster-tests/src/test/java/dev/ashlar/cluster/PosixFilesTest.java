@@ -468,9 +468,10 @@ class PosixFilesTest {
    * Appends to a file whose holder learns of the recall only after this many polls of the waiter,
    * each of which takes 20 s on the waiter's clock.
    *
-   * @param compacts whether the holder merges two extents during each poll
+   * @param compacts whether the holder merges two extents during each poll, as one of 0.6.0 does
+   * @param publishes whether the holder changes the ctime during each poll
    */
-  private void appendAfterPolls(int polls, boolean compacts) throws Exception {
+  private void appendAfterPolls(int polls, boolean compacts, boolean publishes) throws Exception {
     CompletableFuture<Boolean> recalled = new CompletableFuture<>();
     interceptedA.intercept((request, forward) ->
         request instanceof PosixRequest.AwaitRecalls
@@ -505,7 +506,10 @@ class PosixFilesTest {
           if (polled.incrementAndGet() == polls) {
             recalled.complete(true);
           }
-          return reply(new MasterReply.Opened(attr, 0, List.of()));
+          long changedNs = attr.changedNs() + (publishes ? polled.get() : 0);
+          Attr shown =
+              Attrs.content(attr, attr.size(), attr.version(), attr.modifiedNs(), changedNs);
+          return reply(new MasterReply.Opened(shown, 0, List.of()));
         }
         long seams = 1000L - (compacts ? polled.get() : 0);
         return request instanceof ExtentRequest.GetUsage
@@ -526,13 +530,19 @@ class PosixFilesTest {
 
   @Test
   void writerWaitsWhileTheHolderCompacts() throws Exception {
-    appendAfterPolls(15, true);
+    appendAfterPolls(15, true, false);
+    assertEquals("waited", text("file"));
+  }
+
+  @Test
+  void writerWaitsWhileTheHolderPublishes() throws Exception {
+    appendAfterPolls(15, false, true);
     assertEquals("waited", text("file"));
   }
 
   @Test
   void writerGivesUpOnAHolderWithoutProgress() {
-    fails(ErrorCode.TIMEOUT, () -> appendAfterPolls(15, false));
+    fails(ErrorCode.TIMEOUT, () -> appendAfterPolls(15, false, false));
   }
 
   @Test

@@ -86,9 +86,9 @@ public final class SmallFileCommitter {
   }
 
   /**
-   * Queues a new file and returns its {@link SmallFile#outcome}. An interrupt or a timeout
-   * withdraws the file, so that it cannot replace one that the caller puts later. If the commit has
-   * begun, the wait continues, bounded by the commit's deadlines.
+   * Queues a new file and returns its {@link SmallFile#outcome}. An interrupt or a stall withdraws
+   * the file, so that it cannot replace one that the caller puts later. If the commit has begun,
+   * the wait continues, bounded by the commit's deadlines.
    */
   public Optional<Attr> commit(SmallFile file) throws AshlarException {
     try (Turns.Turn _ = turns.take()) {
@@ -108,11 +108,12 @@ public final class SmallFileCommitter {
     boolean interrupted = false;
     try {
       while (true) {
+        long progress = services.writeProgress();
         try {
           return services.world().await(file.outcome(), limitNs);
         } catch (InterruptedException | TimeoutException e) {
           interrupted |= e instanceof InterruptedException;
-          if (file.withdraw()) {
+          if ((interrupted || progress == services.writeProgress()) && file.withdraw()) {
             file.fail(
                 new AshlarException(
                     ErrorCode.UNAVAILABLE,

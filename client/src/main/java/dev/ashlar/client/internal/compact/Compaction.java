@@ -19,6 +19,7 @@ import dev.ashlar.protocol.message.ExtentReply.ChunkCandidates;
 import dev.ashlar.protocol.message.ExtentRequest;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -55,6 +56,12 @@ public final class Compaction {
     void run(List<T> batch) throws AshlarException;
   }
 
+  /**
+   * @param version the file's version when the pass began. Later ones may have new extents before
+   *     {@code offset}
+   */
+  private record Cursor(long offset, long version) {}
+
   private final ClientServices services;
   private final FailedItems failed;
 
@@ -65,7 +72,7 @@ public final class Compaction {
   private final SequencedMap<Long, Long> mergedVersions = new BoundedMap<>(MAX_REMEMBERED_FILES);
 
   /** Where to continue in files that took more than one round. */
-  private final SequencedMap<Long, Long> cursors = new BoundedMap<>(MAX_REMEMBERED_FILES);
+  private final SequencedMap<Long, Cursor> cursors = new BoundedMap<>(MAX_REMEMBERED_FILES);
 
   /** The policies that lacked disks in this round. */
   private final Set<String> unwritable = new HashSet<>();
@@ -202,25 +209,28 @@ public final class Compaction {
     boolean useReserve = narrowOnly && narrowUsesReserve;
     Relocator relocator =
         new Relocator(services, CodeCache.policy(files.getFirst().policy()), useReserve, _ -> {});
-    List<Attr> finished = new ArrayList<>();
+    Map<Long, Long> finished = new LinkedHashMap<>();
     for (Attr file : files) {
       Calls.unlessMissing(
           file.inode(),
           () -> {
-            if (queue(file, relocator, proceed)) {
-              finished.add(file);
+            Cursor from =
+                Objects.requireNonNullElse(
+                    cursors.remove(file.inode()), new Cursor(0, file.version()));
+            if (queue(file, from, relocator, proceed)) {
+              finished.put(file.inode(), from.version());
             }
           });
     }
     relocator.finish();
     if (!narrowOnly) {
-      finished.forEach(file -> mergedVersions.putLast(file.inode(), file.version()));
+      finished.forEach(mergedVersions::putLast);
     }
     compacted += relocator.movedBytes() > 0 ? files.size() : 0;
   }
 
   /** Returns whether the scan reached the end of the file. */
-  private boolean queue(Attr file, Relocator relocator, BooleanSupplier proceed)
+  private boolean queue(Attr file, Cursor from, Relocator relocator, BooleanSupplier proceed)
       throws AshlarException {
     Policy policy = relocator.policy();
     long large = RunScanner.largeExtentBytes(policy);
@@ -231,17 +241,17 @@ public final class Compaction {
         narrowOnly
             ? narrow.and(extent -> isSmall(file) || inShare.test(extent.chunk().id()))
             : narrow.negate().and(hasOtherPolicy.or(extent -> extent.length() < large));
-    long from = Objects.requireNonNullElse(cursors.remove(file.inode()), 0L);
+
     RunScanner scanner =
         new RunScanner(
             services.masters(),
             file.inode(),
             policy,
-            from,
+            from.offset(),
             selected.and(extent -> !extent.chunk().isLost()));
     for (List<Extent> run = scanner.next(); !run.isEmpty(); run = scanner.next()) {
       if (!proceed.getAsBoolean() || relocator.movedBytes() >= MAX_BYTES_PER_FILE) {
-        cursors.putLast(file.inode(), run.getFirst().offset());
+        cursors.putLast(file.inode(), new Cursor(run.getFirst().offset(), from.version()));
         return false;
       }
       if (run.stream().anyMatch(hasOtherPolicy)

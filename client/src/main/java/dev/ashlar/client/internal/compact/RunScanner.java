@@ -24,6 +24,7 @@ final class RunScanner {
   private final Predicate<Extent> selected;
   private final ArrayDeque<Extent> page = new ArrayDeque<>();
   private long position;
+  private long pagesLeft = Long.MAX_VALUE;
 
   RunScanner(
       MasterClient masters, long inode, Policy target, long from, Predicate<Extent> selected) {
@@ -59,11 +60,25 @@ final class RunScanner {
     return bytes <= saved * bytesPerSeam;
   }
 
-  /** The next run; empty at the end of the file. */
+  /** Ends the scan once it has fetched this many pages of the extent map. */
+  void limitPages(int pages) {
+    pagesLeft = pages;
+  }
+
+  /** Where another scan would continue; {@link Long#MAX_VALUE} at the end of the file. */
+  long position() {
+    return position;
+  }
+
+  /** The next run; empty at the end of the scan. */
   List<Extent> next() throws AshlarException {
     List<Extent> run = new ArrayList<>();
     while (position < Long.MAX_VALUE && run.size() < Relocator.MAX_MOVES) {
       if (page.isEmpty()) {
+        if (pagesLeft == 0) {
+          break;
+        }
+        pagesLeft--;
         page.addAll(fetcher.fetch(position, ExtentPage.LARGE).extents());
       }
       Extent extent = page.getFirst();

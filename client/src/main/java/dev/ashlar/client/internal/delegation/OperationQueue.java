@@ -177,7 +177,7 @@ final class OperationQueue {
   }
 
   /**
-   * Waits until an operation is durable, for up to the master deadline.
+   * Waits until an operation is durable. Fails if no write progresses for the master deadline.
    *
    * @param dropIfFull whether a full cluster ends the queue, instead of failing this call with
    *     NO_SPACE
@@ -203,7 +203,11 @@ final class OperationQueue {
       long startNs = services.world().nanoTime();
       boolean advanced =
           Detached.await(
-              services.world(), next, deadline.minusMillis(idleMs), "Committing queued operations");
+              services.world(),
+              next,
+              deadline.minusMillis(idleMs),
+              services::writeProgress,
+              "Committing queued operations");
       // A pause of this process counts as one attempt.
       idleMs =
           advanced

@@ -7,14 +7,15 @@ import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.CodeCache;
 import dev.ashlar.client.internal.session.Failures;
 import dev.ashlar.client.internal.session.Lease;
+import dev.ashlar.client.internal.session.StallTimer;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.World;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.ExtentCommand;
 import dev.ashlar.protocol.message.ExtentReply;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -50,6 +51,7 @@ final class FileEdits {
   private final Publisher publisher;
   private final OverlayReader reader;
   private final UnsyncedWrites unsynced;
+  private final Duration memoryWait;
   private volatile boolean closed;
 
   /** The attributes for which the set-ID bits were last cleared. Guarded by the write lock. */
@@ -73,6 +75,8 @@ final class FileEdits {
     this.publisher = publisher;
     this.reader = reader;
     this.unsynced = unsynced;
+    this.memoryWait =
+        services.config().blockTimeout().multipliedBy(2).plus(services.config().masterDeadline());
   }
 
   static int bufferBytes(long memoryBytes) {
@@ -106,18 +110,14 @@ final class FileEdits {
     while (awaitOldestUpload(MAX_UPLOADS)) {
       checkUsable();
     }
-    World world = services.world();
-    long deadline =
-        world.nanoTime()
-            + 2 * services.config().blockTimeout().toNanos()
-            + services.config().masterDeadline().toNanos();
+    StallTimer stall = new StallTimer(services, memoryWait);
     while (!change(offset, offset + bytes.remaining(), () -> pending.tryWrite(offset, bytes))) {
       services.writeBack().flushAll();
       if (!awaitOldestUpload(1)) {
-        if (world.nanoTime() - deadline > 0) {
+        if (stall.expired()) {
           throw services.writeBack().pool().exhausted();
         }
-        Waits.sleep(world, MEMORY_POLL_MS);
+        Waits.sleep(services.world(), MEMORY_POLL_MS);
       }
     }
     unsynced.add(offset, length);

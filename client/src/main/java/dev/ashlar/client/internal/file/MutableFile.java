@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.file;
 
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
+import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.read.ByteRange;
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Lease;
@@ -30,21 +31,13 @@ import org.jspecify.annotations.Nullable;
  * it only after overlapping writes have disturbed it repeatedly.
  */
 public final class MutableFile implements WritableFile {
-  /** Slows a writer down when its file gets too fragmented. */
-  @FunctionalInterface
-  public interface Throttle {
-    Throttle NONE = (_, _) -> false;
-
-    /** Returns whether it moved any of the file's data. */
-    boolean afterCommit(Attr attr, ExtentReply.Usage usage);
-  }
 
   private static final int OPTIMISTIC_READS = 2;
 
   private final ClientServices services;
 
   private final Lease lease;
-  private final Throttle throttle;
+  private final WriterThrottle.@Nullable Writer throttle;
   private final LongSupplier modifiedClock;
   private final @Nullable SmallFileCommitter smallFiles;
   private final ChunkAllocator allocator;
@@ -67,19 +60,13 @@ public final class MutableFile implements WritableFile {
   /** Continues a file that has no name yet, whose current version is {@code attr}. */
   public MutableFile(ClientServices services, String name, StagingFile file, Attr attr) {
     this(
-        services,
-        name,
-        file.lease(),
-        attr,
-        Throttle.NONE,
-        services.world()::wallNs,
-        null,
-        file.allocator());
+        services, name, file.lease(), attr, null, services.world()::wallNs, null, file.allocator());
   }
 
   /**
    * Takes over the lease on a file whose current version is {@code attr}.
    *
+   * @param throttle if not null, slows scattered writes down when the file gets too fragmented
    * @param modifiedClock supplies the modification time for each commit
    * @param smallFiles if not null, publishes the file while it is small
    */
@@ -88,7 +75,7 @@ public final class MutableFile implements WritableFile {
       String name,
       Lease lease,
       Attr attr,
-      Throttle throttle,
+      @Nullable WriterThrottle throttle,
       LongSupplier modifiedClock,
       @Nullable SmallFileCommitter smallFiles,
       ChunkAllocator allocator) {
@@ -97,7 +84,7 @@ public final class MutableFile implements WritableFile {
     this.services = services;
 
     this.lease = lease;
-    this.throttle = throttle;
+    this.throttle = throttle == null ? null : throttle.writer(lease.inode());
     this.allocator = allocator;
     int bufferBytes = FileEdits.bufferBytes(services.config().memoryBytes());
     this.pending =
@@ -212,6 +199,7 @@ public final class MutableFile implements WritableFile {
 
   @Override
   public int write(long offset, ByteBuffer source) throws AshlarException {
+    throttle(offset, source);
     try (var _ = writeLock.lock()) {
       return edits.write(offset, source);
     }
@@ -219,8 +207,15 @@ public final class MutableFile implements WritableFile {
 
   @Override
   public int append(ByteBuffer source) throws AshlarException {
+    throttle(pending.size(), source);
     try (var _ = writeLock.lock()) {
       return edits.write(pending.size(), source);
+    }
+  }
+
+  private void throttle(long offset, ByteBuffer source) {
+    if (throttle != null) {
+      throttle.beforeWrite(offset, source.remaining());
     }
   }
 
@@ -307,7 +302,6 @@ public final class MutableFile implements WritableFile {
       snapshot = snapshot();
     }
     publish(snapshot, modifiedClock.getAsLong(), null, false);
-    applyThrottle();
   }
 
   /** Like {@link #fsync(Duration)}, through the journal if the changes are small. */
@@ -358,6 +352,9 @@ public final class MutableFile implements WritableFile {
         || !publisher.tryPublishShared(smallFiles, snapshot, modifiedNs, release)) {
       publisher.publish(snapshot, modifiedNs, newName, release);
     }
+    if (throttle != null) {
+      throttle.afterCommit(attr(), publisher.usage());
+    }
   }
 
   private boolean needsCommit(long sequence) throws AshlarException {
@@ -372,12 +369,6 @@ public final class MutableFile implements WritableFile {
       journal.stop();
       unsynced.reset(pending.sequence());
       return edits.mutate(pending::snapshot);
-    }
-  }
-
-  private void applyThrottle() {
-    if (throttle.afterCommit(attr(), publisher.usage())) {
-      publisher.reload(attr());
     }
   }
 
@@ -423,7 +414,6 @@ public final class MutableFile implements WritableFile {
         try {
           if (needsCommit(pending.sequence()) || newName != null) {
             publish(snapshot(), modifiedNs, newName, true);
-            applyThrottle();
           }
           lease.release();
         } finally {

@@ -23,7 +23,7 @@ import java.util.function.BooleanSupplier;
  * The one place that chooses between the current code and the code for older clusters. It chooses
  * for each operation, because a cluster can be upgraded while a client runs.
  */
-public record Compatibility(ClientServices services) {
+public record Compatibility(ClientServices services, WriterThrottle throttle) {
   /** Answers the queries that masters without extents do not know. */
   public static MasterClient.Fallback queries() {
     return new FixedChunkReads();
@@ -47,7 +47,7 @@ public record Compatibility(ClientServices services) {
               name,
               lease,
               opened.attr(),
-              new WriterThrottle(services),
+              throttle,
               services.world()::wallNs,
               null,
               new ChunkAllocator(services, lease))

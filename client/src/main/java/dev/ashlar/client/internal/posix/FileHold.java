@@ -6,6 +6,7 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.Command;
 import dev.ashlar.protocol.message.MasterReply.Opened;
 import dev.ashlar.protocol.message.PosixCommand;
@@ -68,7 +69,8 @@ final class FileHold {
 
   /**
    * Holds the file, and gives up any earlier write lease. With RECALL, waits until the reply has a
-   * lease. The holder may have to compact the file first, so its progress renews the time limit.
+   * lease. The holder may have much to publish first, and other clients may be next. So each change
+   * of the file renews the time limit; see {@link RecallProgress}.
    *
    * @param freeing whether the caller will free space; see {@link PosixCommand.UrgeRecall}
    */
@@ -76,6 +78,7 @@ final class FileHold {
     Duration limit = services.config().masterDeadline();
     long deadlineNs = services.world().nanoTime() + limit.toNanos();
     long seams = 0;
+    Attr seen = null;
     while (true) {
       long endNs = deadlineNs;
       Opened opened = lease.call(clientLease -> attempt(clientLease, wish, endNs));
@@ -89,7 +92,9 @@ final class FileHold {
       }
       long seamsBefore = seams;
       seams = seams();
-      if (seams < seamsBefore) {
+      boolean changed = seen != null && seen.changedNs() != opened.attr().changedNs();
+      seen = opened.attr();
+      if (changed || seams < seamsBefore) {
         deadlineNs = services.world().nanoTime() + limit.toNanos();
       } else if (services.world().nanoTime() - deadlineNs >= 0) {
         throw new AshlarException(
@@ -103,7 +108,10 @@ final class FileHold {
     }
   }
 
-  /** The count that compaction lowers; 0 for a client that may not read the file. */
+  /**
+   * A holder of release 0.6.0 lowers this count before it hands the file over. It is 0 for a client
+   * that may not read the file.
+   */
   private long seams() throws AshlarException {
     return Calls.orElse(
         () -> services.masters().usage(inode).usage().seams(), 0L, ErrorCode.PERMISSION);

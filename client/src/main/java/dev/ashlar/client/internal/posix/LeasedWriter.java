@@ -25,6 +25,7 @@ record LeasedWriter(MutableFile file, Lease lease, long trustedUntilNs) {
       Opened opened,
       LongSupplier modifiedClock,
       SmallFileCommitter smallFiles,
+      WriterThrottle throttle,
       long trustedNs) {
     Lease lease = new Lease(services, opened);
     MutableFile file =
@@ -33,7 +34,7 @@ record LeasedWriter(MutableFile file, Lease lease, long trustedUntilNs) {
             "file " + opened.attr().inode(),
             lease,
             opened.attr(),
-            new WriterThrottle(services),
+            throttle,
             modifiedClock,
             smallFiles,
             new ChunkAllocator(services, lease));

@@ -243,8 +243,14 @@ public final class LockManager {
     }
   }
 
+  /** The job may have to publish writes of any size first. */
   private <T> T await(CompletableFuture<T> result, String operation) throws AshlarException {
-    return Detached.await(services.world(), result, services.config().masterDeadline(), operation);
+    return Detached.await(
+        services.world(),
+        result,
+        services.config().masterDeadline(),
+        services::writeProgress,
+        operation);
   }
 
   public boolean holds(LockKey key) {

@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.posix;
 
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
+import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.read.ExtentPage;
 import dev.ashlar.client.internal.session.ClientLease;
 import dev.ashlar.client.internal.session.ClientServices;
@@ -44,6 +45,7 @@ public final class OpenFileTable {
   private final ClientLease lease;
   private final HoldRegistry holds;
   private final SmallFileCommitter smallFiles;
+  private final WriterThrottle throttle;
   private final WriteBackTimer timer;
   private final boolean restricted;
   private final UnreportedLosses losses = new UnreportedLosses();
@@ -63,12 +65,14 @@ public final class OpenFileTable {
       ClientLease lease,
       HoldRegistry holds,
       SmallFileCommitter smallFiles,
+      WriterThrottle throttle,
       boolean restricted) {
     this.restricted = restricted;
     this.services = services;
     this.lease = lease;
     this.holds = holds;
     this.smallFiles = smallFiles;
+    this.throttle = throttle;
     this.timer = new WriteBackTimer(services.world());
     lease.onRecovery(this::recovered);
   }
@@ -84,7 +88,7 @@ public final class OpenFileTable {
     Used used = files.get(inode);
     SharedFile file =
         used == null
-            ? new SharedFile(services, lease, holds, smallFiles, timer, losses, inode)
+            ? new SharedFile(services, lease, holds, smallFiles, throttle, timer, losses, inode)
             : used.file;
     files.put(inode, new Used(file, used == null ? 1 : used.users + 1));
     return file;

@@ -40,7 +40,7 @@ final class PublishedView {
   PublishedView(ClientServices services, long inode) {
     this.services = services;
     this.inode = inode;
-    this.refreshing = new Mutex(services.world());
+    this.refreshing = new Mutex(services.world(), services::writeProgress);
   }
 
   /** The later of two states of a file; {@code second} if they cannot be told apart. */

@@ -1,6 +1,7 @@
 package dev.ashlar.client.internal.posix;
 
 import dev.ashlar.client.internal.batch.SmallFileCommitter;
+import dev.ashlar.client.internal.compact.WriterThrottle;
 import dev.ashlar.client.internal.file.MutableFile;
 import dev.ashlar.client.internal.read.CommittedFile;
 import dev.ashlar.client.internal.read.ExtentPage;
@@ -52,6 +53,7 @@ public final class SharedFile {
   private final ClientServices services;
   private final ClientLease clientLease;
   private final SmallFileCommitter smallFiles;
+  private final WriterThrottle throttle;
   private final WriteBackTimer timer;
 
   private final long inode;
@@ -77,11 +79,15 @@ public final class SharedFile {
   /** A request that failed may have been granted later, so the age of the next lease is unknown. */
   private boolean requestUnanswered;
 
+  /** The write lease whose recall was attempted last. */
+  private volatile long recalledEpoch;
+
   SharedFile(
       ClientServices services,
       ClientLease clientLease,
       HoldRegistry holds,
       SmallFileCommitter smallFiles,
+      WriterThrottle throttle,
       WriteBackTimer timer,
       UnreportedLosses losses,
       long inode) {
@@ -89,6 +95,7 @@ public final class SharedFile {
     this.services = services;
     this.clientLease = clientLease;
     this.smallFiles = smallFiles;
+    this.throttle = throttle;
     this.timer = timer;
     this.inode = inode;
     this.published = new PublishedView(services, inode);
@@ -194,7 +201,8 @@ public final class SharedFile {
   private void install(Opened opened, long trustedNs) {
     published.observe(opened.attr());
     if (opened.epoch() != 0) {
-      writing = LeasedWriter.open(services, opened, () -> modifiedNs, smallFiles, trustedNs);
+      writing =
+          LeasedWriter.open(services, opened, () -> modifiedNs, smallFiles, throttle, trustedNs);
       published.unpin();
     }
   }
@@ -513,7 +521,11 @@ public final class SharedFile {
 
   private void recall(PosixReply.Recall recall) throws AshlarException {
     long epoch = recall.epoch();
-    try (var _ = gate.lock(queueLimit())) {
+    // After a failed attempt, the progress of other files must not keep the next writer waiting.
+    boolean first = epoch != recalledEpoch;
+    recalledEpoch = epoch;
+    try (var _ = first ? new RecallProgress(services, inode) : null;
+        var _ = gate.lock(queueLimit())) {
       LeasedWriter w = writing;
       if (w != null && w.lease().epoch() == epoch) {
         try {

@@ -10,5 +10,7 @@ public final class Counters {
   public final LongAdder corruptBlocks = new LongAdder();
   public final LongAdder givenUpBlocks = new LongAdder();
   public final LongAdder restartedChunks = new LongAdder();
+
+  /** Grows with each upload, and with each part of one that enough servers have received. */
   public final LongAdder uploads = new LongAdder();
 }

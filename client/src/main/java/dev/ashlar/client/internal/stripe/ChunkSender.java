@@ -2,6 +2,7 @@ package dev.ashlar.client.internal.stripe;
 
 import dev.ashlar.client.internal.session.ClientServices;
 import dev.ashlar.client.internal.session.Mailbox;
+import dev.ashlar.client.internal.session.StallTimer;
 import dev.ashlar.client.internal.session.Waits;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -198,8 +199,9 @@ final class ChunkSender implements AutoCloseable {
   StripeBatch allocateBatch(long blockOffset, int stripes, long chunkLeft) throws AshlarException {
     StripeBatch batch = new StripeBatch(policy, services.pool(), blockOffset, stripes, chunkLeft);
     long start = now();
+    StallTimer stall = memoryTimer();
     while (!batch.tryReserve(false)) {
-      waitForMemory(start);
+      waitForMemory(stall);
       if (now() - start > SINGLE_STRIPE_AFTER_NS) {
         batch = new StripeBatch(policy, services.pool(), blockOffset, 1, chunkLeft);
       }
@@ -209,15 +211,19 @@ final class ChunkSender implements AutoCloseable {
 
   /** Reserves memory to resend a batch. This is urgent, because its data already holds memory. */
   private void reserveUrgently(StripeBatch batch) throws AshlarException {
-    long start = now();
+    StallTimer stall = memoryTimer();
     while (!batch.tryReserve(true)) {
-      waitForMemory(start);
+      waitForMemory(stall);
     }
   }
 
-  /** Processes replies briefly. Fails if the wait since {@code start} is too long. */
-  private void waitForMemory(long start) throws AshlarException {
-    if (now() - start > services.config().blockTimeout().multipliedBy(2).toNanos()) {
+  private StallTimer memoryTimer() {
+    return new StallTimer(services, services.config().blockTimeout().multipliedBy(2));
+  }
+
+  /** Processes replies briefly. Fails if the writes that hold the memory have stalled. */
+  private void waitForMemory(StallTimer stall) throws AshlarException {
+    if (stall.expired()) {
       throw services.pool().exhausted();
     }
     if (inFlight.isEmpty()) {
@@ -249,6 +255,9 @@ final class ChunkSender implements AutoCloseable {
           dropDisk(chunk, stream, "failed: " + mismatch);
         } else if (sent != null) {
           sent.settled(stream.index());
+          if (chunk.isReceived(send.upTo())) {
+            services.stats().uploads.increment();
+          }
         }
       } else {
         dropDisk(chunk, stream, "sent an unexpected reply");

@@ -220,6 +220,15 @@ final class ChunkWrite {
     return count;
   }
 
+  /** Whether enough servers for a commit have received the first {@code count} batches. */
+  boolean isReceived(int count) {
+    int servers = 0;
+    for (BlockStream stream : streams) {
+      servers += stream.failure() == null && stream.progress() >= count ? 1 : 0;
+    }
+    return servers >= policy.minimumBlocks();
+  }
+
   /** Whether too many blocks failed for the chunk to be committed. */
   boolean hasTooFewBlocks() {
     return liveBlocks() < policy.minimumBlocks() || rootsUnknown();
