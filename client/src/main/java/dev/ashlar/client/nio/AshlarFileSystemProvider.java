@@ -36,7 +36,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The provider for {@code ashlar://host:port/path}. The JDK finds it on the class path.
+ * The provider for {@code ashlar://host:port/path}. The JDK finds it on the system class path.
+ * Where another class loader loads the library, as in a Spring Boot jar, get paths from {@code
+ * dev.ashlar.files.AshlarFiles} instead.
  *
  * <p>{@link Path#of(URI)} connects on first use. To choose settings, first call {@link
  * FileSystems#newFileSystem(URI, Map)} with a {@link ClientConfig} under the key {@code "config"}.
@@ -147,7 +149,7 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
   public DirectoryStream<Path> newDirectoryStream(
       Path dir, DirectoryStream.Filter<? super Path> filter) throws IOException {
     ClusterPath path = ClusterPath.from(dir);
-    return path.getFileSystem().track(new ClusterDirectoryStream(path, filter));
+    return ClusterDirectoryStream.open(path, Lookup.directory(path, true), filter);
   }
 
   @Override

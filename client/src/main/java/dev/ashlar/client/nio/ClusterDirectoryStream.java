@@ -5,27 +5,48 @@ import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.SeekableByteChannel;
+import java.nio.file.ClosedDirectoryStreamException;
 import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.OpenOption;
 import java.nio.file.Path;
+import java.nio.file.ProviderMismatchException;
+import java.nio.file.SecureDirectoryStream;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.FileAttributeView;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/** Lists a directory page by page. */
-final class ClusterDirectoryStream implements DirectoryStream<Path> {
+/**
+ * Lists a directory page by page. Its other operations start at the directory's inode, so they are
+ * not misled if a name above it is moved or replaced by a link.
+ */
+final class ClusterDirectoryStream implements SecureDirectoryStream<Path> {
   private final ClusterPath directory;
+  private final long inode;
   private final Filter<? super Path> filter;
   private final Iterator<MasterReply.Entry> entries;
   private boolean started;
   private volatile boolean closed;
 
-  ClusterDirectoryStream(ClusterPath directory, Filter<? super Path> filter) throws IOException {
+  private ClusterDirectoryStream(ClusterPath directory, long inode, Filter<? super Path> filter) {
     this.directory = directory;
+    this.inode = inode;
     this.filter = Objects.requireNonNull(filter);
-    this.entries =
-        new BucketView(directory.getFileSystem().client()).list(Lookup.directory(directory));
+    this.entries = new BucketView(directory.getFileSystem().client()).list(inode);
+  }
+
+  static ClusterDirectoryStream open(
+      ClusterPath directory, long inode, Filter<? super Path> filter) {
+    return directory.getFileSystem().track(new ClusterDirectoryStream(directory, inode, filter));
   }
 
   @Override
@@ -62,6 +83,64 @@ final class ClusterDirectoryStream implements DirectoryStream<Path> {
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }
+  }
+
+  private ClusterPath below(Path path) {
+    ClusterPath own = ClusterPath.from(path);
+    if (own.getFileSystem() != directory.getFileSystem()) {
+      throw new ProviderMismatchException(path + " is not a path of " + directory.getFileSystem());
+    }
+    return own.startingAt(this::openInode);
+  }
+
+  private long openInode() {
+    if (closed) {
+      throw new ClosedDirectoryStreamException();
+    }
+    return inode;
+  }
+
+  @Override
+  public SecureDirectoryStream<Path> newDirectoryStream(Path path, LinkOption... options)
+      throws IOException {
+    long child = Lookup.directory(below(path), Lookup.follows(options));
+    return open(directory.resolve(path), child, _ -> true);
+  }
+
+  @Override
+  public SeekableByteChannel newByteChannel(
+      Path path, Set<? extends OpenOption> options, FileAttribute<?>... attrs) throws IOException {
+    return directory.getFileSystem().provider().newByteChannel(below(path), options, attrs);
+  }
+
+  @Override
+  public void deleteFile(Path path) throws IOException {
+    Namespace.delete(below(path), Lookup.changeableEntry(below(path)), false);
+  }
+
+  @Override
+  public void deleteDirectory(Path path) throws IOException {
+    Namespace.delete(below(path), Lookup.changeableEntry(below(path)), true);
+  }
+
+  @Override
+  public void move(Path source, SecureDirectoryStream<Path> targetDirectory, Path target)
+      throws IOException {
+    if (!(Objects.requireNonNull(targetDirectory) instanceof ClusterDirectoryStream other)) {
+      throw new ProviderMismatchException("The target directory is not in an Ashlar cluster");
+    }
+    Namespace.move(below(source), other.below(target), List.of(StandardCopyOption.ATOMIC_MOVE));
+  }
+
+  @Override
+  public <V extends FileAttributeView> @Nullable V getFileAttributeView(Class<V> type) {
+    return getFileAttributeView(directory.getFileSystem().getPath("."), type);
+  }
+
+  @Override
+  public <V extends FileAttributeView> @Nullable V getFileAttributeView(
+      Path path, Class<V> type, LinkOption... options) {
+    return Files.getFileAttributeView(below(path), type, options);
   }
 
   @Override

@@ -5,8 +5,13 @@ import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.Owner;
 import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.PosixOptions;
+import dev.ashlar.client.VolumeGuard;
+import dev.ashlar.client.nio.internal.ProviderAccess;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.internal.Turns;
+import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.security.Credentials;
 import java.io.Closeable;
 import java.io.IOException;
@@ -26,7 +31,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** One connection to a cluster. It owns the channels, streams and watch services opened on it. */
-final class ClusterFileSystem extends FileSystem {
+final class ClusterFileSystem extends FileSystem implements ProviderAccess {
   /** The grace period of a mount. */
   private static final Duration GRACE = Duration.ofMinutes(15);
 
@@ -38,6 +43,7 @@ final class ClusterFileSystem extends FileSystem {
   private final ChannelLocks locks;
   private final Turns turns;
   private final Retry retry;
+  private final VolumeGuard volumes;
   private final Set<Closeable> resources = ConcurrentHashMap.newKeySet();
   private volatile boolean open = true;
 
@@ -55,16 +61,53 @@ final class ClusterFileSystem extends FileSystem {
     this.locks = new ChannelLocks(posix.locks());
     this.retry = Retry.whileServersAreAway(config.masterDeadline());
     this.turns = new Turns(Turns.MAX_RUNNING, () -> client.outage(config.masterDeadline()));
+    this.volumes = new VolumeGuard(client);
   }
 
-  AshlarFileSystem client() {
+  @Override
+  public AshlarFileSystem client() {
     checkOpen();
     return client;
   }
 
-  PosixFileSystem posix() {
+  @Override
+  public PosixFileSystem posix() {
     checkOpen();
     return posix;
+  }
+
+  @Override
+  public <T> T call(Path path, Calls.Call<T, IOException> call) throws IOException {
+    return Errors.call(path, call);
+  }
+
+  @Override
+  public IOException translate(Path path, AshlarException cause) {
+    return Errors.translate(path, cause);
+  }
+
+  @Override
+  public Attr attr(Path path, boolean follow) throws IOException {
+    return Lookup.attr(ClusterPath.from(path), follow);
+  }
+
+  @Override
+  public long directory(Path path) throws IOException {
+    return Lookup.directory(ClusterPath.from(path), true);
+  }
+
+  @Override
+  public Entry changeableEntry(Path path) throws IOException {
+    return Lookup.changeableEntry(ClusterPath.from(path));
+  }
+
+  @Override
+  public void copyAttributes(Path source, Attr attr, Path target) throws IOException {
+    Namespace.copyAttributes(ClusterPath.from(source), attr, ClusterPath.from(target));
+  }
+
+  VolumeGuard volumes() {
+    return volumes;
   }
 
   Owner owner() {

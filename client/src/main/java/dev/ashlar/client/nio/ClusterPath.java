@@ -3,6 +3,7 @@ package dev.ashlar.client.nio;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.ashlar.protocol.FileNames;
+import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -18,6 +19,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** An immutable path with Unix syntax. */
@@ -25,11 +27,19 @@ final class ClusterPath implements Path {
   private final ClusterFileSystem fs;
   private final String text;
 
+  /** The inode of the directory in which a relative path starts; null for the root. */
+  private final @Nullable LongSupplier base;
+
   ClusterPath(ClusterFileSystem fs, String input) {
+    this(fs, input, null);
+  }
+
+  private ClusterPath(ClusterFileSystem fs, String input, @Nullable LongSupplier base) {
     if (!FileNames.isByteString(input) || !UTF_8.newEncoder().canEncode(input)) {
       throw new InvalidPathException(input, "A path must be valid Unicode text without NUL");
     }
     this.fs = fs;
+    this.base = base;
     this.text = (input.startsWith("/") ? "/" : "") + String.join("/", split(input));
   }
 
@@ -50,7 +60,18 @@ final class ClusterPath implements Path {
   }
 
   private ClusterPath with(String newText) {
-    return new ClusterPath(fs, newText);
+    return new ClusterPath(fs, newText, base);
+  }
+
+  /** This path as seen from an open directory. The result must not reach the application. */
+  ClusterPath startingAt(LongSupplier directory) {
+    return new ClusterPath(fs, text, directory);
+  }
+
+  /** The inode of the directory in which this path starts. */
+  long start() {
+    long directory = base == null ? Attr.ROOT : base.getAsLong();
+    return isAbsolute() ? Attr.ROOT : directory;
   }
 
   @Override
@@ -132,6 +153,13 @@ final class ClusterPath implements Path {
   @Override
   public ClusterPath resolve(String other) {
     return with(other.startsWith("/") || text.isEmpty() ? other : text + "/" + other);
+  }
+
+  /** Unlike the default method, this keeps the directory in which a relative path starts. */
+  @Override
+  public ClusterPath resolveSibling(String other) {
+    ClusterPath parent = getParent();
+    return parent == null ? with(other) : parent.resolve(other);
   }
 
   @Override

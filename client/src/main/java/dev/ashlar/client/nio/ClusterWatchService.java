@@ -61,7 +61,7 @@ final class ClusterWatchService implements WatchService {
       feed = watcher;
       RealWorld.INSTANCE.startLight("ashlar-watch", () -> follow(watcher));
     }
-    Key key = keys.computeIfAbsent(Lookup.directory(path), inode -> new Key(path, inode));
+    Key key = keys.computeIfAbsent(Lookup.directory(path, true), inode -> new Key(path, inode));
     key.kinds = kinds;
     return key;
   }

@@ -1,6 +1,7 @@
 package dev.ashlar.client.nio;
 
 import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -35,14 +36,14 @@ final class Errors {
           case PERMISSION -> new AccessDeniedException(file, null, cause.getMessage());
           case EXISTS -> new FileAlreadyExistsException(file);
           case NOT_EMPTY -> new DirectoryNotEmptyException(file);
-          default -> failure(path, String.valueOf(cause.getMessage()));
+          default -> new FileSystemException(file, null, cause.getMessage());
         };
     translated.initCause(cause);
     return translated;
   }
 
-  static FileSystemException failure(Path path, String reason) {
-    return new FileSystemException(path.toString(), null, reason);
+  static IOException failure(Path path, ErrorCode code, String reason) {
+    return translate(path, new AshlarException(code, reason));
   }
 
   static UnsupportedOperationException unsupported(Object feature) {

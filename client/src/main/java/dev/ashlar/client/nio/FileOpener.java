@@ -11,6 +11,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
@@ -95,22 +96,27 @@ final class FileOpener {
     boolean exclusive = options.contains(CREATE_NEW);
     ClusterPath path = start;
     for (int step = 0; step <= Lookup.MAX_LINKS; step++) {
-      Attr attr = exclusive ? null : Lookup.find(path);
+      Attr attr =
+          exclusive
+              ? null
+              : options.contains(WRITE) ? Lookup.findWritable(path) : Lookup.find(path);
       if (attr == null) {
         if (!exclusive && !options.contains(CREATE)) {
           throw new NoSuchFileException(start.toString());
         }
-        Lookup.Entry entry = Lookup.newEntry(path);
+        Entry entry = Lookup.newEntry(path);
         OpenFile file =
             fs.posix().create(entry.parent(), entry.name(), mode, fs.owner(), exclusive);
         return prepare(start, file, options);
       }
       if (Lookup.isLink(attr) && !options.contains(NOFOLLOW_LINKS)) {
-        path = ClusterPath.from(path.resolveSibling(Lookup.linkTarget(path, attr)));
+        path = path.resolveSibling(Lookup.linkTarget(path, attr));
       } else if (attr.isDirectory() && !options.contains(WRITE)) {
         return fs.track(new ClusterFileChannel(start, attr, null, options));
       } else if (NodeType.of(attr) != NodeType.FILE) {
-        throw Errors.failure(start, attr.isDirectory() ? "Is a directory" : "Not a regular file");
+        throw attr.isDirectory()
+            ? Errors.failure(start, ErrorCode.IS_DIRECTORY, "Is a directory")
+            : Errors.failure(start, ErrorCode.INVALID, "Not a regular file");
       } else {
         OpenMode access = options.contains(WRITE) ? OpenMode.WRITE : OpenMode.READ;
         OpenFile file =

@@ -2,8 +2,14 @@ package dev.ashlar.client.nio;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.client.VolumeGuard;
+import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.access.VolumeFiles;
 import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.LinkOption;
@@ -19,9 +25,6 @@ import org.jspecify.annotations.Nullable;
 final class Lookup {
   static final int MAX_LINKS = 40;
 
-  /** A name in a directory. It need not exist. */
-  record Entry(long parent, String name) {}
-
   private Lookup() {}
 
   static boolean follows(LinkOption... options) {
@@ -29,11 +32,20 @@ final class Lookup {
   }
 
   static Attr attr(ClusterPath path, boolean follow) throws IOException {
-    ClusterFileSystem fs = path.getFileSystem();
-    return fs.posix()
-        .current(
-            Errors.call(
-                path, () -> fs.client().resolve(path.toAbsolutePath().toString(), follow).attr()));
+    return path.getFileSystem().posix().current(resolve(path, path.toString(), follow).attr());
+  }
+
+  /** Resolves a text from where a path starts. Errors name that path. */
+  private static MasterReply.Resolved resolve(ClusterPath path, String text, boolean follow)
+      throws IOException {
+    AshlarFileSystem client = path.getFileSystem().client();
+    long start = path.start();
+    return Errors.call(
+        path,
+        () ->
+            start == Attr.ROOT
+                ? client.resolve(path.isAbsolute() ? text : "/" + text, follow)
+                : RelativeWalk.resolve(client, start, text, follow));
   }
 
   /** Does not follow a final symbolic link. */
@@ -45,8 +57,8 @@ final class Lookup {
     }
   }
 
-  static long directory(ClusterPath path) throws IOException {
-    Attr attr = attr(path, true);
+  static long directory(ClusterPath path, boolean follow) throws IOException {
+    Attr attr = attr(path, follow);
     if (!attr.isDirectory()) {
       throw new NotDirectoryException(path.toString());
     }
@@ -54,12 +66,40 @@ final class Lookup {
   }
 
   static Entry entry(ClusterPath path) throws IOException {
-    String text = path.toAbsolutePath().toString();
-    int start = text.lastIndexOf('/') + 1;
-    Attr parent =
-        Errors.call(
-            path, () -> path.getFileSystem().client().resolve(text.substring(0, start)).attr());
-    return new Entry(parent.inode(), text.substring(start));
+    String text = path.toString();
+    int last = text.lastIndexOf('/') + 1;
+    return new Entry(
+        resolve(path, text.substring(0, last), true).attr().inode(), text.substring(last));
+  }
+
+  /** The entry to remove, move or replace. Fails if that would harm a volume. */
+  static Entry changeableEntry(ClusterPath path) throws IOException {
+    Entry entry = entry(path);
+    protectVolumes(path, entry.parent(), entry.name());
+    return entry;
+  }
+
+  /** Like {@link #find}, for a file that will be written. Fails if that would harm a volume. */
+  static @Nullable Attr findWritable(ClusterPath path) throws IOException {
+    MasterReply.Resolved found;
+    try {
+      found = resolve(path, path.toString(), false);
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+    if (NodeType.of(found.attr()) == NodeType.FILE) {
+      protectVolumes(path, found.parent(), found.name());
+    }
+    return path.getFileSystem().posix().current(found.attr());
+  }
+
+  private static void protectVolumes(ClusterPath path, long parent, String name)
+      throws IOException {
+    VolumeGuard volumes = path.getFileSystem().volumes();
+    if (path.toAbsolutePath().toString().contains(VolumeFiles.DIRECTORY)) {
+      volumes.invalidate(); // the directory may be newer than this connection
+    }
+    Errors.run(path, () -> volumes.check(parent, name));
   }
 
   /** The entry for a file to create. The root, "." and ".." always exist. */
@@ -106,6 +146,6 @@ final class Lookup {
   }
 
   static IOException tooManyLinks(Path path) {
-    return Errors.failure(path, "Too many levels of symbolic links");
+    return Errors.failure(path, ErrorCode.INVALID, "Too many levels of symbolic links");
   }
 }

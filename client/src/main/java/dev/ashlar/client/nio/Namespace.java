@@ -10,20 +10,25 @@ import dev.ashlar.client.FileReader;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.OpenFile;
 import dev.ashlar.client.OpenMode;
+import dev.ashlar.client.PosixFileSystem;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.client.nio.internal.ProviderAccess.Entry;
+import dev.ashlar.protocol.Acl;
+import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.CopyOption;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.UUID;
 
 /** Creates, deletes, copies and moves directory entries. */
@@ -32,27 +37,27 @@ final class Namespace {
 
   static void createDirectory(ClusterPath path, int mode) throws IOException {
     ClusterFileSystem fs = path.getFileSystem();
-    Lookup.Entry entry = Lookup.newEntry(path);
+    Entry entry = Lookup.newEntry(path);
     Errors.run(path, () -> fs.posix().mkdir(entry.parent(), entry.name(), mode, fs.owner()));
   }
 
   static void createSymbolicLink(ClusterPath path, String target) throws IOException {
     ClusterFileSystem fs = path.getFileSystem();
-    Lookup.Entry entry = Lookup.newEntry(path);
+    Entry entry = Lookup.newEntry(path);
     Errors.run(path, () -> fs.posix().symlink(entry.parent(), entry.name(), target, fs.owner()));
   }
 
   static void createLink(ClusterPath path, ClusterPath existing) throws IOException {
     if (path.getFileSystem() != existing.getFileSystem()) {
-      throw Errors.failure(path, "A hard link cannot cross file systems");
+      throw Errors.failure(path, ErrorCode.INVALID, "A hard link cannot cross file systems");
     }
     Attr target = Lookup.attr(existing, false);
-    Lookup.Entry entry = Lookup.newEntry(path);
+    Entry entry = Lookup.newEntry(path);
     if (Lookup.find(path) != null) {
       throw new FileAlreadyExistsException(path.toString());
     }
     if (target.isDirectory()) {
-      throw Errors.failure(existing, "A directory cannot have a hard link");
+      throw Errors.failure(existing, ErrorCode.INVALID, "A directory cannot have a hard link");
     }
     Errors.run(
         path,
@@ -60,9 +65,13 @@ final class Namespace {
   }
 
   static void delete(ClusterPath path) throws IOException {
+    delete(path, Lookup.changeableEntry(path), Lookup.attr(path, false).isDirectory());
+  }
+
+  /** Fails unless the entry is of the given kind. */
+  static void delete(ClusterPath path, Entry entry, boolean directory) throws IOException {
     ClusterFileSystem fs = path.getFileSystem();
-    Lookup.Entry entry = Lookup.entry(path);
-    if (Lookup.attr(path, false).isDirectory()) {
+    if (directory) {
       Errors.run(path, () -> fs.client().rmdir(entry.parent(), entry.name()));
     } else {
       Errors.run(path, () -> fs.posix().unlink(entry.parent(), entry.name()));
@@ -100,8 +109,8 @@ final class Namespace {
   private static void rename(
       ClusterPath source, ClusterPath target, boolean noReplace, boolean exchange)
       throws IOException {
-    Lookup.Entry from = Lookup.entry(source);
-    Lookup.Entry to = Lookup.entry(target);
+    Entry from = Lookup.changeableEntry(source);
+    Entry to = Lookup.changeableEntry(target);
     Errors.run(
         target,
         () ->
@@ -147,13 +156,12 @@ final class Namespace {
     Attr attr = Lookup.attr(source, !options.contains(NOFOLLOW_LINKS));
     NodeType type = NodeType.of(attr);
     if (type.isSpecial()) {
-      throw Errors.failure(source, "A special file can be copied only through a mount");
+      throw Errors.failure(
+          source, ErrorCode.INVALID, "A special file can be copied only through a mount");
     }
     String link = Lookup.isLink(attr) ? Lookup.linkTarget(source, attr) : "";
     Map<String, byte[]> xattrs =
-        options.contains(COPY_ATTRIBUTES)
-            ? new UserView(source, !Lookup.isLink(attr)).readAll()
-            : Map.of();
+        options.contains(COPY_ATTRIBUTES) ? copiedXattrs(source, attr) : Map.of();
     Attr old = Lookup.find(target);
     if (old != null) {
       if (source.getFileSystem() == target.getFileSystem() && old.inode() == attr.inode()) {
@@ -171,17 +179,14 @@ final class Namespace {
       default -> Errors.run(target, () -> copyFile(source.getFileSystem(), attr, target, replace));
     }
     if (options.contains(COPY_ATTRIBUTES)) {
-      for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
-        new UserView(target, false).write(xattr.getKey(), ByteBuffer.wrap(xattr.getValue()));
-      }
-      copyAttributes(attr, new PosixView("posix", target, false));
+      setAttributes(target, attr, xattrs);
     }
   }
 
   /** Copies to a temporary name first, so that a failed copy preserves the target. */
   private static void copyAndMove(ClusterPath source, ClusterPath target, List<CopyOption> options)
       throws IOException {
-    ClusterPath temporary = (ClusterPath) target.resolveSibling(".ashlar-" + UUID.randomUUID());
+    ClusterPath temporary = target.resolveSibling(".ashlar-" + UUID.randomUUID());
     try {
       copy(source, temporary, options);
       move(temporary, target, List.of(REPLACE_EXISTING));
@@ -192,20 +197,55 @@ final class Namespace {
     }
   }
 
+  static void copyAttributes(ClusterPath source, Attr attr, ClusterPath target) throws IOException {
+    setAttributes(target, attr, copiedXattrs(source, attr));
+  }
+
+  /** The user's attributes, and then the ACLs, without which the mode could grant too much. */
+  private static Map<String, byte[]> copiedXattrs(ClusterPath source, Attr attr)
+      throws IOException {
+    ClusterFileSystem fs = source.getFileSystem();
+    return Errors.call(
+        source,
+        () -> {
+          Map<String, byte[]> xattrs = new TreeMap<>(Comparator.<String>reverseOrder());
+          for (String name : fs.posix().xattrs().list(attr.inode())) {
+            if (name.startsWith("user.") || Acl.isAttribute(name)) {
+              xattrs.put(name, fs.client().getxattr(attr.inode(), name));
+            }
+          }
+          return xattrs;
+        });
+  }
+
   /** As in the JDK, a caller who cannot set the owner still gets the times. */
-  private static void copyAttributes(Attr attr, PosixView target) throws IOException {
+  private static void setAttributes(ClusterPath target, Attr attr, Map<String, byte[]> xattrs)
+      throws IOException {
+    PosixFileSystem posix = target.getFileSystem().posix();
     AttrChange times = AttrChange.NONE.accessedNs(attr.accessedNs()).modifiedNs(attr.modifiedNs());
     AttrChange all = times.uid(attr.uid()).gid(attr.gid());
-    try {
-      target.change(Lookup.isLink(attr) ? all : all.mode(attr.mode()));
-    } catch (AccessDeniedException e) {
-      target.change(times);
-    }
+    boolean link = Lookup.isLink(attr);
+    Errors.run(
+        target,
+        () -> {
+          Attr copy = Lookup.attr(target, false);
+          if (!xattrs.isEmpty() && (copy.mode() & 0200) == 0) { // user.* needs write permission
+            var _ = posix.setattr(copy.inode(), AttrChange.NONE.mode(copy.mode() | 0200));
+          }
+          for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
+            posix.xattrs().set(copy.inode(), xattr.getKey(), xattr.getValue(), false, false);
+          }
+          var _ =
+              Calls.recover(
+                  () -> posix.setattr(copy.inode(), link ? all : all.mode(attr.mode())),
+                  () -> posix.setattr(copy.inode(), link ? times : times.mode(attr.mode() & 01777)),
+                  ErrorCode.PERMISSION);
+        });
   }
 
   private static void copyFile(
       ClusterFileSystem from, Attr attr, ClusterPath target, boolean replace) throws IOException {
-    Lookup.Entry entry = Lookup.newEntry(target);
+    Entry entry = replace ? Lookup.changeableEntry(target) : Lookup.newEntry(target);
     StageOptions options = StageOptions.DEFAULT.withMode(attr.mode() & 0777).withReplace(replace);
     try (OpenFile file = from.posix().open(attr.inode(), OpenMode.READ)) {
       var _ = file.sync(); // the copy includes what other channels have buffered

@@ -1,6 +1,7 @@
 package dev.ashlar.client.nio;
 
 import dev.ashlar.client.PosixXattrs;
+import dev.ashlar.protocol.ErrorCode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.attribute.UserDefinedFileAttributeView;
@@ -46,7 +47,10 @@ record UserView(ClusterPath path, boolean follow) implements UserDefinedFileAttr
   public int read(String name, ByteBuffer target) throws IOException {
     byte[] value = value(name);
     if (value.length > target.remaining()) {
-      throw Errors.failure(path, "Attribute " + name + " needs a buffer of size " + value.length);
+      throw Errors.failure(
+          path,
+          ErrorCode.TOO_LARGE,
+          "Attribute " + name + " needs a buffer of size " + value.length);
     }
     target.put(value);
     return value.length;

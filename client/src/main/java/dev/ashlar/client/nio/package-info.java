@@ -1,4 +1,4 @@
-/** The {@code java.nio.file} provider, built on the public client API. */
+/** The {@code java.nio.file} provider for {@code ashlar://} URIs. */
 @NullMarked
 package dev.ashlar.client.nio;
 

@@ -20,6 +20,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.google.common.io.MoreFiles;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileHandle;
@@ -43,14 +44,21 @@ import java.nio.channels.FileLock;
 import java.nio.channels.FileLockInterruptionException;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.ClosedDirectoryStreamException;
 import java.nio.file.ClosedFileSystemException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystemException;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.SecureDirectoryStream;
 import java.nio.file.WatchKey;
 import java.nio.file.WatchService;
+import java.nio.file.attribute.BasicFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Arrays;
@@ -62,6 +70,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.lucene.document.Field;
@@ -239,6 +248,70 @@ class JavaLibraryTest {
         assertEquals(1, reader.leaves().size());
         assertEquals(2, new IndexSearcher(reader).count(new TermQuery(new Term("text", "stone"))));
       }
+    }
+  }
+
+  @Test
+  void guavaDeletesATreeWithoutFollowingLinks() throws IOException {
+    Path kept = Files.writeString(Files.createDirectory(dir.resolve("kept")).resolve("f"), "text");
+    Path sub = Files.createDirectories(dir.resolve("tree/sub"));
+    Files.writeString(sub.resolve("f"), "text");
+    Files.createSymbolicLink(sub.resolve("link"), kept.getParent());
+    MoreFiles.deleteRecursively(dir.resolve("tree"));
+    assertTrue(Files.notExists(dir.resolve("tree")) && Files.exists(kept));
+    MoreFiles.deleteDirectoryContents(dir);
+    assertTrue(Files.notExists(kept.getParent()));
+  }
+
+  /** The same steps must pass on the default file system. */
+  @Test
+  void secureDirectoryStreamStaysWithItsDirectory(@TempDir Path local) throws IOException {
+    for (Path root : List.of(local, dir)) {
+      Function<String, Path> name = root.getFileSystem()::getPath;
+      Files.writeString(Files.createDirectories(root.resolve("a/sub")).resolve("f"), "own");
+      Files.writeString(Files.createDirectories(root.resolve("decoy/sub")).resolve("f"), "decoy");
+      Files.createSymbolicLink(root.resolve("a/near"), name.apply("../b/sub/"));
+      Files.createSymbolicLink(root.resolve("a/far"), root.resolve("decoy/sub/f"));
+      Files.createSymbolicLink(root.resolve("a/loop"), name.apply("loop"));
+      Files.createSymbolicLink(root.resolve("a/dangling"), name.apply("sub/new"));
+      SecureDirectoryStream<Path> top;
+      PosixFileAttributeView view;
+      try (DirectoryStream<Path> stream = Files.newDirectoryStream(root.resolve("a"))) {
+        top = (SecureDirectoryStream<Path>) stream;
+        view = top.getFileAttributeView(PosixFileAttributeView.class);
+        Files.move(root.resolve("a"), root.resolve("b"));
+        Files.createSymbolicLink(root.resolve("a"), name.apply("decoy"));
+        view.setPermissions(PosixFilePermissions.fromString("rwx--x---"));
+        assertEquals(
+            "rwx--x---",
+            PosixFilePermissions.toString(Files.getPosixFilePermissions(root.resolve("b"))));
+        for (var file : Map.of("near/f", 3L, "sub/../sub/f", 3L, "far", 5L).entrySet()) {
+          assertEquals(
+              file.getValue(),
+              top.getFileAttributeView(name.apply(file.getKey()), BasicFileAttributeView.class)
+                  .readAttributes()
+                  .size());
+        }
+        assertThrows(
+            IOException.class,
+            () -> top.newDirectoryStream(name.apply("near"), LinkOption.NOFOLLOW_LINKS));
+        assertThrows(IOException.class, () -> top.newDirectoryStream(name.apply("loop")));
+        assertThrows(IOException.class, () -> top.deleteFile(name.apply("sub")));
+        assertThrows(IOException.class, () -> top.deleteDirectory(name.apply("near")));
+        assertThrows(
+            DirectoryNotEmptyException.class, () -> top.deleteDirectory(name.apply("sub")));
+        top.newByteChannel(name.apply("dangling"), Set.of(CREATE, WRITE)).close();
+        try (SecureDirectoryStream<Path> sub = top.newDirectoryStream(name.apply("near"))) {
+          sub.deleteFile(name.apply("new"));
+          assertEquals(root.resolve("a/near/f"), sub.iterator().next());
+          sub.move(name.apply("f"), top, name.apply("g"));
+        }
+        top.deleteDirectory(name.apply("sub"));
+      }
+      assertEquals("own", Files.readString(root.resolve("b/g")));
+      assertEquals("decoy", Files.readString(root.resolve("decoy/sub/f")));
+      assertThrows(ClosedDirectoryStreamException.class, view::readAttributes);
+      assertThrows(ClosedDirectoryStreamException.class, () -> top.deleteFile(name.apply("g")));
     }
   }
 

@@ -1,0 +1,5 @@
+/** What the {@code java.nio.file} provider shares with {@code dev.ashlar.files}. Not API. */
+@NullMarked
+package dev.ashlar.client.nio.internal;
+
+import org.jspecify.annotations.NullMarked;
