@@ -149,6 +149,8 @@
             <exclude>dev.ashlar.cli.internal</exclude>
             <exclude>dev.ashlar.client.AshlarFileSystem#commandChannel(int,java.lang.String)</exclude>
             <exclude>dev.ashlar.client.internal</exclude>
+            <exclude>dev.ashlar.client.nio.internal</exclude>
+            <exclude>dev.ashlar.files.internal</exclude>
             <exclude>dev.ashlar.protocol.internal</exclude>
             <exclude>dev.ashlar.replication.internal</exclude>
             <exclude>dev.ashlar.volume.internal</exclude>

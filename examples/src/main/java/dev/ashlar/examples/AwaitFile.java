@@ -1,39 +1,29 @@
 package dev.ashlar.examples;
 
+import dev.ashlar.files.AshlarFiles;
+import dev.ashlar.files.Watch;
 import java.io.IOException;
-import java.net.URI;
-import java.nio.file.FileSystem;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardWatchEventKinds;
-import java.nio.file.WatchKey;
-import java.nio.file.WatchService;
-import java.util.concurrent.TimeUnit;
+import java.time.Duration;
 
 /**
- * Waits for any client to create a file. Gives up after a minute without a new file in its
- * directory.
+ * Waits for any client to create a file. Gives up after a minute without a change in its directory.
  */
 public final class AwaitFile {
   private AwaitFile() {}
 
-  public static void main(String[] args) throws IOException, InterruptedException {
-    if (args.length != 1) {
-      System.err.println("Usage: AwaitFile ashlar://HOST:PORT/FILE");
+  public static void main(String[] args) throws IOException {
+    if (args.length != 3) {
+      System.err.println("Usage: AwaitFile HOST:PORT /DIRECTORY NAME");
       System.exit(2);
     }
-    Path path = Path.of(URI.create(args[0]));
-    try (FileSystem cluster = path.getFileSystem();
-        WatchService watcher = cluster.newWatchService()) {
-      // Register before looking, so that a file created in between is not missed.
-      path.resolveSibling(".").register(watcher, StandardWatchEventKinds.ENTRY_CREATE);
-      while (!Files.exists(path)) {
-        WatchKey key = watcher.poll(1, TimeUnit.MINUTES);
-        if (key == null) {
+    // Watch before looking, so that a file created in between is not missed.
+    try (AshlarFiles files = AshlarFiles.connect(args[0]);
+        Watch watch = files.watch(args[1])) {
+      String path = files.path(args[1]).resolve(args[2]).toString();
+      while (!files.exists(path)) {
+        if (watch.poll(Duration.ofMinutes(1)).isEmpty()) {
           throw new IOException(path + " did not appear");
         }
-        key.pollEvents();
-        key.reset();
       }
       System.out.println(path + " exists");
     }

@@ -1,36 +1,28 @@
 package dev.ashlar.examples;
 
-import java.io.IOException;
-import java.net.URI;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.file.FileSystem;
-import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
+import static dev.ashlar.files.FileOption.REPLACE;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
-/** Prints the next value of a durable counter. A file lock lets many hosts share it. */
+import dev.ashlar.files.AshlarFiles;
+import dev.ashlar.files.PathLock;
+import java.io.IOException;
+import java.nio.file.Files;
+
+/** Prints the next value of a durable counter. A lock lets many hosts share it. */
 public final class Counter {
   private Counter() {}
 
   public static void main(String[] args) throws IOException {
-    if (args.length != 1) {
-      System.err.println("Usage: Counter ashlar://HOST:PORT/FILE");
+    if (args.length != 2) {
+      System.err.println("Usage: Counter HOST:PORT /FILE");
       System.exit(2);
     }
-    Path path = Path.of(URI.create(args[0]));
-    try (FileSystem _ = path.getFileSystem();
-        FileChannel file =
-            FileChannel.open(
-                path,
-                StandardOpenOption.CREATE,
-                StandardOpenOption.READ,
-                StandardOpenOption.WRITE);
-        FileLock _ = file.lock()) {
-      ByteBuffer value = ByteBuffer.allocate(Long.BYTES);
-      long next = file.read(value, 0) < 0 ? 1 : value.getLong(0) + 1;
-      file.write(value.clear().putLong(0, next), 0);
-      file.force(false);
+    String path = args[1];
+    // A lock stays with its file, so the counter, which is replaced, cannot carry the lock itself.
+    try (AshlarFiles files = AshlarFiles.connect(args[0]);
+        PathLock _ = files.lock(path + ".lock")) {
+      long next = files.exists(path) ? Long.parseLong(Files.readString(files.path(path))) + 1 : 1;
+      files.create(path, Long.toString(next).getBytes(UTF_8), REPLACE);
       System.out.println(next);
     }
   }

@@ -1,11 +1,14 @@
 package dev.ashlar.examples;
 
+import static dev.ashlar.files.FileOption.RECURSIVE;
+import static dev.ashlar.files.FileOption.modified;
+
+import dev.ashlar.files.AshlarFiles;
 import java.io.IOException;
-import java.net.URI;
-import java.nio.file.FileSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
+import java.time.Instant;
+import java.util.Iterator;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -16,19 +19,30 @@ public final class PublishTree {
   private PublishTree() {}
 
   public static void main(String[] args) throws IOException {
-    if (args.length != 2) {
-      System.err.println("Usage: PublishTree LOCAL_DIRECTORY ashlar://HOST:PORT/NEW_DIRECTORY");
+    if (args.length != 3) {
+      System.err.println("Usage: PublishTree HOST:PORT LOCAL_DIRECTORY /NEW_DIRECTORY");
       System.exit(2);
     }
-    Path source = Path.of(args[0]);
-    Path target = Path.of(URI.create(args[1]));
-    Path temporary = target.resolveSibling(".upload-" + UUID.randomUUID());
-    try (FileSystem _ = target.getFileSystem();
+    Path source = Path.of(args[1]);
+    try (AshlarFiles files = AshlarFiles.connect(args[0]);
         Stream<Path> tree = Files.walk(source)) {
-      for (Path path : tree.toList()) {
-        Files.copy(path, temporary.resolve(source.relativize(path).toString()));
+      String temporary =
+          files.path(args[2]).resolveSibling(".upload-" + UUID.randomUUID()).toString();
+      try {
+        for (Iterator<Path> paths = tree.iterator(); paths.hasNext(); ) {
+          Path local = paths.next();
+          String remote = temporary + "/" + source.relativize(local);
+          if (Files.isDirectory(local)) {
+            files.mkdirs(remote);
+          } else {
+            Instant time = Files.getLastModifiedTime(local).toInstant();
+            files.create(remote, out -> Files.copy(local, out), modified(time));
+          }
+        }
+        files.rename(temporary, args[2]);
+      } finally {
+        files.delete(temporary, RECURSIVE);
       }
-      Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE);
     }
   }
 }

@@ -8,22 +8,14 @@ import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.remote.Connection;
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.client.FileLocks;
-import dev.ashlar.client.LockOwner;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.PosixFileSystem;
-import dev.ashlar.protocol.AshlarException;
-import dev.ashlar.protocol.ErrorCode;
-import dev.ashlar.protocol.internal.Calls;
-import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.files.internal.LockGrant;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
 import org.apache.commons.cli.Options;
-import org.jspecify.annotations.Nullable;
 
 /** lock: runs a command under a cluster-wide lock. */
 public final class LockCommand extends DescribedCommand {
@@ -60,8 +52,6 @@ public final class LockCommand extends DescribedCommand {
                 "wait at most this long for other holders (0s: not at all)"));
   }
 
-  private record Grant(LockOwner owner, long token) {}
-
   @Override
   public int run(Invocation in) throws UsageException, IOException, InterruptedException {
     List<String> operands = in.operands(2, Integer.MAX_VALUE, "REMOTE -- COMMAND");
@@ -71,7 +61,8 @@ public final class LockCommand extends DescribedCommand {
         PosixFileSystem posix = new PosixFileSystem(connection.fs());
         ChildProcess child = new ChildProcess()) {
       connection.beforeStop(child::close);
-      Grant grant = acquire(connection.fs(), posix.locks(), path, !in.has("s"), timeout);
+      LockGrant grant =
+          LockGrant.acquire(connection.fs(), posix.locks(), path, !in.has("s"), timeout);
       if (grant == null) {
         return report(in, path + " is locked by another process", NOT_ACQUIRED);
       }
@@ -80,14 +71,14 @@ public final class LockCommand extends DescribedCommand {
         process =
             child.start(
                 operands.subList(1, operands.size()),
-                Map.of("ASHLAR_FENCING_TOKEN", Long.toString(grant.token)));
+                Map.of("ASHLAR_FENCING_TOKEN", Long.toString(grant.token())));
       } catch (IOException e) {
         return report(in, Program.explain(e), NOT_STARTED);
       }
       boolean ended = false;
       while (!ended) {
         ended = process.waitFor(CHECK_INTERVAL);
-        if (!posix.locks().holds(grant.owner) && !child.isClosed()) {
+        if (!posix.locks().holds(grant.owner()) && !child.isClosed()) {
           throw new FailedException(
               "The lock on "
                   + path
@@ -101,36 +92,5 @@ public final class LockCommand extends DescribedCommand {
   private static int report(Invocation in, String message, int exitCode) {
     in.terminal().err().println("ashlar lock: " + Terminal.harmless(message));
     return exitCode;
-  }
-
-  /** Starts over if the previous holder removed or replaced the file. Null after the timeout. */
-  private static @Nullable Grant acquire(
-      AshlarFileSystem fs, FileLocks locks, String path, boolean exclusive, Duration timeout)
-      throws AshlarException {
-    long startNs = System.nanoTime();
-    while (true) {
-      LockOwner owner =
-          new LockOwner(
-              findOrCreate(fs, path), LockOwner.Kind.FLOCK, 0, (int) ProcessHandle.current().pid());
-      OptionalLong token =
-          locks.tryLock(
-              owner, 0, FileLocks.END, exclusive, timeout.minusNanos(System.nanoTime() - startNs));
-      if (token.isEmpty()) {
-        return null;
-      }
-      if (findOrCreate(fs, path) == owner.inode()) {
-        return new Grant(owner, token.getAsLong());
-      }
-      locks.unlock(owner, 0, FileLocks.END);
-    }
-  }
-
-  private static long findOrCreate(AshlarFileSystem fs, String path) throws AshlarException {
-    Calls.Call<Attr, AshlarException> find = () -> fs.resolve(path).attr();
-    Calls.Call<Attr, AshlarException> create =
-        () -> fs.mknod(fs.resolve(Paths.parent(path)).attr().inode(), Paths.name(path), 0644, "");
-    return Calls.recover(
-            find, () -> Calls.recover(create, find, ErrorCode.EXISTS), ErrorCode.NOT_FOUND)
-        .inode();
   }
 }

@@ -8,6 +8,7 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.client.Paths;
+import dev.ashlar.files.internal.PolicyCheck;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
@@ -72,11 +73,12 @@ public final class MkdirCommand extends FileCommand {
 
   private static void warnIfUnwritable(Invocation in, Connection connection, Policy policy) {
     try {
-      PolicyCommand.requireEnoughDisks(connection.fs(), policy);
-    } catch (FailedException e) {
-      in.terminal().err().println("ashlar mkdir: warning: " + e.getMessage());
-    } catch (IOException e) {
+      PolicyCheck.requireEnoughDisks(connection.fs(), policy);
+    } catch (AshlarException e) {
       // The directories exist, and these credentials may not be allowed to list the disks.
+      if (e.code() == ErrorCode.INVALID) {
+        in.terminal().err().println("ashlar mkdir: warning: " + e.getMessage());
+      }
     }
   }
 

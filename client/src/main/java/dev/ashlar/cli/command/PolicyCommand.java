@@ -13,14 +13,13 @@ import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.PolicyChange;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.cli.transfer.TreeWalk;
-import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
+import dev.ashlar.files.internal.PolicyCheck;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.Policy;
 import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.FileType;
 import dev.ashlar.protocol.message.MasterReply;
-import dev.ashlar.protocol.message.MonitorReply;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -89,7 +88,7 @@ public final class PolicyCommand extends ActionCommand {
         return;
       }
       if (!Policy.parse(policy).ssd()) { // the masters refuse those
-        requireEnoughDisks(connection.fs(), Policy.parse(policy));
+        PolicyCheck.requireEnoughDisks(connection.fs(), Policy.parse(policy));
       }
       String outcome = connection.fs().admin().administer("default-policy", List.of(policy));
       if (in.has("json")) {
@@ -120,7 +119,7 @@ public final class PolicyCommand extends ActionCommand {
     try (Connection connection = Connection.open(in)) {
       RemoteFiles files = connection.files();
       Attr attr = files.resolve(path, true).attr();
-      requireEnoughDisks(connection.fs(), Policy.parse(policy));
+      PolicyCheck.requireEnoughDisks(connection.fs(), Policy.parse(policy));
       if (attr.isDirectory() && !in.has("r")) {
         files.setDirectoryPolicy(attr.inode(), policy);
         in.terminal()
@@ -139,25 +138,6 @@ public final class PolicyCommand extends ActionCommand {
       in.terminal()
           .out()
           .println(done + (done == 1 ? " file now uses " : " files now use ") + policy + ".");
-    }
-  }
-
-  /** A policy that cannot be placed would make the files unwritable. */
-  static void requireEnoughDisks(AshlarFileSystem fs, Policy policy) throws IOException {
-    if (policy.ssd()) {
-      FeatureLevel.require(fs.featureLevel(), FeatureLevel.DEVICE_CLASSES, "Policy " + policy);
-    }
-    MonitorReply.Ssds ssds = fs.admin().ssds();
-    String kind = policy.ssd() ? "SSDs" : ssds.isEmpty() ? "disks" : "hard disks";
-    long disks =
-        fs.admin().status().disks().stream()
-            .filter(d -> ssds.contains(d.id()) == policy.ssd())
-            .filter(d -> d.state().equals("up") || d.state().equals("full"))
-            .count();
-    if (disks < policy.width()) {
-      throw new FailedException(
-          "Policy %s needs %d %s, but the cluster has %d in service: add %3$s or choose a narrower policy"
-              .formatted(policy, policy.width(), kind, disks));
     }
   }
 

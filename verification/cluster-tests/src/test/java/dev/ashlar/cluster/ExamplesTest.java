@@ -7,21 +7,30 @@ import dev.ashlar.examples.AwaitFile;
 import dev.ashlar.examples.Counter;
 import dev.ashlar.examples.Overwrite;
 import dev.ashlar.examples.PublishTree;
+import dev.ashlar.examples.SnapshotTree;
+import dev.ashlar.testing.SourceTree;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import javax.tools.ToolProvider;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the programs of {@code examples/}, each in its own JVM. */
+/** Runs the programs of {@code examples/} and the manual's Java examples, each in its own JVM. */
 @Tag("extended")
 final class ExamplesTest {
+  private static final String CLASS_PATH = System.getProperty("java.class.path");
+
   @TempDir Path dir;
   private final List<Process> started = new ArrayList<>();
 
@@ -36,31 +45,127 @@ final class ExamplesTest {
     Files.writeString(Files.createDirectories(tree.resolve("sub")).resolve("file"), "old text");
     try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3)) {
       cluster.start();
-      String root = "ashlar://" + cluster.address();
-
-      Process waiter = start(AwaitFile.class, root + "/site");
-      assertEquals("", output(start(PublishTree.class, tree.toString(), root + "/site")));
+      String masters = cluster.address();
+      Process waiter = start(AwaitFile.class, masters, "/", "site");
+      assertEquals("", output(start(PublishTree.class, masters, tree.toString(), "/site")));
       assertEquals("/site exists", output(waiter));
-      assertEquals(
-          "", output(start(Overwrite.class, cluster.address(), "/site/sub/file", "0", "new")));
+      assertEquals("", output(start(Overwrite.class, masters, "/site/sub/file", "0", "new")));
       assertEquals("new text", cluster.run("cat", "/site/sub/file").mustSucceed().out());
-
-      Process first = start(Counter.class, root + "/counter");
-      Process second = start(Counter.class, root + "/counter");
+      Process first = start(Counter.class, masters, "/counter");
+      Process second = start(Counter.class, masters, "/counter");
       assertEquals(List.of("1", "2"), Stream.of(output(first), output(second)).sorted().toList());
+      assertEquals(
+          """
+          /example
+          /example/docs
+          /example/docs/plan.txt
+          /example/notes.txt
+          CHANGED /example/docs/plan.txt
+          RENAMED /example/notes.txt -> /example/docs/notes.txt
+          first draft
+          """
+              .lines()
+              .toList(),
+          output(start(SnapshotTree.class, masters)).lines().sorted().toList());
     }
   }
 
+  /**
+   * A Spring Boot jar keeps its libraries off the system class path, where the JDK looks for file
+   * systems. The program imports nothing of Ashlar but the operations by path.
+   */
+  @Test
+  void manualWorksUnderAClassLoaderOfItsOwn() throws Exception {
+    Files.writeString(dir.resolve("may.pdf"), "report");
+    try (InProcessCluster cluster = new InProcessCluster(dir, 1, 3).empty()) {
+      cluster.start();
+      List<String> library = javaBlocks("JAVA.md");
+      Path source =
+          Files.writeString(
+              dir.resolve("Manual.java"),
+              """
+              import static dev.ashlar.files.FileOption.*;
+              import static java.nio.charset.StandardCharsets.UTF_8;
+              import module java.base;
+              import dev.ashlar.files.*;
+              public class Manual {
+                public static void main(String[] args) throws Exception {
+                  if (FileSystemProvider.installedProviders().toString().contains("ashlar")) {
+                    throw new AssertionError("the system class loader has the library");
+                  }
+                  %s
+                  %s
+                  try (AshlarFiles files = AshlarFiles.connect("127.0.0.1:7420")) {
+                    %s
+                  }
+                }
+              }
+              """
+                  .formatted(
+                      javaBlocks("JAVA-NIO.md").getFirst(),
+                      library.getFirst(),
+                      String.join("", library.subList(1, library.size())))
+                  .replace("127.0.0.1:7420", cluster.address()));
+      assertEquals(
+          0,
+          ToolProvider.getSystemJavaCompiler()
+              .run(null, null, null, "-proc:none", "-cp", CLASS_PATH, source.toString()));
+      String launcher = NestedLauncher.class.getName().replace('.', '/') + ".class";
+      Path alone = dir.resolve("launcher").resolve(launcher);
+      Files.createDirectories(alone.getParent());
+      try (InputStream in = NestedLauncher.class.getResourceAsStream("/" + launcher)) {
+        Files.copy(in, alone);
+      }
+      String out =
+          output(
+              start(
+                  dir.resolve("launcher").toString(),
+                  NestedLauncher.class,
+                  dir + ":" + CLASS_PATH));
+      assertTrue(
+          out.matches("(?s)REMOVED /projects/site\\n.*hello\\nADDED /projects/deploy.lock.*"), out);
+      assertEquals("report", cluster.run("cat", "/reports/may.pdf").mustSucceed().out());
+    }
+  }
+
+  /** Runs the class Manual from the class path in its argument. */
+  static final class NestedLauncher {
+    private NestedLauncher() {}
+
+    public static void main(String[] args) throws Exception {
+      List<URL> urls = new ArrayList<>();
+      for (String entry : args[0].split(":", -1)) {
+        urls.add(Path.of(entry).toUri().toURL());
+      }
+      ClassLoader loader = new URLClassLoader(urls.toArray(new URL[0]));
+      Thread.currentThread().setContextClassLoader(loader);
+      loader.loadClass("Manual").getMethod("main", String[].class).invoke(null, (Object) args);
+    }
+  }
+
+  private static List<String> javaBlocks(String page) throws IOException {
+    return Pattern.compile("(?ms)^```java\\n(.*?)^```")
+        .matcher(Files.readString(SourceTree.ROOT.resolve("docs/use").resolve(page)))
+        .results()
+        .map(block -> block.group(1))
+        .toList();
+  }
+
   private Process start(Class<?> program, String... arguments) throws IOException {
+    return start(CLASS_PATH, program, arguments);
+  }
+
+  private Process start(String classPath, Class<?> program, String... arguments)
+      throws IOException {
     ProcessBuilder builder =
         new ProcessBuilder(
             System.getProperty("java.home") + "/bin/java",
             "-XX:TieredStopAtLevel=1",
             "-cp",
-            System.getProperty("java.class.path"),
+            classPath,
             program.getName());
     builder.command().addAll(List.of(arguments));
-    started.add(builder.start());
+    started.add(builder.directory(dir.toFile()).start());
     return started.getLast();
   }
 

@@ -4,10 +4,14 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaMember;
+import com.tngtech.archunit.core.domain.JavaModifier;
+import com.tngtech.archunit.core.domain.properties.HasModifiers;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
+import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.CompositeArchRule;
 import com.tngtech.archunit.lang.syntax.ArchRuleDefinition;
@@ -16,6 +20,7 @@ import dev.ashlar.master.state.Footprints;
 import dev.ashlar.master.state.MetadataState;
 import dev.ashlar.master.state.QueryFootprint;
 import dev.ashlar.protocol.FileNames;
+import java.lang.reflect.Executable;
 import java.util.stream.Stream;
 
 /**
@@ -205,7 +210,7 @@ class LayeringTest {
           LAUNCHER,
           SIMULATION,
           TORTURE,
-          "dev.ashlar.[volume|mount|s3|monitor|pki|lmdb]..",
+          "dev.ashlar.[volume|mount|s3|monitor|pki|lmdb|files]..",
           "dev.ashlar.client.[internal|nio]..");
 
   @ArchTest
@@ -219,6 +224,23 @@ class LayeringTest {
   @ArchTest
   static final ArchRule ONLY_THE_CA_USES_BOUNCY_CASTLE =
       onlyUser("dev.ashlar.pki..", "org.bouncycastle..");
+
+  /** A program that uses the operations by path needs no import of the protocol. */
+  @ArchTest
+  static final ArchRule OPERATIONS_BY_PATH_SHOW_ONLY_PLAIN_TYPES =
+      ArchRuleDefinition.members()
+          .that()
+          .arePublic()
+          .and()
+          .areDeclaredInClassesThat(
+              JavaClass.Predicates.resideInAPackage("dev.ashlar.files")
+                  .and(HasModifiers.Predicates.modifier(JavaModifier.PUBLIC)))
+          .should(
+              ArchCondition.from(
+                  DescribedPredicate.<JavaMember>describe(
+                      "name no type of the protocol and no internal type",
+                      member ->
+                          !declaration(member).matches(".*(ashlar\\.protocol|\\.internal)\\..*"))));
 
   @ArchTest static final ArchRule NO_CYCLES = acyclic("dev.ashlar.(*)..");
 
@@ -318,6 +340,12 @@ class LayeringTest {
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage("dev.ashlar.lmdb..", "org.lmdbjava..");
+
+  private static String declaration(JavaMember member) {
+    return member.reflect() instanceof Executable code
+        ? code.toGenericString()
+        : member.reflect().toString();
+  }
 
   private static ArchRule acyclic(String pattern) {
     return slices().matching(pattern).should().beFreeOfCycles();
