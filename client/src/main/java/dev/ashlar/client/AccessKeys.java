@@ -33,6 +33,8 @@ public final class AccessKeys {
   }
 
   /**
+   * Creates a key that is limited to some buckets.
+   *
    * @param buckets those that the key can use; empty for all
    */
   public Created create(String name, List<String> buckets, boolean readOnly)
@@ -84,6 +86,7 @@ public final class AccessKeys {
         .toList();
   }
 
+  /** Removes the key with this id. */
   public void remove(String id) throws AshlarException {
     requireSupport();
     services.masters().run(new ObjectCommand.RemoveAccessKey(id));

@@ -216,14 +216,17 @@ public final class AshlarFileSystem implements AutoCloseable {
     return resolve(path, true);
   }
 
+  /** Resolves an absolute path. Without {@code followLast}, a final symbolic link is the result. */
   public MasterReply.Resolved resolve(String path, boolean followLast) throws AshlarException {
     return masters.query(new MasterRequest.Resolve(path, followLast), MasterReply.Resolved.class);
   }
 
+  /** Finds a name in a directory, including "." and "..". It follows no symbolic link. */
   public Attr lookup(long parent, String name) throws AshlarException {
     return masters.lookup(parent, name);
   }
 
+  /** Creates a directory. Fails with EXISTS if the name is taken. */
   public Attr mkdir(long parent, String name, int mode) throws AshlarException {
     return masters.change(new Command.Mkdir(parent, name, mode, config.uid(), config.gid()));
   }
@@ -268,10 +271,12 @@ public final class AshlarFileSystem implements AutoCloseable {
     return at;
   }
 
+  /** Removes a name that is not a directory. The file is deleted with its last name. */
   public void unlink(long parent, String name) throws AshlarException {
     masters.run(new Command.Unlink(parent, name));
   }
 
+  /** Removes a directory. Fails with NOT_EMPTY if it has entries or snapshots. */
   public void rmdir(long parent, String name) throws AshlarException {
     masters.run(new Command.Rmdir(parent, name));
   }
@@ -288,10 +293,12 @@ public final class AshlarFileSystem implements AutoCloseable {
     masters.run(new Command.Rename(parent, name, newParent, newName, noReplace, exchange));
   }
 
+  /** Creates a symbolic link. Its target need not exist. */
   public Attr symlink(long parent, String name, String target) throws AshlarException {
     return masters.change(new Command.Symlink(parent, name, target, config.uid(), config.gid()));
   }
 
+  /** Reads the target of a symbolic link. */
   public String readlink(long inode) throws AshlarException {
     return masters.query(new MasterRequest.ReadLink(inode), MasterReply.Text.class).text();
   }
@@ -736,6 +743,7 @@ public final class AshlarFileSystem implements AutoCloseable {
 
   // Attributes.
 
+  /** Reads the attributes of an inode, without the writes that handles still buffer. */
   public Attr getattr(long inode) throws AshlarException {
     return masters.getattr(inode);
   }
@@ -750,10 +758,12 @@ public final class AshlarFileSystem implements AutoCloseable {
     }
   }
 
+  /** Sets the mode, the owner or the times in one atomic step, and returns the new attributes. */
   public Attr setattr(long inode, AttrChange change) throws AshlarException {
     return masters.change(change.toCommand(inode));
   }
 
+  /** Reads an extended attribute. Fails with NO_ATTRIBUTE if there is none of that name. */
   public byte[] getxattr(long inode, String name) throws AshlarException {
     return masters.query(new MasterRequest.GetXattr(inode, name), MasterReply.Bytes.class).bytes();
   }
@@ -769,10 +779,12 @@ public final class AshlarFileSystem implements AutoCloseable {
     masters.run(new Command.SetXattr(inode, name, value, create, replace));
   }
 
+  /** Lists the names of the extended attributes. */
   public List<String> listxattrs(long inode) throws AshlarException {
     return masters.query(new MasterRequest.ListXattrs(inode), MasterReply.Names.class).names();
   }
 
+  /** Removes an extended attribute. Fails with NO_ATTRIBUTE if there is none of that name. */
   public void removexattr(long inode, String name) throws AshlarException {
     masters.run(new Command.RemoveXattr(inode, name));
   }
@@ -784,21 +796,26 @@ public final class AshlarFileSystem implements AutoCloseable {
     return admin;
   }
 
+  /** Takes, lists, compares and removes the snapshots of directories. */
   public Snapshots snapshots() {
     return new Snapshots(services);
   }
 
   /**
+   * The operations of an S3 gateway on its buckets.
+   *
    * @param root the absolute path of the directory that has the buckets
    */
   public ObjectStore objects(String root) {
     return new ObjectStore(services, root);
   }
 
+  /** Manages the access keys of S3. */
   public AccessKeys accessKeys() {
     return new AccessKeys(services);
   }
 
+  /** Reads and sets the quotas of directory trees. */
   public DirectoryQuotas quotas() {
     return new DirectoryQuotas(services);
   }
@@ -820,6 +837,7 @@ public final class AshlarFileSystem implements AutoCloseable {
     masters.limitOutageWait(limit);
   }
 
+  /** The cluster's raw capacity, and its usable capacity under the default policy. */
   public MasterReply.Space statfs() throws AshlarException {
     return masters.query(new MasterRequest.StatFs(), MasterReply.Space.class);
   }

@@ -167,6 +167,7 @@ public final class ChangeWatcher implements AutoCloseable {
         change.timeNs());
   }
 
+  /** Returns false once the watcher is closed. */
   public boolean isOpen() {
     return !closed;
   }

@@ -61,6 +61,9 @@ public record ClientConfig(
     HostJvm.startLoggingQuietly();
   }
 
+  /**
+   * Throws IllegalArgumentException for a bad address, too little memory or too large a pack size.
+   */
   public ClientConfig {
     masters = List.copyOf(masters);
     if (masters.isEmpty()) {
@@ -117,14 +120,17 @@ public record ClientConfig(
             .toList());
   }
 
+  /** Sets how long an operation waits for the masters. The default is 60 s. */
   public ClientConfig withMasterDeadline(Duration d) {
     return with(d, blockTimeout, memoryBytes, uid, gid);
   }
 
+  /** Sets the timeout of one request to a chunk server. The default is 30 s. */
   public ClientConfig withBlockTimeout(Duration d) {
     return with(masterDeadline, d, memoryBytes, uid, gid);
   }
 
+  /** Sets the limit of each of the three pools of direct memory, which is at least 16 MiB. */
   public ClientConfig withMemoryBytes(long bytes) {
     return with(masterDeadline, blockTimeout, bytes, uid, gid);
   }
@@ -144,6 +150,7 @@ public record ClientConfig(
         packFiles);
   }
 
+  /** Sets the owner and the group of new files. The default is 0:0. */
   public ClientConfig withOwner(int newUid, int newGid) {
     return with(masterDeadline, blockTimeout, memoryBytes, newUid, newGid);
   }
@@ -158,6 +165,7 @@ public record ClientConfig(
         Objects.requireNonNullElse(own.uid(), uid), Objects.requireNonNullElse(own.gid(), gid));
   }
 
+  /** Sets {@link #packBytes} and {@link #packFiles}. */
   public ClientConfig withPacking(int bytes, int files) {
     return new ClientConfig(
         masters,

@@ -307,6 +307,7 @@ public final class ClusterAdmin {
         : RecoveryReply.Protection.NONE;
   }
 
+  /** The copies of the metadata on the disks, for Ashlar's own programs. */
   public DiskBackups diskBackups() {
     return new DiskBackups(services, this);
   }

@@ -18,12 +18,17 @@ public record FileChange(
    * event.
    */
   public enum Kind {
+    /** A new entry. */
     CREATED,
     /** Also reported for an entry that is about to be replaced. */
     DELETED,
+    /** The old name in a rename. */
     MOVED_FROM,
+    /** The new name in a rename. */
     MOVED_TO,
+    /** The content has changed. */
     MODIFIED,
+    /** The attributes or the extended attributes have changed. */
     ATTRIBUTES,
     /** Changes may have been missed: rescan. */
     GAP

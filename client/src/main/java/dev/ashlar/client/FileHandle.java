@@ -23,10 +23,12 @@ public final class FileHandle implements Closeable {
     this.file = file;
   }
 
+  /** The inode of the file. */
   public long inode() {
     return file.attr().inode();
   }
 
+  /** The mode in which the file was opened. */
   public OpenMode mode() {
     return mode;
   }

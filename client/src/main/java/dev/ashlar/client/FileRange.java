@@ -8,10 +8,12 @@ import java.util.Objects;
  * changed.
  */
 public record FileRange(Attr file, long offset, long length) {
+  /** Throws IndexOutOfBoundsException unless the range is within the file. */
   public FileRange {
     Objects.checkFromIndexSize(offset, length, file.size());
   }
 
+  /** All bytes of a file. */
   public static FileRange whole(Attr file) {
     return new FileRange(file, 0, file.size());
   }

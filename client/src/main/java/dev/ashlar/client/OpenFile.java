@@ -58,6 +58,7 @@ public final class OpenFile implements Closeable {
     this.memory = handle;
   }
 
+  /** The inode of the file. */
   public long inode() {
     return memory != null ? memory.inode() : Objects.requireNonNull(shared).file().inode();
   }

@@ -2,6 +2,7 @@ package dev.ashlar.client;
 
 /** The access mode of a handle. */
 public enum OpenMode {
+  /** Reading only. */
   READ,
   /** Writing and reading. Takes the lease. */
   WRITE,

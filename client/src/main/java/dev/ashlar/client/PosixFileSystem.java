@@ -91,10 +91,12 @@ public final class PosixFileSystem implements Closeable {
     this.xattrs = new PosixXattrs(fs, files, queries, writeBack);
   }
 
+  /** Creates a directory with the given owner. */
   public Attr mkdir(long parent, String name, int mode, Owner owner) throws AshlarException {
     return created(parent, new Command.Mkdir(parent, name, mode, owner.uid(), owner.gid()));
   }
 
+  /** Creates a symbolic link with the given owner. */
   public Attr symlink(long parent, String name, String target, Owner owner) throws AshlarException {
     return created(parent, new Command.Symlink(parent, name, target, owner.uid(), owner.gid()));
   }
@@ -126,6 +128,7 @@ public final class PosixFileSystem implements Closeable {
     return submit(new Command.HardLink(inode, parent, name));
   }
 
+  /** Finds a name in a directory. The attributes include this client's buffered changes. */
   public Attr lookup(long parent, String name) throws AshlarException {
     Attr cached = writeBack.lookup(parent, name);
     return cached != null ? cached : query(files.lookupQuery(parent, name));
@@ -204,6 +207,7 @@ public final class PosixFileSystem implements Closeable {
         page.more());
   }
 
+  /** Reads the target of a symbolic link. */
   public String readlink(long inode) throws AshlarException {
     String cached = writeBack.readlink(inode);
     return cached != null ? cached : fs.readlink(inode);
@@ -331,6 +335,7 @@ public final class PosixFileSystem implements Closeable {
     remove(new Command.Unlink(parent, name), parent, name);
   }
 
+  /** Removes an empty directory. */
   public void rmdir(long parent, String name) throws AshlarException {
     if (writeBack.tryApply(new Command.Rmdir(parent, name)) == null) {
       fs.rmdir(parent, name);
@@ -500,10 +505,12 @@ public final class PosixFileSystem implements Closeable {
     writeBack.order(true);
   }
 
+  /** The extended attributes and access control lists. */
   public PosixXattrs xattrs() {
     return xattrs;
   }
 
+  /** The advisory locks of this object's owners. */
   public FileLocks locks() {
     return locks;
   }

@@ -8,6 +8,7 @@ import java.time.Duration;
  * feature level 4 on.
  */
 public final class PosixOptions {
+  /** No grace period and no write-back. */
   public static final PosixOptions DEFAULT = new PosixOptions(Duration.ZERO, false);
 
   private final Duration grace;
@@ -39,10 +40,12 @@ public final class PosixOptions {
     return new PosixOptions(grace, enabled);
   }
 
+  /** The period from {@link #withGrace}. */
   public Duration grace() {
     return grace;
   }
 
+  /** The choice from {@link #withWriteBack}. */
   public boolean writeBack() {
     return writeBack;
   }

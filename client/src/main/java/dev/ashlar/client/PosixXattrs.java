@@ -50,6 +50,7 @@ public final class PosixXattrs {
         && files.find(inode).filter(SharedFile::isDirty).isPresent();
   }
 
+  /** Lists the names, except for those that hold the settings of a bucket. */
   public List<String> list(long inode) throws AshlarException {
     return writeBack.getattr(inode) != null
         ? List.of()

@@ -6,5 +6,6 @@ public interface ProgressListener {
   /** Ignores all updates. */
   ProgressListener NONE = (_, _) -> {};
 
+  /** Reports how much is done. The total may change between calls. */
   void update(long doneBytes, long totalBytes);
 }

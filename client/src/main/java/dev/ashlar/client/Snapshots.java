@@ -44,6 +44,7 @@ public final class Snapshots {
   /** Receives the items of a paged answer. */
   @FunctionalInterface
   public interface Visitor<T> {
+    /** Handles the next item. An exception ends the visit. */
     void visit(T item) throws IOException;
   }
 

@@ -24,22 +24,27 @@ public record StageOptions(
   /** Mode 0644, the directory's policy, replacing, unknown size, and the time of the commit. */
   public static final StageOptions DEFAULT = new StageOptions(0644, "", true, -1, NOW);
 
+  /** Sets the permission bits. */
   public StageOptions withMode(int newMode) {
     return new StageOptions(newMode, policy, replace, expectedSize, modifiedNs);
   }
 
+  /** Sets the policy, such as {@code rs-4-2}. */
   public StageOptions withPolicy(String newPolicy) {
     return new StageOptions(mode, newPolicy, replace, expectedSize, modifiedNs);
   }
 
+  /** Sets whether a file of that name is replaced. */
   public StageOptions withReplace(boolean newReplace) {
     return new StageOptions(mode, policy, newReplace, expectedSize, modifiedNs);
   }
 
+  /** Sets the hint of the final size. */
   public StageOptions withExpectedSize(long bytes) {
     return new StageOptions(mode, policy, replace, bytes, modifiedNs);
   }
 
+  /** Sets the modification time, in nanoseconds since 1970. */
   public StageOptions withModified(long ns) {
     return new StageOptions(mode, policy, replace, expectedSize, ns);
   }

@@ -16,6 +16,7 @@ import java.util.Iterator;
 public final class StaleReads {
   private final MasterClient masters;
 
+  /** Uses a client's connection. */
   public StaleReads(AshlarFileSystem fs) {
     this.masters = fs.services().masters();
   }
@@ -27,10 +28,12 @@ public final class StaleReads {
         MasterReply.Resolved.class);
   }
 
+  /** See {@link AshlarFileSystem#lookup}. */
   public Attr lookup(long parent, String name) throws AshlarException {
     return masters.attr(new StaleRequest.StaleLookup(new MasterRequest.Lookup(parent, name)));
   }
 
+  /** See {@link AshlarFileSystem#getattr}. */
   public Attr getattr(long inode) throws AshlarException {
     return masters.attr(new StaleRequest.StaleGetAttr(new MasterRequest.GetAttr(inode)));
   }
@@ -47,6 +50,7 @@ public final class StaleReads {
     return new DirectoryCursor(after -> readdir(inode, after, DirectoryCursor.PAGE)).unchecked();
   }
 
+  /** See {@link AshlarFileSystem#readlink}. */
   public String readlink(long inode) throws AshlarException {
     return masters
         .query(

@@ -91,6 +91,7 @@ public sealed interface Change {
   @Tag(5)
   record Create(String name, Metadata metadata, long link) implements Change {}
 
+  /** A further name of a file that an earlier record has created with this link number. */
   @Tag(6)
   record Link(String name, long link) implements Change {}
 
@@ -102,6 +103,7 @@ public sealed interface Change {
   @Tag(8)
   record Data(long offset, byte[] bytes) implements Change {}
 
+  /** A range of the open file that reads as zeros. */
   @Tag(9)
   record Hole(long offset, long length) implements Change {}
 

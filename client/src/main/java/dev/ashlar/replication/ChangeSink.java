@@ -5,6 +5,7 @@ import java.util.function.Consumer;
 
 /** Receives the records of a transfer, in order. */
 public interface ChangeSink {
+  /** Handles the next record. */
   void accept(Change change) throws IOException;
 
   /** The offset below which the open file or the volume needs no data. */

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 public final class ChangedRanges {
   /** A range in which each file has either data or a hole. */
   public record Range(long offset, long length, boolean hadData, boolean hasData) {
+    /** The offset after the last byte of the range. */
     public long end() {
       return offset + length;
     }
@@ -28,6 +29,8 @@ public final class ChangedRanges {
   private long at;
 
   /**
+   * Compares two versions of a file.
+   *
    * @param before null for an empty file
    */
   public ChangedRanges(AshlarFileSystem fs, @Nullable Attr before, Attr after) {

@@ -18,21 +18,27 @@ public final class OrderedTasks implements AutoCloseable {
   /** Enough for small files to share their commits, and to hide the latency of the masters. */
   private static final int WINDOW = 64;
 
+  /** Work for the calling thread. */
   @FunctionalInterface
   public interface Step {
+    /** Does nothing. */
     Step NONE = () -> {};
 
+    /** Does the work. */
     void run() throws IOException;
   }
 
+  /** Work for a background thread. */
   @FunctionalInterface
   public interface Task {
+    /** Does the work, and returns its follow-up step. */
     Step run() throws IOException;
   }
 
   private final World world;
   private final Deque<CompletableFuture<Step>> pending = new ArrayDeque<>();
 
+  /** Creates a queue whose tasks run on the threads of a world. */
   public OrderedTasks(World world) {
     this.world = world;
   }

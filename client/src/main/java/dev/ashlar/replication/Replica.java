@@ -32,12 +32,16 @@ public interface Replica {
     /** By the names of the snapshots that have any. */
     Map<String, TreeReply.Protection> protections() throws IOException;
 
+    /** Keeps a snapshot from being removed until the holder is released. */
     void hold(Point snapshot, String holder, String note) throws IOException;
 
+    /** Ends a hold. */
     void release(Point snapshot, String holder) throws IOException;
 
+    /** Prevents the removal of a snapshot for a term from now. */
     void lock(Point snapshot, Duration term) throws IOException;
 
+    /** Fails unless this side allows a lock of this term. */
     void checkLockTerm(Duration term) throws IOException;
 
     /** The cluster's time, which may be late but is never ahead. */
@@ -72,9 +76,12 @@ public interface Replica {
    */
   Point snapshot(String name, boolean current) throws IOException;
 
+  /** Removes a snapshot. */
   void remove(Point snapshot) throws IOException;
 
   /**
+   * The first record of a transfer.
+   *
    * @param base null for a full transfer
    */
   Change.Header header(@Nullable Point base, Point snapshot) throws IOException;

@@ -15,9 +15,13 @@ import org.jspecify.annotations.Nullable;
 public final class SnapshotDiff {
   /** The kinds of change. */
   public enum Kind {
+    /** Only the new state has the path. */
     ADDED,
+    /** Only the old state has the path. */
     REMOVED,
+    /** The content or the attributes differ. */
     CHANGED,
+    /** The object has another path. */
     RENAMED
   }
 

@@ -59,6 +59,7 @@ public final class StreamReader {
     return new DataInputStream(new BufferedInputStream(source, 256 << 10));
   }
 
+  /** The first record of the stream. */
   public Change.Header header() {
     return header;
   }

@@ -26,6 +26,8 @@ public final class StreamWriter implements ChangeSink {
   }
 
   /**
+   * Writes to a target, with or without clones.
+   *
    * @param clones whether the stream may have {@link Change.Clone}, which 0.4.0 cannot receive
    */
   public StreamWriter(OutputStream target, boolean clones) {

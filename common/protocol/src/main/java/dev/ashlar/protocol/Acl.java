@@ -21,6 +21,7 @@ public record Acl(List<Acl.Entry> entries) {
   /** The extended attribute of a directory that new entries inherit. */
   public static final String DEFAULT = "system.posix_acl_default";
 
+  /** The most entries that a list can have. */
   public static final int MAX_ENTRIES = 512;
 
   private static final int VERSION = 2;
@@ -38,6 +39,7 @@ public record Acl(List<Acl.Entry> entries) {
   /** The permissions of one user, group or class. Only a named user or group has an id. */
   public record Entry(int tag, int permissions, int id) {}
 
+  /** Whether this is the name of an extended attribute that holds a list. */
   public static boolean isAttribute(String name) {
     return name.equals(ACCESS) || name.equals(DEFAULT);
   }
@@ -74,6 +76,7 @@ public record Acl(List<Acl.Entry> entries) {
         : null;
   }
 
+  /** The value of the extended attribute; the inverse of {@link #parse}. */
   public byte[] toBytes() {
     ByteBuffer out =
         ByteBuffer.allocate(Integer.BYTES + ENTRY_BYTES * entries.size())

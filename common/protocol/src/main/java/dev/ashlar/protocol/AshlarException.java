@@ -7,9 +7,13 @@ import org.jspecify.annotations.Nullable;
 /** A failed operation, with an {@link ErrorCode} and a one-sentence message for the user. */
 public final class AshlarException extends IOException {
   private static final long serialVersionUID = 1L;
+
+  /** The kind of the error. */
   private final ErrorCode code;
+
   private final transient @Nullable Explanation explanation;
 
+  /** Creates an error without a cause. */
   public AshlarException(ErrorCode code, String message) {
     super(message);
     this.code = code;
@@ -23,6 +27,7 @@ public final class AshlarException extends IOException {
     explanation = cause instanceof AshlarException e && e.code == code ? e.explain() : null;
   }
 
+  /** Creates an error with a reason, and the detail that the reason refers to. */
   public AshlarException(ErrorCode code, String message, ErrorReason reason, String argument) {
     super(message);
     this.code = code;
@@ -35,10 +40,12 @@ public final class AshlarException extends IOException {
     return String.valueOf(super.getMessage());
   }
 
+  /** The kind of the error. */
   public ErrorCode code() {
     return code;
   }
 
+  /** Tells apart errors with the same code; {@link ErrorReason#NONE} for most. */
   public ErrorReason reason() {
     return explain().reason();
   }

@@ -20,15 +20,23 @@ public enum ErrorCode {
   TIMEOUT,
   /** The peer cannot be reached, or too few servers can. */
   UNAVAILABLE,
+  /** The name, the inode or another object of the request does not exist. */
   NOT_FOUND,
+  /** The name is taken. */
   EXISTS,
+  /** A directory is needed. */
   NOT_DIRECTORY,
+  /** The operation does not apply to a directory. */
   IS_DIRECTORY,
+  /** The directory has entries, or something else that must be removed first. */
   NOT_EMPTY,
   /** The request is malformed: a bad name, range or enum value, or too many symbolic links. */
   INVALID,
+  /** A name or a path exceeds its limit. */
   NAME_TOO_LONG,
+  /** A value or a change exceeds its limit. */
   TOO_LARGE,
+  /** The credentials do not allow it, or the object is read-only. */
   PERMISSION,
   /** No disk has enough free space. */
   NO_SPACE,
@@ -50,6 +58,7 @@ public enum ErrorCode {
   UNSUPPORTED_VERSION,
   /** The client's session has expired; its unanswered commands must not be repeated. */
   SESSION_EXPIRED,
+  /** The inode has no such extended attribute. */
   NO_ATTRIBUTE,
   /** Too many blocks of a stripe are lost for it to be decoded. */
   DATA_LOST,

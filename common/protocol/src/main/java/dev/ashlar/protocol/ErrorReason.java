@@ -8,6 +8,7 @@ import java.util.stream.Stream;
  * only. A reason that the receiver does not know reads as {@link #NONE}.
  */
 public enum ErrorReason {
+  /** The code says all that is known. */
   NONE,
   /** RETRY: the masters are working through a large command in steps. */
   IN_PROGRESS,

@@ -9,12 +9,19 @@ import dev.ashlar.protocol.message.FileType;
  * version is its device number.
  */
 public enum NodeType {
+  /** A regular file. */
   FILE(0100000),
+  /** A directory. */
   DIRECTORY(0040000),
+  /** A symbolic link. */
   SYMLINK(0120000),
+  /** A named pipe. */
   FIFO(0010000),
+  /** A Unix domain socket. */
   SOCKET(0140000),
+  /** A character device. */
   CHARACTER_DEVICE(0020000),
+  /** A block device. */
   BLOCK_DEVICE(0060000);
 
   /** S_IFMT. */
@@ -31,14 +38,17 @@ public enum NodeType {
     return modeBits;
   }
 
+  /** Whether this is a pipe, a socket or a device. */
   public boolean isSpecial() {
     return this != FILE && this != DIRECTORY && this != SYMLINK;
   }
 
+  /** Whether this is a character device or a block device. */
   public boolean isDevice() {
     return this == CHARACTER_DEVICE || this == BLOCK_DEVICE;
   }
 
+  /** The type of an inode. */
   public static NodeType of(Attr attr) {
     return switch (attr.type()) {
       case DIRECTORY -> DIRECTORY;

@@ -23,11 +23,15 @@ import org.jspecify.annotations.Nullable;
 public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
   /** The family of the code. The order is the wire format: append only. */
   public enum Kind {
+    /** Reed-Solomon, with any number of parity blocks. */
     RS,
+    /** One parity block. */
     XOR,
+    /** Whole copies. */
     MIRROR
   }
 
+  /** The cell size of a policy that names none. */
   public static final int DEFAULT_CELL_BYTES = 64 << 10;
 
   /** Widest stripe accepted; beyond it groups become too hard to place. */
@@ -68,6 +72,7 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
           "(?:(rs|xor)-(\\d{1,3})-(\\d{1,3})|mirror-(\\d{1,3}))(?:-(\\d{1,4})k(?:-(\\d{1,4})k)?)?(@ssd)?",
           Pattern.CASE_INSENSITIVE);
 
+  /** Throws IllegalArgumentException for an invalid code or layout. */
   public Policy {
     requireValidCode(kind, k, m);
     requireValidLayout(cellBytes, blockBytes);
@@ -172,6 +177,7 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
     return Math.min(k + 1, width());
   }
 
+  /** Bytes of a file in one stripe: a cell of each data block. */
   public int stripeBytes() {
     return k * cellBytes;
   }
@@ -181,6 +187,7 @@ public record Policy(Kind kind, int k, int m, int cellBytes, int blockBytes) {
     return (long) k * blockBytes();
   }
 
+  /** The maximum block size. */
   @Override
   public int blockBytes() {
     return blockBytes & ~SsdBit.MASK;

@@ -27,8 +27,10 @@ public record Attr(
     long modifiedNs,
     long changedNs,
     String policy) {
+  /** The inode of the root directory. */
   public static final long ROOT = 1;
 
+  /** Whether the inode is a directory. */
   public boolean isDirectory() {
     return type == FileType.DIRECTORY;
   }

@@ -142,6 +142,7 @@ public final class Credentials {
     return LoggerFactory.getLogger(Credentials.class);
   }
 
+  /** The absolute path of the directory with the files. */
   public Path directory() {
     return directory;
   }
@@ -151,6 +152,7 @@ public final class Credentials {
     return material.identity();
   }
 
+  /** The current certificate. */
   public X509Certificate certificate() {
     return material.certificate();
   }
