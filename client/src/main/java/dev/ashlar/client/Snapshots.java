@@ -26,6 +26,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -280,9 +281,41 @@ public final class Snapshots {
     return List.copyOf(all.reversed());
   }
 
+  /** Like {@link #list}, together with the {@link #safetySnapshots}. */
+  public List<Snapshot> listWithSafetySnapshots(long directory) throws AshlarException {
+    List<Snapshot> all = new ArrayList<>(list(directory));
+    for (TreeReply.SafetySnapshot safety : safetySnapshots(directory)) {
+      all.add(safety.snapshot());
+    }
+    all.sort(Comparator.comparingLong(Snapshot::id));
+    return List.copyOf(all);
+  }
+
+  /**
+   * The snapshots that {@code ashlar sync} and {@code ashlar rm} have taken before large deletions,
+   * in one directory, or in all for 0. They expire by themselves, and go with their directory, so
+   * {@link #list} leaves them out. There are none below feature level 7.
+   */
+  public List<TreeReply.SafetySnapshot> safetySnapshots(long directory) throws AshlarException {
+    List<TreeReply.SafetySnapshot> all = new ArrayList<>();
+    for (long next = 0; services.level().recentlyAtLeast(FeatureLevel.SAFETY_SNAPSHOTS); ) {
+      TreeReply.SafetySnapshots page =
+          masters()
+              .query(
+                  new TreeRequest.ListSafetySnapshots(directory, next),
+                  TreeReply.SafetySnapshots.class);
+      all.addAll(page.snapshots());
+      next = page.next();
+      if (next == 0) {
+        break;
+      }
+    }
+    return List.copyOf(all);
+  }
+
   /** Fails with NOT_FOUND if the directory has no such snapshot. */
   public Snapshot get(long directory, String name) throws AshlarException {
-    return list(directory).stream()
+    return listWithSafetySnapshots(directory).stream()
         .filter(snapshot -> snapshot.name().equals(name))
         .findFirst()
         .orElseThrow(() ->

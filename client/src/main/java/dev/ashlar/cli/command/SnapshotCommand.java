@@ -17,6 +17,7 @@ import dev.ashlar.cli.remote.SnapshotOperand;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
+import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -27,6 +28,7 @@ import dev.ashlar.replication.internal.DirectoryRecall;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -42,7 +44,8 @@ public final class SnapshotCommand extends ActionCommand {
       String created,
       long heldBytes,
       @Nullable String lockedUntil,
-      List<String> holders) {}
+      List<String> holders,
+      @Nullable String expires) {}
 
   private record Changed(String change, String path, @Nullable String from, String type) {}
 
@@ -191,18 +194,21 @@ public final class SnapshotCommand extends ActionCommand {
   private static void list(Invocation in) throws UsageException, IOException {
     Map<TreeReply.Snapshot, TreeReply.Protection> protections;
     List<TreeReply.Snapshot> snapshots;
+    Map<Long, String> expiries = new HashMap<>();
     try (Connection connection = Connection.open(in)) {
       AshlarFileSystem fs = connection.fs();
-      snapshots =
-          fs.snapshots()
-              .list(
-                  in.operands().isEmpty()
-                      ? 0
-                      : SnapshotOperand.directory(
-                          fs, CommandOptions.remote(in.operands().getFirst())));
+      long directory =
+          in.operands().isEmpty()
+              ? 0
+              : SnapshotOperand.directory(fs, CommandOptions.remote(in.operands().getFirst()));
+      snapshots = fs.snapshots().listWithSafetySnapshots(directory);
       protections = fs.snapshots().protections(snapshots);
+      for (TreeReply.SafetySnapshot safety : fs.snapshots().safetySnapshots(directory)) {
+        expiries.put(
+            safety.snapshot().id(), Instant.ofEpochSecond(safety.expiresMs() / 1_000).toString());
+      }
     }
-    int columns = protections.isEmpty() ? 3 : 4;
+    int columns = protections.isEmpty() && expiries.isEmpty() ? 3 : 4;
     JsonOutput.printTable(
         in,
         snapshots,
@@ -213,14 +219,17 @@ public final class SnapshotCommand extends ActionCommand {
                 Instant.EPOCH.plusNanos(snapshot.createdNs()).toString(),
                 snapshot.heldBytes(),
                 LockOptions.lockedUntil(protections.get(snapshot)),
-                LockOptions.holders(protections.get(snapshot))),
+                LockOptions.holders(protections.get(snapshot)),
+                expiries.get(snapshot.id())),
         List.of("SNAPSHOT", "CREATED", "SPACE", "PROTECTION").subList(0, columns),
         snapshot ->
             List.of(
                     in.terminal().printable(snapshot.path()) + "@" + snapshot.name(),
                     Times.utc(snapshot.createdNs()),
                     Sizes.human(snapshot.heldBytes()),
-                    LockOptions.describe(protections.get(snapshot)))
+                    expiries.containsKey(snapshot.id())
+                        ? "none: expires " + expiries.get(snapshot.id())
+                        : LockOptions.describe(protections.get(snapshot)))
                 .subList(0, columns));
   }
 
@@ -273,7 +282,8 @@ public final class SnapshotCommand extends ActionCommand {
         in.operands().size() < 2
             ? List.of()
             : namesBelow(snapshot.path(), CommandOptions.remote(in.operands().getLast()));
-    try (Connection connection = Connection.open(in)) {
+    try (Connection connection = Connection.open(in);
+        Snapshots.Hold _ = holdIfExpiring(connection.fs(), snapshot)) {
       Restorer.restore(
           connection.fs(),
           RealWorld.INSTANCE,
@@ -292,6 +302,16 @@ public final class SnapshotCommand extends ActionCommand {
           },
           notice -> in.terminal().out().println(Terminal.harmless(notice) + "."));
     }
+  }
+
+  /** A safety snapshot must not give way in the middle of its restore. */
+  private static Snapshots.Hold holdIfExpiring(AshlarFileSystem fs, SnapshotOperand operand)
+      throws AshlarException {
+    long directory = SnapshotOperand.directory(fs, operand.path());
+    return fs.snapshots().safetySnapshots(directory).stream()
+            .anyMatch(each -> each.snapshot().name().equals(operand.name()))
+        ? fs.snapshots().holdWhileOpen(directory, operand.name())
+        : () -> {};
   }
 
   /** A path that starts with a slash is absolute; any other is relative to the directory. */

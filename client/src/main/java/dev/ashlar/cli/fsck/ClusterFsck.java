@@ -137,7 +137,9 @@ public final class ClusterFsck implements FsckCluster, AutoCloseable {
 
   @Override
   public List<TreeReply.Snapshot> snapshots() throws AshlarException {
-    return fs.featureLevel() < FeatureLevel.SNAPSHOTS ? List.of() : fs.snapshots().list(0);
+    return fs.featureLevel() < FeatureLevel.SNAPSHOTS
+        ? List.of()
+        : fs.snapshots().listWithSafetySnapshots(0);
   }
 
   @Override

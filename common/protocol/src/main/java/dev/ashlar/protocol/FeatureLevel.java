@@ -189,6 +189,9 @@ public final class FeatureLevel {
   /** The masters record which directories and volumes are copies, and keep them read-only. */
   public static final int REPLICA_ROLES = 7;
 
+  /** Snapshots that expire by themselves, and go with their directory. */
+  public static final int SAFETY_SNAPSHOTS = 7;
+
   /** The highest level that this program supports. New clusters start here. */
   public static final int LATEST = 7;
 

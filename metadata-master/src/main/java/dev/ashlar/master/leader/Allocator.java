@@ -32,6 +32,7 @@ public record Allocator(
     LivenessTracker liveness,
     WritableGroups groups,
     BackupService backups,
+    SafetySnapshotExpiry safetySnapshots,
     JournalService journals,
     DeletionWait deletions) {
 
@@ -120,6 +121,10 @@ public record Allocator(
     if (full && backups.canFreeSpace()) {
       return new AshlarException(
           ErrorCode.RETRY, "The space that backups have pinned is being freed", e);
+    }
+    if (full && safetySnapshots.canFreeSpace()) {
+      return new AshlarException(
+          ErrorCode.RETRY, "The space that safety snapshots keep is being freed", e);
     }
     Optional<Policy> narrow =
         policy == null ? Optional.empty() : groups.narrower(policy, useReserve, acceptsNarrow);

@@ -266,7 +266,10 @@ public final class Leader {
               return deleter.isFreeingSpace();
             },
             clock);
-    allocator = new Allocator(metadata, liveness, groups, backups, journals, deletions);
+    SafetySnapshotExpiry safetySnapshots =
+        new SafetySnapshotExpiry(metadata, clusterClock::trustedMs, events::note);
+    allocator =
+        new Allocator(metadata, liveness, groups, backups, safetySnapshots, journals, deletions);
     journalGate = new JournalGate(journals, world);
     health.register(_ -> journals.healthReasons());
     MisplacedBlocks misplaced = new MisplacedBlocks();
@@ -306,6 +309,7 @@ public final class Leader {
     duties =
         new LeaderDuties(
             this,
+            safetySnapshots,
             metadata,
             pauses,
             tokenIssuer,

@@ -28,6 +28,7 @@ import org.slf4j.LoggerFactory;
  */
 record LeaderDuties(
     Leader leader,
+    SafetySnapshotExpiry safetySnapshots,
     Metadata metadata,
     PauseDetector pauseDetector,
     TokenIssuer tokenIssuer,
@@ -94,6 +95,7 @@ record LeaderDuties(
         () -> {
           housekeeping.run(topology, leader.liveness().snapshot());
           leader.credentials().run();
+          safetySnapshots.run(() -> isShortOfSpace(topology));
           long[] parts =
               metadata.read(t ->
                   Parts.abandoned(t, leader.clock().trustedMs(), () -> isShortOfSpace(topology)));

@@ -19,6 +19,7 @@ import dev.ashlar.master.state.tree.FrozenSettings;
 import dev.ashlar.master.state.tree.QuotaUse;
 import dev.ashlar.master.state.tree.Quotas;
 import dev.ashlar.master.state.tree.ReplicaStates;
+import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.SiteJobTable;
 import dev.ashlar.master.state.tree.SnapshotCommands;
@@ -60,6 +61,7 @@ public final class TreeQueries {
   public MasterReply answer(TreeRequest request) {
     return switch (request) {
       case TreeRequest.ListSnapshots m -> snapshots(m);
+      case TreeRequest.ListSafetySnapshots m -> safetySnapshots(m.directory(), m.after());
       case TreeRequest.ListProtections m -> protections(m);
       case TreeRequest.ListCopies _ -> // limited credentials must not learn the paths of others
           permissions == null ? ReplicaStates.copies(t) : new TreeReply.Copies(List.of());
@@ -137,6 +139,27 @@ public final class TreeQueries {
         SnapshotRow.bySlot(t, SnapshotIds.slot(directory)), SnapshotIds.inode(directory));
   }
 
+  private TreeReply.SafetySnapshots safetySnapshots(long directory, long after) {
+    if (directory != 0) {
+      var _ = visible(directory);
+    }
+    List<TreeReply.SafetySnapshot> shown = new ArrayList<>();
+    long characters = 0;
+    for (SafetySnapshots.Row row :
+        directory == 0 ? SafetySnapshots.all(t) : SafetySnapshots.of(t, directory)) {
+      SnapshotRow snapshot = SafetySnapshots.snapshot(t, row);
+      if (row.id() > after && mayRead(snapshot.directory())) {
+        shown.add(
+            new TreeReply.SafetySnapshot(SnapshotCommands.describe(t, snapshot), row.expiresMs()));
+        characters += shown.getLast().snapshot().path().length();
+      }
+      if (characters > PAGE_CHARACTERS) {
+        return new TreeReply.SafetySnapshots(shown, row.id());
+      }
+    }
+    return new TreeReply.SafetySnapshots(shown, 0);
+  }
+
   private TreeReply.SnapshotPage snapshots(TreeRequest.ListSnapshots m) {
     long before = m.before() <= 0 ? Long.MAX_VALUE : m.before();
     if (m.directory() != 0) {
@@ -152,7 +175,7 @@ public final class TreeQueries {
     List<TreeReply.Snapshot> shown = new ArrayList<>();
     long characters = 0;
     for (SnapshotRow row : rows) {
-      if (mayRead(row.directory())) {
+      if (mayRead(row.directory()) && !SafetySnapshots.includes(t, row)) {
         shown.add(SnapshotCommands.describe(t, row));
         characters += shown.getLast().path().length();
       }

@@ -184,6 +184,7 @@ record BackupGuard(Metadata metadata, PeerIdentity peer) {
           ObjectCommand.RemoveAccessKey _,
           TreeCommand.CreateSnapshot _,
           TreeCommand.CreateLockedSnapshot _,
+          TreeCommand.CreateSafetySnapshot _,
           TreeCommand.LockSnapshot _,
           TreeCommand.HoldSnapshot _,
           TreeCommand.HoldSnapshotForSend _,

@@ -6,7 +6,7 @@ import dev.ashlar.master.leader.metadata.Metadata;
 import dev.ashlar.master.placement.SpacePressure;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.SnapshotSpace;
 import dev.ashlar.protocol.ErrorCode;
@@ -40,7 +40,24 @@ record CommandPreparer(
       BackupGuard backups = BackupGuard.of(request, metadata);
       command = backups == null ? command : backups.permit(submit);
     }
+    if (command instanceof TreeCommand.CreateSafetySnapshot
+        && !Authorizer.isDecided(submit, metadata)) {
+      requireRoomForSafetySnapshot(restricted != null);
+    }
     return withFreshChunks(withLockRules(command, restricted != null), restricted != null);
+  }
+
+  /** One that would give way at once must not be promised. */
+  private void requireRoomForSafetySnapshot(boolean restricted) {
+    if (new SpacePressure(metadata.topology(), leader.view()).isShort()) {
+      throw new Refusal(ErrorCode.TOO_LARGE, "The cluster is too full to keep deleted data");
+    }
+    if (restricted
+        && metadata.read(t -> SafetySnapshots.all(t).size()) >= SafetySnapshots.MAX_IN_ALL / 2) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The cluster keeps its remaining safety snapshots for credentials without limits");
+    }
   }
 
   /** Checks the command of a sender that has a uid, path or volume. */
@@ -68,7 +85,7 @@ record CommandPreparer(
 
   private void requireUnreserved(TreeCommand.CreateSnapshot m) {
     if (m.replaces() == 0
-        && metadata.read(t -> SnapshotRow.head(t).count()) >= TreeCommand.CreateSnapshot.UNRESERVED
+        && metadata.read(t -> SafetySnapshots.hasOthers(t, TreeCommand.CreateSnapshot.UNRESERVED))
         && !Authorizer.isDecided(submit, metadata)) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,

@@ -82,6 +82,10 @@ public sealed interface ContentLogCommand extends LogCommand.Content {
   @Tag(5500)
   record DropParts(long[] inodes) implements ContentLogCommand {}
 
+  /** Deletes safety snapshots that have expired, or whose space is needed. */
+  @Tag(6111)
+  record DropSafetySnapshots(long[] ids) implements ContentLogCommand {}
+
   /** Takes the deleted files whose extents these frozen files show out of the queue. */
   @Tag(6500)
   record KeepOrigins(long[] frozenFiles) implements ContentLogCommand {}

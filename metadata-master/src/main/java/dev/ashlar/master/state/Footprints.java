@@ -181,6 +181,7 @@ public final class Footprints {
               .awaiting(new JournalWait.Tree(m.directory()))
               .needingSpace(true);
       case TreeCommand.CreateLockedSnapshot m -> of(m.snapshot());
+      case TreeCommand.CreateSafetySnapshot m -> of(m.snapshot(0));
       case TreeCommand.DeleteSnapshot m -> tree(m.directory(), false);
       case TreeCommand.LockSnapshot m -> protection(m, m.name());
       case TreeCommand.HoldSnapshot m -> protection(m, m.name());

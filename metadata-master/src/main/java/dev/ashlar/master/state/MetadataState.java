@@ -33,6 +33,7 @@ import dev.ashlar.master.state.tree.ProtectionCommands;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.ReplicaGuard;
 import dev.ashlar.master.state.tree.ReplicaRoles;
+import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.SnapshotCommands;
 import dev.ashlar.master.state.tree.SnapshotSets;
 import dev.ashlar.master.state.tree.StoreGuard;
@@ -251,6 +252,8 @@ public final class MetadataState {
       case ContentLogCommand.KeepOrigins m -> new Reclamation(c).keepOrigins(m.frozenFiles());
       case ContentLogCommand.EndLocks m -> new ProtectionCommands(c).endLocks(m.now(), m.due());
       case ContentLogCommand.DropParts m -> Arrays.stream(m.inodes()).forEach(new Parts(c)::drop);
+      case ContentLogCommand.DropSafetySnapshots m ->
+          Arrays.stream(m.ids()).forEach(new SafetySnapshots(c)::drop);
       case ContentLogCommand.SetMaxLock m -> m.max().store(c);
       case BackupLogCommand m -> new BackupCommands(c).apply(m);
       case ContentLogCommand.Continue _ -> {

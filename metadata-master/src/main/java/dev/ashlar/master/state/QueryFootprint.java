@@ -119,6 +119,7 @@ public record QueryFootprint(Consumer<QueryTargets> delegations, Content content
           TreeRequest.ListCopies _,
           TreeRequest.ListReplicas _,
           TreeRequest.ListSiteJobs _,
+          TreeRequest.ListSafetySnapshots _,
           ObjectRequest.GetEncryption _,
           FeatureRequest _,
           JournalRequest _ ->

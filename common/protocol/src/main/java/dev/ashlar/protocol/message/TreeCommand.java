@@ -29,6 +29,22 @@ public sealed interface TreeCommand extends Command.Extension {
     public static final int RESERVE = 2_048;
   }
 
+  /**
+   * Creates a snapshot that expires by itself, gives way when space is short, and goes with its
+   * directory. Needs feature level 7. Answered like {@link CreateSnapshot}.
+   */
+  @Tag(6110)
+  record CreateSafetySnapshot(long directory, String name, long guid) implements TreeCommand {
+    /**
+     * The ordinary command with the same fields.
+     *
+     * @param replaces the id of a snapshot to delete in the same step, or 0
+     */
+    public CreateSnapshot snapshot(long replaces) {
+      return new CreateSnapshot(directory, name, guid, true, replaces);
+    }
+  }
+
   @Tag(3101)
   record DeleteSnapshot(long directory, String name) implements TreeCommand {}
 

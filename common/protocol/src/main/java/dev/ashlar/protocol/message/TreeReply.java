@@ -187,6 +187,17 @@ public sealed interface TreeReply extends MasterReply.Tree {
   @Tag(4171)
   record FrozenSettingsPage(List<FrozenSettings> settings, long next) implements TreeReply {}
 
+  /** A snapshot that the masters remove at a time, in ms since 1970, or when space is short. */
+  record SafetySnapshot(Snapshot snapshot, long expiresMs) {}
+
+  /**
+   * The oldest comes first.
+   *
+   * @param next 0 on the last page
+   */
+  @Tag(7160)
+  record SafetySnapshots(List<SafetySnapshot> snapshots, long next) implements TreeReply {}
+
   @Tag(7151)
   record SiteJobs(List<SiteJob> jobs) implements TreeReply {}
 

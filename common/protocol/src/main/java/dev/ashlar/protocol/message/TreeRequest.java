@@ -109,4 +109,13 @@ public sealed interface TreeRequest extends MasterRequest.Tree {
   /** Needs feature level 7. Answered by {@link TreeReply.SiteJobs}. */
   @Tag(7101)
   record ListSiteJobs() implements TreeRequest {}
+
+  /**
+   * The safety snapshots of a directory, or all for 0, which {@link ListSnapshots} leaves out.
+   * Needs feature level 7. Answered by {@link TreeReply.SafetySnapshots}.
+   *
+   * @param after 0, or the {@code next} of the previous page
+   */
+  @Tag(7110)
+  record ListSafetySnapshots(long directory, long after) implements TreeRequest {}
 }

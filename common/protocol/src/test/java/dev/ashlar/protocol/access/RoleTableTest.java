@@ -41,6 +41,7 @@ class RoleTableTest {
           OpenClientLeaseWithGrace ResumeClientLease ListProtections HoldSnapshotForSend FindClones
           ListSnapshots ListSchedules Compare LocateFiles GetFrozenAttr GetTreeUsage ListQuotas
           GetPendingUsage ListFrozenSettings LeaseVersion ReportClient ListCopies ListReplicas ListSiteJobs
+          ListSafetySnapshots
           """;
   private static final String WRITE =
       """
@@ -48,6 +49,7 @@ class RoleTableTest {
       Unlink Rmdir Rename Symlink HardLink SetAttr SetXattr RemoveXattr CommitPack Mknod
       AllocateChunks StageEdits KeepPart ResumePart CommitExtents CommitFiles CloneRange Relocate SetFilePolicy MakeSpecial
       Freeze UnlinkStoreFiles BreakLease Detach CreateHeld CommitSmallFiles OpenJournal ConfirmJournal AppendJournal
+      CreateSafetySnapshot
       CreateLockedSnapshot LockSnapshot HoldSnapshot ReleaseSnapshot CheckLockTerm ReportJob
       Delegate ReturnDelegation UrgeRecall CreateUnnamed RenameWithWhiteout
       CreateSnapshot DeleteSnapshot SetSchedule ConfigureSchedule Overdraw RestoreSchedule MoveVersion Demote Reinstate

@@ -44,7 +44,9 @@ record SnapshotsView(
       AshlarFileSystem fs, long snapshotOffset, long volumeOffset, long scheduleOffset)
       throws AshlarException {
     List<TreeReply.Snapshot> all =
-        fs.featureLevel() < FeatureLevel.SNAPSHOTS ? List.of() : fs.snapshots().list(0);
+        fs.featureLevel() < FeatureLevel.SNAPSHOTS
+            ? List.of()
+            : fs.snapshots().listWithSafetySnapshots(0);
     Map<TreeReply.Snapshot, Protection> protections = new HashMap<>();
     fs.snapshots()
         .protections(all)

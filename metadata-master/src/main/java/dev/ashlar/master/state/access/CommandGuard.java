@@ -216,6 +216,7 @@ public final class CommandGuard {
       }
       case TreeCommand.CreateSnapshot m -> manageTree(m);
       case TreeCommand.CreateLockedSnapshot m -> manageTree(m);
+      case TreeCommand.CreateSafetySnapshot m -> manageTree(m);
       case TreeCommand.DeleteSnapshot m -> manageTree(m);
       case TreeCommand.LockSnapshot m -> {
         allowOnly(caller.uid() == 0, m);

@@ -11,6 +11,7 @@ import dev.ashlar.master.state.table.Keys.Table;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
 import dev.ashlar.master.state.tree.LinkedFiles;
+import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.protocol.FeatureLevel;
 import dev.ashlar.protocol.internal.BucketXattrs;
 import dev.ashlar.protocol.message.Attr;
@@ -86,9 +87,12 @@ public final class DirectoryEntries {
    * empty.
    */
   public void remove(long parent, String name, EntryRow entry) {
+    boolean directory = entry.type() == FileType.DIRECTORY;
+    if (directory) {
+      new SafetySnapshots(c).dropAll(entry.inode());
+    }
     note(ChangeKind.DELETED, parent, name, entry);
     c.delete(Table.ENTRIES.key(parent, name));
-    boolean directory = entry.type() == FileType.DIRECTORY;
     touch(parent, -1, directory ? -1 : 0);
     InodeRow row = Inodes.existing(c, entry.inode());
     if (directory) {

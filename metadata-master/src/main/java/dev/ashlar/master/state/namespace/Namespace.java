@@ -7,9 +7,9 @@ import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
 import dev.ashlar.master.state.table.Rows.InodeRow;
-import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.tree.DirectorySettings;
 import dev.ashlar.master.state.tree.ProtectionGuard;
+import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.master.state.tree.Schedules;
 import dev.ashlar.master.state.tree.TreeGuard;
 import dev.ashlar.protocol.ErrorCode;
@@ -253,7 +253,7 @@ public record Namespace(Changes c, DirectoryEntries names) {
     if (attr.size() != 0) {
       throw new Refusal(ErrorCode.NOT_EMPTY, Inodes.path(c, directory) + ": directory not empty");
     }
-    if (SnapshotRow.anyOf(c, directory)) {
+    if (SafetySnapshots.blockRemoval(c, directory)) {
       throw new Refusal(
           ErrorCode.NOT_EMPTY,
           Inodes.path(c, directory)

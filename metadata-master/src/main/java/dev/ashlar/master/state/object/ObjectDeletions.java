@@ -7,11 +7,11 @@ import dev.ashlar.master.state.object.VersionChain.Entry;
 import dev.ashlar.master.state.table.Changes;
 import dev.ashlar.master.state.table.Inodes;
 import dev.ashlar.master.state.table.Refusal;
-import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.master.state.tree.DirectorySettings;
 import dev.ashlar.master.state.tree.LinkedFiles;
 import dev.ashlar.master.state.tree.ProtectionGuard;
 import dev.ashlar.master.state.tree.Quotas;
+import dev.ashlar.master.state.tree.SafetySnapshots;
 import dev.ashlar.protocol.Acl;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.BucketXattrs;
@@ -202,7 +202,7 @@ record ObjectDeletions(Changes c, DirectoryEntries entries, ObjectCommands objec
   private boolean isRemovable(long directory) {
     Attr attr = Inodes.directory(c, directory).attr();
     return attr.size() == 0
-        && !SnapshotRow.anyOf(c, directory)
+        && !SafetySnapshots.blockRemoval(c, directory)
         && !DirectorySettings.of(c, attr).any();
   }
 }

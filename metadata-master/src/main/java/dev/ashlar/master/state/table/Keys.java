@@ -199,6 +199,8 @@ public final class Keys {
     REPLICAS(202),
     /** (name) of the replication jobs for several directories and volumes. */
     SITE_JOBS(203),
+    /** (directory, snapshot id) of the snapshots that expire by themselves. */
+    SAFETY_SNAPSHOTS(204),
     /** (directory, volume name or nothing) of snapshot schedules. */
     SCHEDULES(129),
     /** (directory), to the totals of everything below it. */

@@ -11,7 +11,6 @@ import dev.ashlar.master.state.table.ProtectionRow.Hold;
 import dev.ashlar.master.state.table.ProtectionRow.Target;
 import dev.ashlar.master.state.table.Refusal;
 import dev.ashlar.master.state.table.Rows.EntryRow;
-import dev.ashlar.master.state.table.SnapshotRow;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.SnapshotNames;
 import dev.ashlar.protocol.access.Caller;
@@ -44,9 +43,10 @@ public record ProtectionCommands(Changes c) {
     if (target.isOfVolume()) {
       requireIdle(target);
     }
+    new SafetySnapshots(c).keep(target);
     if (row.lock() == null) {
       requireRoom(siblings(target), MAX_LOCKED, "This directory or volume has ");
-      if (!target.isOfVolume() && SnapshotRow.head(c).count() > MAX_LOCKED_IN_ALL) {
+      if (!target.isOfVolume() && SafetySnapshots.hasOthers(c, MAX_LOCKED_IN_ALL + 1)) {
         throw new Refusal(
             ErrorCode.TOO_LARGE,
             "A cluster with over "
@@ -96,6 +96,7 @@ public record ProtectionCommands(Changes c) {
       throw new Refusal(
           ErrorCode.TOO_LARGE, "The note of a hold has at most " + MAX_NOTE_BYTES + " bytes");
     }
+    new SafetySnapshots(c).keep(target);
     add(target, new Hold(holder, note, 0), MAX_NAMED_HOLDS);
     new ReplicaRoles(c).held(target, holder, note);
   }

@@ -236,7 +236,9 @@ public final class ProtectionGuard {
         && c.entry(parent, name) == null
         && !(c.level() >= FeatureLevel.BUCKET_HISTORY && LockTable.holdsTree(c, parent))) {
       for (byte[] key :
-          c.keys(Table.SNAPSHOT_NAMES.key(parent), SnapshotCommands.MAX_PER_DIRECTORY)) {
+          c.keys(
+              Table.SNAPSHOT_NAMES.key(parent),
+              SnapshotCommands.MAX_PER_DIRECTORY + SafetySnapshots.MAX_PER_DIRECTORY)) {
         Target snapshot = Target.of(key);
         LockTerm lock = ProtectionRow.of(c, snapshot).lock();
         if (lock != null) {

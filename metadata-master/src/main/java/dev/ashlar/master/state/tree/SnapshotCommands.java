@@ -47,6 +47,7 @@ public record SnapshotCommands(Changes c) {
         }
         yield reply;
       }
+      case TreeCommand.CreateSafetySnapshot m -> new SafetySnapshots(c).create(m);
       case TreeCommand.LockSnapshot m ->
           done(() -> protections.lock(new Target(m.directory(), m.name()), m.termMs(), m.now()));
       case TreeCommand.HoldSnapshot m ->
@@ -107,6 +108,19 @@ public record SnapshotCommands(Changes c) {
 
   private Message create(TreeCommand.CreateSnapshot m) {
     check(m);
+    SnapshotRow replaced = SnapshotRow.byId(c, m.replaces());
+    if (m.replaces() == 0 || (replaced != null && SafetySnapshots.includes(c, replaced))) {
+      requireRoom(m.directory());
+    }
+    return createChecked(m);
+  }
+
+  Message createBeyondLimits(TreeCommand.CreateSnapshot m) {
+    check(m);
+    return createChecked(m);
+  }
+
+  private Message createChecked(TreeCommand.CreateSnapshot m) {
     SnapshotRow replaced = m.replaces() == 0 ? null : SnapshotRow.byId(c, m.replaces());
     if (m.replaces() != 0 && (replaced == null || replaced.directory() != m.directory())) {
       throw new Refusal(
@@ -163,10 +177,11 @@ public record SnapshotCommands(Changes c) {
           ErrorCode.EXISTS,
           Inodes.path(c, m.directory()) + "@" + m.name() + " already exists: choose another name");
     }
-    if (m.replaces() == 0
-        && (SnapshotRow.head(c).count() >= MAX_SNAPSHOTS
-            || c.keys(Table.SNAPSHOT_NAMES.key(m.directory()), MAX_PER_DIRECTORY).size()
-                == MAX_PER_DIRECTORY)) {
+  }
+
+  void requireRoom(long directory) {
+    if (SafetySnapshots.hasOthers(c, MAX_SNAPSHOTS)
+        || SafetySnapshots.hasOthers(c, directory, MAX_PER_DIRECTORY)) {
       throw new Refusal(
           ErrorCode.TOO_LARGE,
           "A directory can have "
@@ -189,7 +204,7 @@ public record SnapshotCommands(Changes c) {
         row.heldBytes());
   }
 
-  private void delete(SnapshotRow row) {
+  void delete(SnapshotRow row) {
     ProtectionGuard.requireRemovable(c, new Target(row.directory(), row.name()));
     addHeldBytes(row, -row.heldBytes());
     SnapshotRow.Head head = SnapshotRow.head(c);
@@ -197,6 +212,7 @@ public record SnapshotCommands(Changes c) {
         Table.SNAPSHOT_HEAD.key(),
         new SnapshotRow.Head(head.count() - 1, head.lastSlot(), head.heldBytes()));
     ReceiveFence.deleted(c, row);
+    new SafetySnapshots(c).forget(row);
     c.delete(row.key());
     c.delete(Table.SNAPSHOT_NAMES.key(row.directory(), row.name()));
     c.delete(Table.SNAPSHOT_SLOTS.key(row.slot()));

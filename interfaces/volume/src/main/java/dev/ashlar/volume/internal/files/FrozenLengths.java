@@ -48,8 +48,9 @@ public final class FrozenLengths {
 
   /** Bisects the snapshots, because a file is in all that were taken after its creation. */
   private long findOldest(long inode) throws AshlarException {
-    List<TreeReply.Snapshot> snapshots = new ArrayList<>(fs.snapshots().list(Attr.ROOT));
-    snapshots.addAll(fs.snapshots().list(directory));
+    List<TreeReply.Snapshot> snapshots =
+        new ArrayList<>(fs.snapshots().listWithSafetySnapshots(Attr.ROOT));
+    snapshots.addAll(fs.snapshots().listWithSafetySnapshots(directory));
     snapshots.sort(Comparator.comparingLong(TreeReply.Snapshot::id));
     long length = 0;
     for (int low = 0, high = snapshots.size(); low < high; ) {

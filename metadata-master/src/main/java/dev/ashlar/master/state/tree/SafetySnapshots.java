@@ -1,0 +1,153 @@
+package dev.ashlar.master.state.tree;
+
+import dev.ashlar.master.state.table.Changes;
+import dev.ashlar.master.state.table.Keys.Table;
+import dev.ashlar.master.state.table.ProtectionRow;
+import dev.ashlar.master.state.table.ProtectionRow.Target;
+import dev.ashlar.master.state.table.Refusal;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.table.Tables;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.internal.ReceiveMarker;
+import dev.ashlar.protocol.internal.ScheduledNames;
+import dev.ashlar.protocol.message.Message;
+import dev.ashlar.protocol.message.TreeCommand;
+import dev.ashlar.protocol.message.TreeReply;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * The snapshots that let a user undo a large deletion. They must never be in the way: they count
+ * against no limit of the others, {@link TreeRequest.ListSnapshots} leaves them out, and they go
+ * with their directory. The leader removes them when they are old or their space is needed. A lock
+ * or a named hold turns one into an ordinary snapshot.
+ */
+public record SafetySnapshots(Changes c) {
+  public static final int MAX_PER_DIRECTORY = 8;
+  public static final int MAX_IN_ALL = 1_024;
+  private static final Duration LIFETIME = Duration.ofDays(7);
+
+  /** The value of SAFETY_SNAPSHOTS. */
+  public record Row(long id, long expiresMs) {}
+
+  /** Those of the whole cluster, the oldest first. */
+  public static List<Row> all(Tables t) {
+    return rows(t, Table.SAFETY_SNAPSHOTS.key()).stream()
+        .sorted(Comparator.comparingLong(Row::id))
+        .toList();
+  }
+
+  /** Those of one directory, the oldest first. */
+  public static List<Row> of(Tables t, long directory) {
+    return rows(t, Table.SAFETY_SNAPSHOTS.key(directory));
+  }
+
+  private static List<Row> rows(Tables t, byte[] prefix) {
+    return t.level() < FeatureLevel.SAFETY_SNAPSHOTS ? List.of() : t.rows(Row.class, prefix);
+  }
+
+  public static boolean includes(Tables t, SnapshotRow snapshot) {
+    return t.level() >= FeatureLevel.SAFETY_SNAPSHOTS && t.bytes(key(snapshot)) != null;
+  }
+
+  private static byte[] key(SnapshotRow snapshot) {
+    return Table.SAFETY_SNAPSHOTS.key(snapshot.directory(), snapshot.id());
+  }
+
+  /** Whether the cluster has at least so many ordinary snapshots. */
+  public static boolean hasOthers(Tables t, int count) {
+    int total = SnapshotRow.head(t).count();
+    return total >= count && total - all(t).size() >= count;
+  }
+
+  /** Whether a directory has at least so many ordinary snapshots. */
+  static boolean hasOthers(Tables t, long directory, int count) {
+    int total = t.keys(Table.SNAPSHOT_NAMES.key(directory), count + MAX_PER_DIRECTORY).size();
+    return total >= count && total - of(t, directory).size() >= count;
+  }
+
+  /** Whether a directory has a snapshot that cannot go with it. */
+  public static boolean blockRemoval(Tables t, long directory) {
+    return SnapshotRow.anyOf(t, directory)
+        && (hasOthers(t, directory, 1)
+            || !of(t, directory).stream().allMatch(row -> isRemovable(t, row)));
+  }
+
+  /** A restore or a transfer holds the snapshot that it reads. */
+  public static boolean isRemovable(Tables t, Row row) {
+    SnapshotRow snapshot = snapshot(t, row);
+    return ProtectionRow.of(t, new Target(snapshot.directory(), snapshot.name())).holds().isEmpty();
+  }
+
+  public static SnapshotRow snapshot(Tables t, Row row) {
+    return Objects.requireNonNull(SnapshotRow.byId(t, row.id));
+  }
+
+  Message create(TreeCommand.CreateSafetySnapshot m) {
+    c.requireLevel(FeatureLevel.SAFETY_SNAPSHOTS, "A safety snapshot");
+    if (m.name().equals(ReceiveMarker.NAME) || m.name().startsWith(ScheduledNames.PREFIX)) {
+      throw new Refusal(ErrorCode.INVALID, "The name " + m.name() + " is reserved");
+    }
+    List<Row> earlier = of(c, m.directory());
+    long replaced = earlier.size() < MAX_PER_DIRECTORY ? 0 : leastValuable(earlier);
+    if (replaced == 0 && all(c).size() >= MAX_IN_ALL) {
+      throw new Refusal(
+          ErrorCode.TOO_LARGE,
+          "The cluster has "
+              + MAX_IN_ALL
+              + " safety snapshots: remove some with 'ashlar snapshot rm'");
+    }
+    Message reply = new SnapshotCommands(c).createBeyondLimits(m.snapshot(replaced));
+    if (reply instanceof TreeReply.SnapshotPage page) {
+      long id = page.snapshots().getFirst().id();
+      c.put(
+          Table.SAFETY_SNAPSHOTS.key(m.directory(), id),
+          new Row(id, c.nowNs() / 1_000_000 + LIFETIME.toMillis()));
+    }
+    return reply;
+  }
+
+  /**
+   * Chooses the one that keeps the least data, so that a frequent job does not displace the
+   * snapshot of a slip. The data of the newest may not be counted yet.
+   */
+  private long leastValuable(List<Row> rows) {
+    return rows.subList(0, rows.size() - 1).stream()
+        .filter(row -> isRemovable(c, row))
+        .min(Comparator.comparingLong(row -> snapshot(c, row).heldBytes()))
+        .orElseThrow(() ->
+            new Refusal(ErrorCode.TOO_LARGE, "All safety snapshots of this directory are in use"))
+        .id();
+  }
+
+  /** Removes a snapshot, unless it is in use or no safety snapshot any more. */
+  public void drop(long id) {
+    SnapshotRow snapshot = SnapshotRow.byId(c, id);
+    if (snapshot != null && includes(c, snapshot) && isRemovable(c, new Row(id, 0))) {
+      new SnapshotCommands(c).delete(snapshot);
+    }
+  }
+
+  /** Call it before a directory is removed. */
+  public void dropAll(long directory) {
+    of(c, directory).forEach(row -> new SnapshotCommands(c).delete(snapshot(c, row)));
+  }
+
+  /** Makes a safety snapshot an ordinary one, within their limits. Ignores any other target. */
+  void keep(Target target) {
+    SnapshotRow snapshot = SnapshotRow.byName(c, target.directory(), target.name());
+    if (snapshot != null && includes(c, snapshot)) {
+      new SnapshotCommands(c).requireRoom(snapshot.directory());
+      forget(snapshot);
+    }
+  }
+
+  void forget(SnapshotRow snapshot) {
+    if (includes(c, snapshot)) {
+      c.delete(key(snapshot));
+    }
+  }
+}

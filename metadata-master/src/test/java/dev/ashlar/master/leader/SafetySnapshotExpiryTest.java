@@ -1,0 +1,78 @@
+package dev.ashlar.master.leader;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.master.leader.metadata.Metadata;
+import dev.ashlar.master.server.LocalReplicator;
+import dev.ashlar.master.state.ContentLogCommand;
+import dev.ashlar.master.state.LogCommand;
+import dev.ashlar.master.state.table.SnapshotRow;
+import dev.ashlar.master.state.tree.SafetySnapshots;
+import dev.ashlar.master.store.MemoryStore;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.FeatureLevel;
+import dev.ashlar.protocol.RealWorld;
+import dev.ashlar.protocol.message.Attr;
+import dev.ashlar.protocol.message.Command;
+import dev.ashlar.protocol.message.TreeCommand;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class SafetySnapshotExpiryTest {
+  private final MemoryStore store = new MemoryStore();
+  private final Metadata metadata =
+      new Metadata(new LocalReplicator(store, 1), store, RealWorld.INSTANCE, null);
+  private final List<String> events = new ArrayList<>();
+  private final SafetySnapshotExpiry expiry =
+      new SafetySnapshotExpiry(metadata, () -> this.nowMs, events::add);
+  private long nowMs;
+  private long sequence;
+
+  SafetySnapshotExpiryTest() throws AshlarException {
+    metadata.proposeAndWait(
+        new ContentLogCommand.InitAtLevel(
+            new LogCommand.InitCluster(1, "mirror-1", 1, new byte[32]), FeatureLevel.LATEST));
+    metadata.proposeAndWait(new ContentLogCommand.CountUsage());
+    submit(new Command.OpenSession("test"));
+    for (String name : List.of("first", "second", "third")) {
+      submit(new TreeCommand.CreateSafetySnapshot(Attr.ROOT, name, 1));
+    }
+    nowMs = metadata.read(t -> SnapshotRow.newestBefore(t, Long.MAX_VALUE).createdNs()) / 1_000_000;
+  }
+
+  private void submit(Command command) throws AshlarException {
+    metadata.proposeAndWait(new LogCommand.ClientCommand(1, ++sequence, sequence, command, ""));
+  }
+
+  private List<String> left() {
+    return metadata.read(t ->
+        SafetySnapshots.all(t).stream()
+            .map(row -> SafetySnapshots.snapshot(t, row).name())
+            .toList());
+  }
+
+  @Test
+  void theyLastAWeek() {
+    nowMs += Duration.ofDays(6).toMillis();
+    expiry.run(() -> false);
+    assertEquals(3, left().size());
+    nowMs += Duration.ofDays(1).toMillis();
+    expiry.run(() -> false);
+    assertEquals(List.of(), left());
+    assertFalse(expiry.canFreeSpace());
+  }
+
+  @Test
+  void oldestGivesWayToAShortageAndAllToARefusedWrite() {
+    expiry.run(() -> true);
+    assertEquals(List.of("second", "third"), left());
+    assertEquals(List.of("Removed the safety snapshot /@first, because space is short"), events);
+    assertTrue(expiry.canFreeSpace());
+    expiry.run(() -> false);
+    assertEquals(List.of(), left());
+  }
+}
