@@ -14,10 +14,12 @@ import dev.ashlar.protocol.FileNames;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The operations of the file commands that need the C library, on names of any encoding. */
@@ -48,8 +50,12 @@ public final class Libc {
   /** The names of a file's extended attributes; none if its file system has no such thing. */
   public static List<String> xattrs(Path file) throws IOException {
     try {
-      String names = FileNames.fromBytes(listXattrs(bytes(file)));
-      return names.isEmpty() ? List.of() : List.of(names.split("\0", 0));
+      // Split first, because the text of a name that is not UTF-8 contains NUL.
+      return Stream.of(
+              new String(listXattrs(bytes(file)), StandardCharsets.ISO_8859_1).split("\0", -1))
+          .filter(name -> !name.isEmpty())
+          .map(name -> FileNames.fromBytes(name.getBytes(StandardCharsets.ISO_8859_1)))
+          .toList();
     } catch (Errno e) {
       if (isUnsupported(e)) {
         return List.of();
@@ -66,7 +72,10 @@ public final class Libc {
     }
   }
 
-  /** Sets an extended attribute, or removes it for null. Returns false if that is not supported. */
+  /**
+   * Sets an extended attribute, or removes it for null. Returns false if the file system has no
+   * such attributes, or none of that size.
+   */
   public static boolean changeXattr(Path file, String name, byte @Nullable [] value)
       throws IOException {
     try {
@@ -77,7 +86,10 @@ public final class Libc {
       }
       return true;
     } catch (Errno e) {
-      if (isUnsupported(e)) {
+      // ext4 reports ENOSPC for more than a block of attributes, however much space it has.
+      if (isUnsupported(e)
+          || (name.startsWith("user.")
+              && List.of(Errno.E2BIG, Errno.ERANGE, Errno.ENOSPC).contains(e.number()))) {
         return false;
       }
       throw failure(file, e);
