@@ -3,7 +3,7 @@ package dev.ashlar.cli;
 import java.io.IOException;
 
 /** Signals that a command failed. The message is one sentence for the user. */
-public final class FailedException extends IOException {
+public class FailedException extends IOException {
   private static final long serialVersionUID = 1L;
 
   public FailedException(String message) {

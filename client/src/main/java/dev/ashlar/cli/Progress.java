@@ -1,6 +1,8 @@
 package dev.ashlar.cli;
 
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.WorkerThread;
+import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -122,6 +124,12 @@ public final class Progress implements AutoCloseable {
   /** Reports a problem that does not fail the command. */
   public void warn(String message) {
     say("ashlar " + verb + ": warning: " + message);
+  }
+
+  /** Shows no progress while a person is being asked. */
+  public synchronized <T> T whilePaused(Calls.Call<T, IOException> dialog) throws IOException {
+    erase();
+    return dialog.run();
   }
 
   private synchronized void paintIfDue() {

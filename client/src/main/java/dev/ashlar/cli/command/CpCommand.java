@@ -5,11 +5,13 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.transfer.Copy;
 import dev.ashlar.cli.transfer.Tasks;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.List;
 import org.apache.commons.cli.Options;
 
@@ -26,6 +28,7 @@ public final class CpCommand extends FileCommand {
         policy with the source, so it takes no space and adds no redundancy. Changing one does not affect
         the other. Each file is cloned atomically; a tree is cloned file by file.
         -r preserves symbolic links, modes, modification times and directory policies.
+        As in sync, the paths may be written :/PATH. For local files, use put and get.
         """,
         "ashlar cp /images/base.raw /images/vm1.raw",
         "ashlar cp -r /projects /backup/monday");
@@ -38,11 +41,28 @@ public final class CpCommand extends FileCommand {
         .addOption("n", "no-clobber", false, "fail rather than replace an existing file");
   }
 
+  /** Beside a path with a colon, one without it is meant to be local, if it can be. */
+  private static void requireOneSide(List<String> operands) throws UsageException {
+    if (operands.stream().noneMatch(CommandOptions::isMarked)) {
+      return;
+    }
+    for (int i = 0; i < operands.size(); i++) {
+      String operand = operands.get(i);
+      if (!CommandOptions.isMarked(operand)
+          && (!operand.startsWith("/")
+              || Files.exists(LocalPaths.of(operand.replaceFirst("(?s)^(/+[^/]*).*", "$1"))))) {
+        throw new UsageException(
+            "cp clones within the cluster, but '%s' has no colon. If it is local, use 'ashlar %s'; otherwise give it a colon too"
+                .formatted(operand, i == operands.size() - 1 ? "get" : "put"));
+      }
+    }
+  }
+
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    List<String> operands =
-        CommandOptions.remotes(
-            in.operands(2, Integer.MAX_VALUE, "at least one SOURCE and then TARGET"));
+    List<String> typed = in.operands(2, Integer.MAX_VALUE, "at least one SOURCE and then TARGET");
+    requireOneSide(typed);
+    List<String> operands = CommandOptions.remotes(typed);
     List<String> sources = operands.subList(0, operands.size() - 1);
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start(name(), in.terminal())) {

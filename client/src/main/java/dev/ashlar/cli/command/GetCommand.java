@@ -8,6 +8,7 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.transfer.Get;
 import dev.ashlar.cli.transfer.LocalDestination;
+import dev.ashlar.cli.transfer.OwnMounts;
 import dev.ashlar.cli.transfer.SalvagingCopy;
 import dev.ashlar.cli.transfer.Tasks;
 import java.io.IOException;
@@ -21,7 +22,7 @@ public final class GetCommand extends FileCommand {
         "get [-r] [--skip-errors] REMOTE... LOCAL",
         "copy files out of the cluster",
         """
-        LOCAL is an existing directory, the name of the copy, or '-' for standard output.
+        LOCAL is an existing directory, the name of the copy, or '-' for standard output. As in sync, REMOTE may be written :/PATH.
         All data is verified against its checksums. A file gets its final name only after it has been
         completely written and synced. Holes in sparse files are preserved. An interrupted get of a large file is
         resumed. A file that is replaced keeps its owner, mode and ACL.
@@ -57,6 +58,8 @@ public final class GetCommand extends FileCommand {
     if (local.isEmpty()) {
       throw new UsageException("LOCAL is empty: use '.' for the current directory");
     }
+    CommandOptions.requireLocal(
+        local, "Use 'ashlar put' to copy into the cluster, or 'ashlar cp' within it");
     int parallel = in.integer("parallel", PutCommand.PARALLEL, 1, PutCommand.MAX_PARALLEL);
     if (local.equals("-") || local.equals("/dev/stdout")) {
       return toStandardOutput(in, sources);
@@ -68,6 +71,9 @@ public final class GetCommand extends FileCommand {
       SalvagingCopy salvaging = in.has("skip-errors") ? new SalvagingCopy(progress) : null;
       Tasks tasks = new Tasks(parallel, sentence -> progress.say("ashlar get: " + sentence));
       try (Get get = new Get(connection.files(), tasks, progress, salvaging)) {
+        if (in.has("r")) {
+          get.avoid(OwnMounts.of(connection.fs(), Connection.config(in).masters()));
+        }
         get.copy(sources, to, in.has("r"));
       }
       boolean lost = salvaging != null && salvaging.summarize();

@@ -46,9 +46,10 @@ public final class MkdirCommand extends FileCommand {
 
   @Override
   public int run(Invocation in) throws UsageException, IOException {
-    List<String> paths = in.operands(1, Integer.MAX_VALUE, "at least one REMOTE");
+    List<String> paths =
+        CommandOptions.remotes(in.operands(1, Integer.MAX_VALUE, "at least one REMOTE"));
     String policy = CommandOptions.policy(in);
-    CommandOptions.remotes(paths);
+
     try (Connection connection = Connection.open(in)) {
       OperandRunner each = new OperandRunner(in, name());
       for (String path : paths) {

@@ -9,6 +9,7 @@ import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.cli.transfer.OwnMounts;
 import dev.ashlar.cli.transfer.Put;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.client.StageOptions;
@@ -31,6 +32,7 @@ public final class PutCommand extends FileCommand {
         "copy local files into the cluster",
         """
         REMOTE is an existing directory, or the name of the copy in one. LOCAL may be '-' for standard input.
+        As in sync, REMOTE may be written :/PATH.
         Each file appears atomically once it is durable; an interrupted put leaves the old file in place,
         and is resumed for a large file. A file that is replaced keeps its owner, mode and ACL.
         A file that shrinks or is modified while it is being read is not stored. A file that only grows is
@@ -68,6 +70,10 @@ public final class PutCommand extends FileCommand {
     List<String> operands = in.operands(2, Integer.MAX_VALUE, "at least one LOCAL and then REMOTE");
     List<String> sources = operands.subList(0, operands.size() - 1);
     String remote = CommandOptions.remote(operands.getLast());
+    for (String source : sources) {
+      CommandOptions.requireLocal(
+          source, "Use 'ashlar get' to copy out of the cluster, or 'ashlar cp' within it");
+    }
     StageOptions stage = StageOptions.DEFAULT.withPolicy(CommandOptions.policy(in));
     int parallel = in.integer("parallel", PARALLEL, 1, MAX_PARALLEL);
     boolean standardInput = sources.contains("-");
@@ -91,6 +97,9 @@ public final class PutCommand extends FileCommand {
         return ExitCode.GOOD;
       }
       CommandOptions.requireDirectory(sources, remote, to.directory() != null);
+      if (in.has("r")) {
+        put.avoid(OwnMounts.of(connection.fs(), Connection.config(in).masters()));
+      }
       put.copy(sources, to, in.has("r"));
       return tasks.failures() == 0 ? ExitCode.GOOD : ExitCode.FAILED;
     }

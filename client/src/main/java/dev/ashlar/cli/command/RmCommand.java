@@ -3,12 +3,15 @@ package dev.ashlar.cli.command;
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
+import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.SafetySnapshot;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.cli.transfer.Tasks;
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
@@ -24,8 +27,10 @@ import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.apache.commons.cli.Options;
 
@@ -36,21 +41,24 @@ public final class RmCommand extends FileCommand {
 
   public RmCommand() {
     super(
-        "rm [-r] [-f] REMOTE...",
+        "rm [-r] [-f] [--snapshot] REMOTE...",
         "remove files or directory trees",
         """
         Space is reclaimed in the background. Symbolic links are removed, never followed.
         If any tree has a directory that must stay, for example for its snapshots, nothing is removed.
+        --snapshot first takes a safety snapshot of the parent directory, and prints the command that undoes the removal.
+        The snapshot expires after a week, or when its space is needed. If none can be taken, nothing is removed.
         """,
         "ashlar rm /docs/draft.txt",
-        "ashlar rm -r /backup/2019");
+        "ashlar rm -r --snapshot /backup/2019");
   }
 
   @Override
   public Options options() {
     return Connection.options()
         .addOption("r", "recursive", false, "remove directories and their contents")
-        .addOption("f", "force", false, "ignore missing files");
+        .addOption("f", "force", false, "ignore missing files")
+        .addOption(CommandOptions.flag("snapshot", "keep what is removed in a safety snapshot"));
   }
 
   @Override
@@ -66,11 +74,51 @@ public final class RmCommand extends FileCommand {
       Tasks tasks = new Tasks(PARALLEL, sentence -> progress.say("ashlar rm: " + sentence));
       Removal removal = new Removal(connection.files(), tasks, progress);
       removal.requireAllRemovable(paths, in.has("r"));
+      if (in.has("snapshot")) {
+        keepInSnapshots(in, connection.fs(), paths, progress);
+      }
       for (String path : paths) {
         tasks.guard(path, () -> removal.operand(path, in.has("r"), in.has("f")));
       }
       tasks.join();
       return tasks.failures() == 0 ? ExitCode.GOOD : ExitCode.FAILED;
+    }
+  }
+
+  /**
+   * Takes one snapshot of each parent directory. The removal reports the paths that it cannot take.
+   */
+  private static void keepInSnapshots(
+      Invocation in, AshlarFileSystem fs, List<String> operands, Progress progress)
+      throws IOException {
+    Map<Long, SafetySnapshot> byParent = new HashMap<>();
+    List<String> commands = new ArrayList<>();
+    for (String operand : operands) {
+      String path = Paths.normalize(operand);
+      MasterReply.Resolved found = Calls.orNull(() -> fs.resolve(path, false), ErrorCode.NOT_FOUND);
+      if (found == null
+          || path.equals("/")
+          || Paths.name(path).equals("..")
+          || (found.attr().isDirectory() && !in.has("r"))) {
+        continue;
+      }
+      SafetySnapshot snapshot = byParent.get(found.parent());
+      if (snapshot == null) {
+        try {
+          snapshot = SafetySnapshot.take(fs, found.parent(), Paths.parent(path), "rm");
+        } catch (AshlarException e) {
+          throw new FailedException(
+              "Nothing was removed, because %s cannot get a snapshot: %s. Without --snapshot, rm removes for good"
+                  .formatted(Paths.parent(path), Program.explain(e)),
+              e);
+        }
+        byParent.put(found.parent(), snapshot);
+      }
+      commands.add(snapshot.undoCommand(in, found.name()));
+    }
+    if (!commands.isEmpty()) {
+      progress.say("ashlar rm: a safety snapshot keeps the files for a week. To undo the removal:");
+      commands.forEach(command -> progress.say("  " + command));
     }
   }
 

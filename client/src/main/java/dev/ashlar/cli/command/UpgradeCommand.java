@@ -7,9 +7,9 @@ import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.internal.CommandOptions;
+import dev.ashlar.cli.internal.Confirmation;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.ProcessesQuery;
-import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.cli.remote.Connection;
 import dev.ashlar.client.ClusterAdmin;
 import dev.ashlar.protocol.AshlarException;
@@ -20,11 +20,8 @@ import dev.ashlar.protocol.message.ClusterStatus;
 import dev.ashlar.protocol.message.FeatureReply;
 import dev.ashlar.protocol.message.FeatureReply.Features;
 import dev.ashlar.protocol.message.MonitorReply.ServerRelease;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.io.InterruptedIOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -38,7 +35,7 @@ import org.apache.commons.cli.Options;
 public final class UpgradeCommand extends DescribedCommand {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
   private static final int POLLS_PER_LINE = 10;
-  private static final int STANDARD_INPUT = 0;
+
   private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");
 
   public UpgradeCommand() {
@@ -126,21 +123,14 @@ public final class UpgradeCommand extends DescribedCommand {
 
   /** Only a person is asked. */
   private static void confirm(Terminal terminal, Features f) throws IOException {
-    if (!terminal.errIsTerminal() || !Libc.isTerminal(STANDARD_INPUT)) {
-      return;
-    }
-    terminal
-        .err()
-        .print(
+    if (Confirmation.isPossible(terminal)
+        && !Confirmation.ask(
+            terminal,
             "Raise the feature level from "
                 + f.level()
                 + " to "
                 + f.supported()
-                + "? No host can go back to an older release afterwards. [y/N] ");
-    terminal.err().flush();
-    String answer =
-        new BufferedReader(new InputStreamReader(terminal.in(), StandardCharsets.UTF_8)).readLine();
-    if (answer == null || !answer.matches("(?i)\\s*y(es)?\\s*")) {
+                + "? No host can go back to an older release afterwards.")) {
       throw new FailedException("Not confirmed: the cluster stays at feature level " + f.level());
     }
   }

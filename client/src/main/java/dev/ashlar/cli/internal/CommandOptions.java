@@ -8,6 +8,9 @@ import dev.ashlar.protocol.Policy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
@@ -44,19 +47,40 @@ public final class CommandOptions {
         "stale", "let any master answer, even without a quorum; the answer may be outdated");
   }
 
-  /** Returns a remote path operand unchanged, after checking that it is not empty. */
+  /** Whether an operand has the colon that marks a path in the cluster. */
+  public static boolean isMarked(String operand) {
+    return operand.startsWith(":/");
+  }
+
+  /** Returns a remote path operand without that mark, after checking that it is not empty. */
   public static String remote(String operand) throws UsageException {
     if (operand.isEmpty()) {
       throw new UsageException("The path is empty: use '/' for the root directory");
     }
-    return operand;
+    return isMarked(operand) ? operand.substring(1) : operand;
   }
 
   public static List<String> remotes(List<String> operands) throws UsageException {
+    List<String> paths = new ArrayList<>();
     for (String operand : operands) {
-      remote(operand);
+      paths.add(remote(operand));
     }
-    return operands;
+    return paths;
+  }
+
+  /**
+   * Refuses a path that is marked as one in the cluster, where a local one is expected.
+   *
+   * @param remedy a sentence
+   */
+  public static void requireLocal(String operand, String remedy) throws UsageException {
+    if (isMarked(operand) && !Files.isDirectory(Path.of(":"))) {
+      throw new UsageException(
+          "The colon of '"
+              + operand
+              + "' marks a path in the cluster, but a local one is expected. "
+              + remedy);
+    }
   }
 
   /** Refuses to copy or move several sources to one name. */

@@ -1,6 +1,7 @@
 package dev.ashlar.cli.remote;
 
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
@@ -19,7 +20,8 @@ public record SnapshotOperand(String path, String name) {
           "Expected DIR@NAME, such as /projects@monday, but got '" + operand + "'");
     }
     return new SnapshotOperand(
-        Paths.normalize(operand.substring(0, at)), checkName(operand.substring(at + 1)));
+        Paths.normalize(CommandOptions.remote(operand.substring(0, at))),
+        checkName(operand.substring(at + 1)));
   }
 
   /**

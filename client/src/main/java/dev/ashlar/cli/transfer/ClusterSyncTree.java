@@ -4,6 +4,7 @@ import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.ClusterFiles;
 import dev.ashlar.cli.remote.Place;
+import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.FileReader;
 import dev.ashlar.client.Paths;
@@ -16,6 +17,7 @@ import dev.ashlar.protocol.message.Attr;
 import dev.ashlar.protocol.message.MasterReply;
 import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.Files;
@@ -23,45 +25,70 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The side of a {@link Sync} that is in the cluster. */
-record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements SyncTree {
+/** The side of {@code ashlar sync} that is in the cluster. */
+public final class ClusterSyncTree implements SyncTree {
+  private final ClusterFiles files;
+  private final Put put;
+  private final RemoteTree tree;
+
+  public ClusterSyncTree(ClusterFiles files, Put put, Tasks tasks) {
+    this.files = files;
+    this.put = put;
+    tree = new RemoteTree(files, tasks, new Targets(List.of()));
+  }
+
   @Override
-  public @Nullable Item find(String path) throws IOException {
+  public @Nullable Node find(String path) throws IOException {
     String normal = Paths.normalize(path);
     MasterReply.Resolved found =
         Calls.orNull(() -> files.resolve(normal, true), ErrorCode.NOT_FOUND);
-    return found == null ? null : new Item(found.parent(), found.name(), normal, found.attr());
+    return found == null ? null : new Node(found.parent(), found.name(), normal, found.attr());
   }
 
   @Override
-  public List<Item> list(Item directory) {
-    List<Item> items = new ArrayList<>();
-    files
-        .listCurrent(directory.attr().inode())
-        .forEachRemaining(entry -> items.add(directory.child(entry.name(), entry.attr())));
-    return items;
+  public @Nullable Node lookup(Node directory, String name) throws IOException {
+    return refresh(directory.child(name, directory.attr()));
   }
 
   @Override
-  public boolean isReserved(Item directory, String name) {
+  public @Nullable Node refresh(Node listed) throws IOException {
+    Attr now =
+        Calls.orNull(() -> files.lookup(listed.parent(), listed.name()), ErrorCode.NOT_FOUND);
+    return now == null ? null : new Node(listed.parent(), listed.name(), listed.path(), now);
+  }
+
+  @Override
+  public List<MasterReply.Entry> list(Node directory) throws IOException {
+    List<MasterReply.Entry> entries = new ArrayList<>();
+    try {
+      files.listCurrent(directory.attr().inode()).forEachRemaining(entries::add);
+    } catch (UncheckedIOException e) {
+      throw Objects.requireNonNull(e.getCause());
+    }
+    return entries;
+  }
+
+  @Override
+  public boolean isReserved(Node directory, String name) {
     return ClusterDirectories.isReserved(directory.attr().inode(), name);
   }
 
   @Override
-  public Object identity(Item file) {
+  public Object identity(Node file) {
     return file.attr().inode();
   }
 
   @Override
-  public Map<String, byte[]> xattrs(Item item) throws IOException {
+  public Map<String, byte[]> xattrs(Node item) throws IOException {
     return files.xattrs(item.attr().inode());
   }
 
   @Override
-  public void read(Item item, WritableByteChannel sink) throws IOException {
+  public void read(Node item, WritableByteChannel sink) throws IOException {
     if (item.type() == NodeType.SYMLINK) {
       sink.write(ByteBuffer.wrap(FileNames.toBytes(files.readlink(item.attr().inode()))));
       return;
@@ -72,16 +99,16 @@ record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements 
   }
 
   @Override
-  public Item mkdir(Item parent, String name) throws IOException {
+  public Node mkdir(Node parent, String name) throws IOException {
     return parent.child(name, files.mkdir(parent.attr().inode(), name, 0700));
   }
 
   @Override
-  public void makeWritable(Item directory) throws IOException {
+  public void makeWritable(Node directory) throws IOException {
     files.setattr(directory.attr().inode(), AttrChange.NONE.mode(directory.attr().mode() | 0700));
   }
 
-  private Place claim(Item parent, String name, @Nullable Attr old) throws IOException {
+  private Place claim(Node parent, String name, @Nullable Attr old) throws IOException {
     Place place = new Place(parent.attr().inode(), name, Subtrees.child(parent.path(), name), old);
     files.protectVolumes(place.parent(), name);
     return place;
@@ -89,14 +116,14 @@ record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements 
 
   @Override
   public void copy(
-      Item source, Item parent, String name, @Nullable Item old, FileAttributes attributes)
+      Node source, Node parent, String name, @Nullable Node old, FileAttributes attributes)
       throws IOException {
     Place place = claim(parent, name, old == null ? null : old.attr());
     Path file = LocalPaths.of(source.path());
     if (source.type() != NodeType.SYMLINK) {
       SourceFile.Stat stat = SourceFile.Stat.of(file);
       if (!stat.regular() || stat.inode() != source.attr().inode()) {
-        throw SourceFile.replaced(source.path());
+        throw SourceChangedException.replaced(source.path());
       }
       put.file(file, stat, place, true, attributes);
       return;
@@ -109,7 +136,7 @@ record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements 
   }
 
   @Override
-  public void link(Item existingParent, String existingName, Item parent, String name)
+  public void link(Node existingParent, String existingName, Node parent, String name)
       throws IOException {
     long file = files.lookup(existingParent.attr().inode(), existingName).inode();
     Place place = claim(parent, name, null);
@@ -117,7 +144,7 @@ record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements 
   }
 
   @Override
-  public void update(Item item, FileAttributes wanted, long modifiedNs) throws IOException {
+  public void update(Node item, FileAttributes wanted, long modifiedNs) throws IOException {
     long inode = item.attr().inode();
     AttrChange change = AttrChange.NONE.modifiedNs(modifiedNs);
     if (item.type() != NodeType.SYMLINK) {
@@ -143,7 +170,7 @@ record ClusterSyncTree(ClusterFiles files, Put put, RemoteTree tree) implements 
   }
 
   @Override
-  public void remove(Item item) throws IOException {
+  public void remove(Node item) throws IOException {
     files.protectVolumes(item.parent(), item.name());
     var _ =
         Calls.attempt(

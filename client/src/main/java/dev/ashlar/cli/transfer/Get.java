@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -59,6 +60,7 @@ public final class Get implements AutoCloseable {
 
   private final Set<String> lostAttributes = ConcurrentHashMap.newKeySet();
   private Targets targets = new Targets(List.of());
+  private OwnMounts mounts = OwnMounts.NONE;
 
   public Get(RemoteFiles files, Tasks tasks, Progress progress) {
     this(files, tasks, progress, null);
@@ -72,6 +74,11 @@ public final class Get implements AutoCloseable {
     this.files = files;
     this.tasks = tasks;
     this.progress = progress;
+  }
+
+  /** Keeps a tree that contains its destination from being copied into itself. */
+  public void avoid(OwnMounts ownMounts) {
+    mounts = ownMounts;
   }
 
   /** Writes one file's bytes in order. */
@@ -163,10 +170,14 @@ public final class Get implements AutoCloseable {
     if (!untouched) {
       prepareDirectory(target);
     }
+    Predicate<TreeWalk.Node> isLoop = mounts.loopsOfDownload(path, target, progress);
     TreeWalk.Visitor<Path> visitor =
         new TreeWalk.Visitor<>() {
           @Override
-          public Path enter(TreeWalk.Node directory, Path parent) throws IOException {
+          public @Nullable Path enter(TreeWalk.Node directory, Path parent) throws IOException {
+            if (isLoop.test(directory)) {
+              return null;
+            }
             Path local = below(parent, directory.name());
             prepareDirectory(local);
             return local;
@@ -237,31 +248,49 @@ public final class Get implements AutoCloseable {
     if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS)) {
       throw new FailedException(target + " is a directory and cannot be overwritten");
     }
-    Path fresh = temporary.beside(target);
-    try {
-      String text = files.readlink(attr.inode());
-      if (!FileNames.hasEscapes(text) && Path.of(text).toString().equals(text)) {
-        Files.createSymbolicLink(fresh, Path.of(text));
-      } else {
-        Libc.symlink(text, fresh); // Path drops trailing and repeated slashes
-      }
-      LocalAttributes.setModified(fresh, attr.modifiedNs(), target, progress);
-      if (given != null) {
-        apply(fresh, given);
-      }
-      publish(fresh, target);
-    } finally {
-      temporary.discard(fresh);
-    }
+    String text = files.readlink(attr.inode());
+    replace(
+        target,
+        fresh -> {
+          if (!FileNames.hasEscapes(text) && Path.of(text).toString().equals(text)) {
+            Files.createSymbolicLink(fresh, Path.of(text));
+          } else {
+            Libc.symlink(text, fresh); // Path drops trailing and repeated slashes
+          }
+          LocalAttributes.setModified(fresh, attr.modifiedNs(), target, progress);
+          if (given != null) {
+            apply(fresh, given);
+          }
+        });
   }
 
   /** Gives a file a further name. */
   void hardLink(Path existing, Path target) throws IOException {
-    Path fresh = temporary.beside(target);
-    try {
-      publish(Files.createLink(fresh, existing), target);
-    } finally {
-      temporary.discard(fresh);
+    replace(target, fresh -> Files.createLink(fresh, existing));
+  }
+
+  private interface Creator {
+    void create(Path path) throws IOException;
+  }
+
+  /**
+   * Creates a link under a temporary name, and renames it. A link cannot be locked, so it is
+   * created again if another process has taken it for abandoned.
+   */
+  private void replace(Path target, Creator creator) throws IOException {
+    for (boolean first = true; ; first = false) {
+      Path fresh = temporary.beside(target);
+      try {
+        creator.create(fresh);
+        publish(fresh, target);
+        return;
+      } catch (FileSystemException e) {
+        if (!first || Files.exists(fresh, LinkOption.NOFOLLOW_LINKS)) {
+          throw e;
+        }
+      } finally {
+        temporary.discard(fresh);
+      }
     }
   }
 
@@ -295,7 +324,7 @@ public final class Get implements AutoCloseable {
     Path file = LocalDestination.file(target, typed);
     try (FileReader reader = reader(attr, path, !keep)) {
       if (given != null && reader.attr().inode() != attr.inode()) {
-        throw SourceFile.replaced(path);
+        throw SourceChangedException.replaced(path);
       }
       if (file == null) {
         try (FileChannel out =

@@ -3,6 +3,7 @@ package dev.ashlar.cli.transfer;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.posix.Libc;
+import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.message.Attr;
@@ -12,7 +13,6 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
 import java.time.Instant;
@@ -143,6 +143,16 @@ final class LocalAttributes {
     return set;
   }
 
+  /** The listed time of an entry. It warns if {@link #stat} has had to clamp that. */
+  static long modifiedNs(TreeWalk.Node entry, Progress progress) throws IOException {
+    long ns = entry.attr().modifiedNs();
+    if (ns != Long.MAX_VALUE && ns != StageOptions.NOW + 1) {
+      return ns;
+    }
+    Path file = LocalPaths.of(entry.path());
+    return modifiedNs(file, Files.getLastModifiedTime(file, LinkOption.NOFOLLOW_LINKS), progress);
+  }
+
   /** Converts to the cluster's format. A time outside its range is clamped with a warning. */
   static long modifiedNs(Path file, FileTime time, Progress progress) {
     long ns = nanos(time);
@@ -166,12 +176,8 @@ final class LocalAttributes {
   static void setModified(Path file, long ns, Path finalName, Progress progress)
       throws IOException {
     Instant time = Instant.EPOCH.plusNanos(ns);
-    if (ns < 0) {
-      Libc.setModified(file, time); // the JDK turns most of these into 1970
-    } else {
-      Files.getFileAttributeView(file, BasicFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
-          .setTimes(FileTime.from(time), null, null);
-    }
+    // The JDK turns most earlier times into 1970. It also opens the file, which ends its lock.
+    Libc.setModified(file, time);
     if (time.isBefore(PORTABLE_FROM) || time.isAfter(PORTABLE_UNTIL)) {
       Instant stored = Files.getLastModifiedTime(file, LinkOption.NOFOLLOW_LINKS).toInstant();
       if (Math.abs(stored.getEpochSecond() - time.getEpochSecond()) > MAX_ROUNDING_SECONDS) {

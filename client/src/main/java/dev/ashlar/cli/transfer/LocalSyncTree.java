@@ -4,87 +4,101 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.posix.LocalPaths;
-import dev.ashlar.cli.transfer.SyncTree.Item;
+import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.Retry;
+import dev.ashlar.protocol.message.MasterReply;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.WritableByteChannel;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The local side of a {@link Sync}. */
-final class LocalSyncTree implements SyncTree {
+/** The local side of {@code ashlar sync}. */
+public final class LocalSyncTree implements SyncTree {
   private final Get get;
   private final Progress progress;
+  private final Tasks tasks;
 
   /** Its timeout becomes zero after the first wait has expired, so later files fail at once. */
   private volatile Retry retry = Retry.whileServersAreAway(Duration.ofMinutes(1));
 
-  LocalSyncTree(Get get, Progress progress) {
+  public LocalSyncTree(Get get, Tasks tasks, Progress progress) {
+    this.tasks = tasks;
     this.get = get;
     this.progress = progress;
   }
 
-  private static Path path(Item item) {
+  private static Path path(Node item) {
     return LocalPaths.of(item.path());
   }
 
   @Override
-  public @Nullable Item find(String path) throws IOException {
+  public @Nullable Node find(String path) throws IOException {
     try {
       String real = LocalPaths.text(LocalPaths.of(path).toRealPath());
-      return new Item(0, Paths.name(real), real, LocalAttributes.stat(LocalPaths.of(real)));
+      return new Node(0, Paths.name(real), real, LocalAttributes.stat(LocalPaths.of(real)));
     } catch (NoSuchFileException e) {
       return null;
     }
   }
 
   @Override
-  public List<Item> list(Item directory) throws IOException {
-    List<Item> items = new ArrayList<>();
-    try (DirectoryStream<Path> stream = Files.newDirectoryStream(path(directory))) {
-      for (Path child : stream) {
-        String name = LocalPaths.text(child.getFileName());
-        try {
-          items.add(directory.child(name, LocalAttributes.stat(PathTooLongException.check(child))));
-        } catch (NoSuchFileException e) {
-          // It was removed after the listing.
-        }
-      }
-    } catch (DirectoryIteratorException e) {
-      throw Objects.requireNonNull(e.getCause());
-    }
-    return items;
+  public @Nullable Node lookup(Node directory, String name) throws IOException {
+    return refresh(directory.child(name, directory.attr()));
   }
 
   @Override
-  public Object identity(Item file) throws IOException {
+  public @Nullable Node refresh(Node listed) throws IOException {
+    Path path = PathTooLongException.check(path(listed));
+    try {
+      return new Node(listed.parent(), listed.name(), listed.path(), LocalAttributes.stat(path));
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+
+  @Override
+  public List<MasterReply.Entry> list(Node directory) throws IOException {
+    try (Stream<MasterReply.Entry> entries = LocalListing.list(directory.path(), tasks)) {
+      return entries.toList();
+    } catch (UncheckedIOException e) {
+      throw Objects.requireNonNull(e.getCause());
+    }
+  }
+
+  @Override
+  public boolean isMountPoint(Node directory) throws IOException {
+    return !Files.getAttribute(path(directory), "unix:dev")
+        .equals(Files.getAttribute(path(directory).resolveSibling("."), "unix:dev"));
+  }
+
+  @Override
+  public Object identity(Node file) throws IOException {
     return Files.getAttribute(path(file), "fileKey", LinkOption.NOFOLLOW_LINKS);
   }
 
   @Override
-  public Map<String, byte[]> xattrs(Item item) throws IOException {
+  public Map<String, byte[]> xattrs(Node item) throws IOException {
     return LocalAttributes.xattrs(path(item), FileAttributes::isCopied);
   }
 
   @Override
-  public void read(Item item, WritableByteChannel sink) throws IOException {
+  public void read(Node item, WritableByteChannel sink) throws IOException {
     if (item.type() == NodeType.SYMLINK) {
       sink.write(
           ByteBuffer.wrap(FileNames.toBytes(LocalPaths.text(Files.readSymbolicLink(path(item))))));
@@ -94,7 +108,7 @@ final class LocalSyncTree implements SyncTree {
   }
 
   /** A name that was not listed. If it exists, the entry would later be deleted as surplus. */
-  private static Path vacant(Item parent, String name) throws IOException {
+  private static Path vacant(Node parent, String name) throws IOException {
     Path path = Get.below(path(parent), name);
     if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       throw new FailedException(
@@ -105,20 +119,20 @@ final class LocalSyncTree implements SyncTree {
   }
 
   @Override
-  public Item mkdir(Item parent, String name) throws IOException {
+  public Node mkdir(Node parent, String name) throws IOException {
     Path directory = vacant(parent, name);
     get.prepareDirectory(directory);
     return parent.child(name, LocalAttributes.stat(directory));
   }
 
   @Override
-  public void makeWritable(Item directory) throws IOException {
+  public void makeWritable(Node directory) throws IOException {
     get.prepareDirectory(path(directory));
   }
 
   @Override
   public void copy(
-      Item source, Item parent, String name, @Nullable Item old, FileAttributes attributes)
+      Node source, Node parent, String name, @Nullable Node old, FileAttributes attributes)
       throws IOException {
     Path target = old == null ? vacant(parent, name) : Get.below(path(parent), name);
     if (old != null && old.type().isSpecial()) {
@@ -142,19 +156,19 @@ final class LocalSyncTree implements SyncTree {
   }
 
   @Override
-  public void link(Item existingParent, String existingName, Item parent, String name)
+  public void link(Node existingParent, String existingName, Node parent, String name)
       throws IOException {
     get.hardLink(Get.below(path(existingParent), existingName), Get.below(path(parent), name));
   }
 
   @Override
-  public void update(Item item, FileAttributes attributes, long modifiedNs) throws IOException {
+  public void update(Node item, FileAttributes attributes, long modifiedNs) throws IOException {
     LocalAttributes.setModified(path(item), modifiedNs, path(item), progress);
     get.apply(path(item), attributes);
   }
 
   @Override
-  public void remove(Item item) throws IOException {
+  public void remove(Node item) throws IOException {
     if (TemporaryFiles.isTemporary(item.name())) {
       PartFile.removeAbandoned(path(item));
     } else {

@@ -30,10 +30,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * A local file that get is writing under a temporary name. A large one can be resumed: its name
  * derives from the target, and a trailer behind the content tells its source and how much of it is
- * durable. It is locked while it is open. For one thread.
+ * durable. Each part is locked while it is open, so that no other process takes it for abandoned.
+ * For one thread.
  */
 final class PartFile implements GatheringByteChannel {
   private static final Duration CHECKPOINT = Duration.ofSeconds(1);
+  private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
   private static final int SOURCE_BYTES = 3 * Long.BYTES;
   private static final int TRAILER_BYTES = SOURCE_BYTES + Long.BYTES;
 
@@ -83,7 +85,8 @@ final class PartFile implements GatheringByteChannel {
       }
       try {
         FileChannel channel = create(path, mode);
-        return new PartFile(temporary, temporary.track(path), channel, source, tryLock(channel));
+        return new PartFile(
+            temporary, temporary.track(path), channel, source, tryLock(channel, false));
       } catch (FileAlreadyExistsException e) {
         // Another process or another user has it.
       }
@@ -95,7 +98,9 @@ final class PartFile implements GatheringByteChannel {
   static PartFile openOnce(TemporaryFiles temporary, Path target, Attr source, int mode)
       throws IOException {
     Path path = temporary.beside(target);
-    return new PartFile(temporary, path, create(path, mode), source, false);
+    FileChannel channel = create(path, mode);
+    var _ = tryLock(channel, false);
+    return new PartFile(temporary, path, channel, source, false);
   }
 
   private static FileChannel create(Path path, int mode) throws IOException {
@@ -115,7 +120,7 @@ final class PartFile implements GatheringByteChannel {
       FileChannel channel =
           FileChannel.open(
               path, StandardOpenOption.READ, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS);
-      if (tryLock(channel)) {
+      if (tryLock(channel, false)) {
         return channel;
       }
       channel.close();
@@ -125,20 +130,26 @@ final class PartFile implements GatheringByteChannel {
     }
   }
 
-  private static boolean tryLock(FileChannel channel) {
+  private static boolean tryLock(FileChannel channel, boolean shared) {
     try {
-      return channel.tryLock() != null;
+      return channel.tryLock(0, Long.MAX_VALUE, shared) != null;
     } catch (IOException | OverlappingFileLockException e) {
       return false;
     }
   }
 
-  /** Removes what a process has left behind, unless one is resuming it. */
+  /** Removes what a process has left behind, unless one is still writing it. */
   static void removeAbandoned(Path path) throws IOException {
-    // One that has its final owner or mode, or is a link, was complete and is not locked.
-    if (Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS) && Files.isWritable(path)) {
-      try (FileChannel channel = FileChannel.open(path, StandardOpenOption.WRITE)) {
-        if (!tryLock(channel)) {
+    if (Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS)) {
+      try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
+        if (!tryLock(channel, true)) {
+          return;
+        }
+      } catch (NoSuchFileException e) {
+        return;
+      } catch (AccessDeniedException e) { // its lock cannot be tested, so its age decides
+        long changedNs = LocalAttributes.stat(path).changedNs();
+        if (RealWorld.INSTANCE.wallNs() - changedNs < ABANDONED_AFTER.toNanos()) {
           return;
         }
       }
@@ -235,7 +246,7 @@ final class PartFile implements GatheringByteChannel {
   void finish() throws IOException {
     awaitCheckpoint();
     temporary.track(path);
-    if (isResumable) { // setting its time releases the lock
+    if (isResumable) { // without its trailer, nobody may resume it
       Path shared = path;
       path = Files.move(shared, temporary.beside(shared), StandardCopyOption.ATOMIC_MOVE);
       temporary.finished(shared);

@@ -9,6 +9,7 @@ import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
+import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.ClientConfig;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.StageOptions;
@@ -21,22 +22,19 @@ import dev.ashlar.protocol.message.TreeReply.Totals;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
-import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,17 +58,10 @@ public final class Put {
   private final StageOptions stage;
   private RemoteTree tree;
 
-  /** A local directory that is being read, and its destination. */
-  private record Level(
-      Path source,
-      DirectoryStream<Path> stream,
-      Iterator<Path> entries,
-      RemoteTree.Directory target,
-      String targetPath,
-      Tasks.Task finish) {}
+  private OwnMounts mounts = OwnMounts.NONE;
 
-  /** An explicit stack, because a tree can be deeper than the thread's. */
-  private final Deque<Level> levels = new ArrayDeque<>();
+  /** The destination of a local directory. */
+  private record Level(RemoteTree.Directory target, String targetPath, Tasks.Task finish) {}
 
   /**
    * @param tasks limits the number of files in flight, including small ones
@@ -84,6 +75,11 @@ public final class Put {
     this.progress = progress;
     this.stage = stage;
     this.tree = new RemoteTree(files, tasks, new Targets(List.of()));
+  }
+
+  /** Keeps a tree that contains its destination from being copied into itself. */
+  public void avoid(OwnMounts ownMounts) {
+    mounts = ownMounts;
   }
 
   /** Copies one stream to a name. */
@@ -112,9 +108,6 @@ public final class Put {
     tree = new RemoteTree(files, tasks, targets);
     for (String source : sources) {
       tasks.guard(source, () -> copyOne(source, to, recursive));
-      while (!levels.isEmpty()) {
-        advance(levels.element());
-      }
     }
     tree.flush();
   }
@@ -187,7 +180,7 @@ public final class Put {
     Path source = LocalPaths.of(typed);
     BasicFileAttributes a = attributes(typed, recursive);
     if (a.isDirectory()) {
-      directoryOperand(source, a, to);
+      directoryOperand(source, to);
       return;
     }
     if (to.mustBeDirectory() && to.place() != null) {
@@ -195,7 +188,7 @@ public final class Put {
     }
     Place place = to.forSource(files, name(source));
     if (recursive) {
-      entry(source, a, place);
+      file(Node.root(LocalPaths.text(source), LocalAttributes.stat(source)), place);
     } else {
       tree.claim(place);
       tasks.start(
@@ -204,34 +197,56 @@ public final class Put {
     }
   }
 
-  private void directoryOperand(Path source, BasicFileAttributes a, Destination to)
-      throws IOException {
+  private void directoryOperand(Path source, Destination to) throws IOException {
+    Node top = Node.root(LocalPaths.text(source), LocalAttributes.stat(source.toRealPath()));
     Attr directory = to.directory();
-    if (isContentsOnly(source) && directory != null) {
-      push(
-          source, new RemoteTree.Directory(directory.inode(), false), to.directoryPath(), () -> {});
-    } else {
-      Place place = to.place() != null ? to.place() : to.forSource(files, name(source));
-      directory(source, a, place);
-    }
+    Level level =
+        isContentsOnly(source) && directory != null
+            ? new Level(
+                new RemoteTree.Directory(directory.inode(), false), to.directoryPath(), () -> {})
+            : directory(top, to.place() != null ? to.place() : to.forSource(files, name(source)));
+    Predicate<Node> isLoop = mounts.loopsOfUpload(top.path(), level.targetPath, progress);
+    TreeWalk.Visitor<Level> visitor =
+        new TreeWalk.Visitor<>() {
+          @Override
+          public @Nullable Level enter(Node child, Level parent) throws IOException {
+            return isLoop.test(child) ? null : directory(child, place(child, parent));
+          }
+
+          @Override
+          public void entry(Node child, Level parent) throws IOException {
+            if (!child.attr().isDirectory()) {
+              file(child, place(child, parent));
+            }
+          }
+
+          @Override
+          public void leave(Node child, Level own) throws IOException {
+            own.finish.run(); // also an unreadable directory gets its mode and time
+          }
+        };
+    TreeWalk.walk(tasks, top, level, (each, _) -> LocalListing.list(each.path(), tasks), visitor);
+  }
+
+  private Place place(Node child, Level parent) throws IOException {
+    return tree.child(parent.target, child.name(), Place.below(parent.targetPath, child.name()));
   }
 
   /**
-   * Copies one entry of a tree. A symbolic link at the target is replaced, not followed: an earlier
-   * put may have stored it.
+   * Copies an entry of a tree that is no directory. A symbolic link at the target is replaced, not
+   * followed: an earlier put may have stored it.
    */
-  private void entry(Path source, BasicFileAttributes a, Place place) throws IOException {
+  private void file(Node entry, Place place) throws IOException {
     if (tasks.stopped()) {
       return;
     }
-    if (a.isDirectory()) {
-      directory(source, a, place);
-    } else if (a.isSymbolicLink()) {
+    Path source = LocalPaths.of(entry.path());
+    if (entry.type() == NodeType.SYMLINK) {
       tree.claim(place);
-      tasks.start(source.toString(), () -> link(source, a, place));
-    } else if (a.isRegularFile()) {
+      tasks.start(source.toString(), () -> link(entry, place));
+    } else if (entry.type() == NodeType.FILE) {
       tree.claim(place);
-      progress.expect(1, a.size());
+      progress.expect(1, entry.attr().size());
       tasks.start(
           source.toString(),
           () -> file(source, SourceFile.Stat.of(source), place, true, kept(place)));
@@ -241,52 +256,13 @@ public final class Put {
     }
   }
 
-  private void directory(Path source, BasicFileAttributes a, Place place) throws IOException {
-    int mode = LocalAttributes.mode(source);
-    long modifiedNs = LocalAttributes.modifiedNs(source, a.lastModifiedTime(), progress);
+  private Level directory(Node source, Place place) throws IOException {
+    long modifiedNs = LocalAttributes.modifiedNs(source, progress);
     RemoteTree.Directory target = tree.openDirectory(place);
-    push(
-        source,
+    return new Level(
         target,
         place.path(),
-        () -> tree.closeDirectory(target, place.path(), mode, modifiedNs));
-  }
-
-  @SuppressWarnings("StreamResourceLeak") // closed by advance
-  private void push(Path source, RemoteTree.Directory target, String targetPath, Tasks.Task finish)
-      throws IOException {
-    try {
-      DirectoryStream<Path> stream = Files.newDirectoryStream(source);
-      levels.push(new Level(source, stream, stream.iterator(), target, targetPath, finish));
-    } catch (IOException e) {
-      finish.run(); // an unreadable directory still gets its mode and time
-      throw e;
-    }
-  }
-
-  /** Copies the next entry of the innermost directory, or finishes that directory. */
-  private void advance(Level level) {
-    String label = level.source.toString();
-    try {
-      if (!tasks.stopped() && level.entries.hasNext()) {
-        Path child = level.entries.next();
-        tasks.guard(child.toString(), () -> child(level, child));
-        return;
-      }
-    } catch (DirectoryIteratorException e) {
-      tasks.failed(label, Objects.requireNonNull(e.getCause()));
-    }
-    levels.pop();
-    tasks.guard(label, level.stream::close);
-    tasks.guard(label, level.finish);
-  }
-
-  private void child(Level parent, Path child) throws IOException {
-    String name = name(PathTooLongException.check(child));
-    entry(
-        child,
-        Files.readAttributes(child, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS),
-        tree.child(parent.target, name, Place.below(parent.targetPath, name)));
+        () -> tree.closeDirectory(target, place.path(), source.attr().mode(), modifiedNs));
   }
 
   /** As with cp, a file that is replaced keeps its attributes. Returns null if there is none. */
@@ -319,7 +295,7 @@ public final class Put {
     try {
       SourceFile.Stat stat = small ? seen : SourceFile.Stat.of(source); // it may have waited
       if (!stat.key().equals(seen.key())) {
-        throw SourceFile.replaced(source.toString());
+        throw SourceChangedException.replaced(source.toString());
       }
       contents(source, stat, place, keep, given);
     } finally {
@@ -435,9 +411,9 @@ public final class Put {
     }
   }
 
-  private void link(Path source, BasicFileAttributes a, Place place) throws IOException {
-    String target = LocalPaths.text(Files.readSymbolicLink(source));
-    tree.symlink(place, target, LocalAttributes.modifiedNs(source, a.lastModifiedTime(), progress));
+  private void link(Node source, Place place) throws IOException {
+    String target = LocalPaths.text(Files.readSymbolicLink(LocalPaths.of(source.path())));
+    tree.symlink(place, target, LocalAttributes.modifiedNs(source, progress));
   }
 
   /** Returns the name that a source gets in the target directory. */

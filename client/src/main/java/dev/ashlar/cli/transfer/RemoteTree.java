@@ -6,6 +6,8 @@ import dev.ashlar.cli.remote.Place;
 import dev.ashlar.cli.remote.RemoteFiles;
 import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.StageOptions;
+import dev.ashlar.protocol.ErrorCode;
+import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.message.Attr;
 import java.io.IOException;
 import java.util.HashMap;
@@ -111,8 +113,16 @@ final class RemoteTree {
     Attr apply(String name) throws IOException;
   }
 
-  /** Creates an entry under a temporary name, and renames it. Thread-safe. */
+  /**
+   * Creates an entry under a temporary name, and renames it. It starts again if a sync has taken
+   * the entry for abandoned. Thread-safe.
+   */
   Attr replace(Place place, Creator create) throws IOException {
+    return Calls.recover(
+        () -> replaceOnce(place, create), () -> replaceOnce(place, create), ErrorCode.NOT_FOUND);
+  }
+
+  private Attr replaceOnce(Place place, Creator create) throws IOException {
     String temporary = TemporaryFiles.name(UUID.randomUUID());
     Attr link = create.apply(temporary);
     try {

@@ -230,13 +230,8 @@ final class SourceFile implements AutoCloseable {
     return true;
   }
 
-  /** For a source whose listed attributes belong to another file. */
-  static FailedException replaced(String path) {
-    return new FailedException(path + " was replaced after it was listed: run the command again");
-  }
-
   private FailedException changed(String change) {
-    return new FailedException(
+    return new SourceChangedException(
         path
             + " "
             + change

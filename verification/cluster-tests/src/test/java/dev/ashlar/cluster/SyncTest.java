@@ -4,172 +4,20 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.ashlar.client.AshlarFileSystem;
-import dev.ashlar.testing.Seed;
-import dev.ashlar.torture.Await;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Queue;
-import java.util.Random;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.FutureTask;
-import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInfo;
-import org.junit.jupiter.api.io.TempDir;
 
 /** {@code ashlar sync}, and what it shares with put and get. */
 @Tag("extended")
-class SyncTest {
-  private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final int STEPS = Integer.getInteger("ashlar.sync.steps", 8);
-  private static final List<String> NAMES = List.of("a", "b c", "d", "ä", "x.tmp");
-  private static final Queue<String> OPERATIONS = new ConcurrentLinkedQueue<>();
-
-  private static volatile Consumer<String> afterOperation = _ -> {};
-  @TempDir static Path home;
-  private static InProcessCluster cluster;
-  private static AshlarFileSystem fs;
-
-  @TempDir Path dir;
-  private final Random random = Seed.random();
-  private String remote;
-  private Path source;
-  private long seconds = 1_000_000_000;
-
-  @BeforeAll
-  static void start() throws IOException {
-    VolumeRig.require("root, rsync and setfattr", "[ $UID = 0 ] && type rsync setfattr");
-    cluster = new InProcessCluster(home, 1, 3);
-    cluster
-        .startMaster(1)
-        .observe((operation, _, _, _) -> {
-          OPERATIONS.add(operation);
-          afterOperation.accept(operation);
-        });
-    cluster.start();
-    fs = cluster.connect();
-  }
-
-  @AfterAll
-  static void stop() {
-    if (cluster != null) {
-      try (var _ = cluster) {
-        fs.close();
-      }
-    }
-  }
-
-  @BeforeEach
-  void createSource(TestInfo test) throws IOException {
-    remote = "/" + test.getTestMethod().orElseThrow().getName();
-    source = Files.createDirectory(dir.resolve("source"));
-  }
-
-  private String sh(String script) {
-    Shell.Result result =
-        Shell.run(LIMIT, List.of("bash", "-ec", "cd \"$0\"; " + script, dir.toString()));
-    assertEquals(0, result.exit(), () -> script + ": " + result.err());
-    return result.out();
-  }
-
-  private String[] words(String line) {
-    return line.replace("DIR", dir.toString()).replace("REMOTE", remote).split(" ", -1);
-  }
-
-  private CommandRun attempt(String line) {
-    return CommandRun.of(Map.of("ASHLAR_CLUSTER", cluster.address()), new byte[] {1}, words(line));
-  }
-
-  private String run(String line) {
-    CommandRun result = attempt(line);
-    assertEquals(0, result.exit(), result::err);
-    return result.text();
-  }
-
-  private long count(String line, String field) {
-    return Long.parseLong(
-        run(line + " --json").strip().replaceFirst("(?s).*\"" + field + "\":(\\d+).*", "$1"));
-  }
-
-  /** Kills a real process once a condition holds, unless it has ended. */
-  private void kill(String line, Await.Condition when) throws Exception {
-    Process process =
-        new ProcessBuilder(Shell.command(words(line + " --cluster " + cluster.address())))
-            .redirectOutput(dir.resolve("log").toFile())
-            .redirectErrorStream(true)
-            .start();
-    try {
-      InProcessCluster.await("the moment to kill", () -> !process.isAlive() || when.holds());
-    } finally {
-      assertTrue(process.destroyForcibly().waitFor(LIMIT));
-    }
-  }
-
-  private void assertSameTrees(String expected, String actual) {
-    for (String pair : List.of(expected + "/ " + actual, actual + "/ " + expected)) {
-      assertEquals("", sh("rsync -nicaHAX --modify-window=-1 --delete " + pair));
-    }
-  }
-
-  /** An ACL that lets one more user read. */
-  private static String acl(String kind, int uid) {
-    return "setfattr -n system.posix_acl_%s -v 0x0200000001000600ffffffff02000400%02x00000004000000ffffffff10000400ffffffff20000000ffffffff"
-        .formatted(kind, uid);
-  }
-
-  private String randomPath() {
-    return "source/"
-        + random
-            .ints(1 + random.nextInt(3), 0, NAMES.size())
-            .mapToObj(NAMES::get)
-            .collect(Collectors.joining("/"));
-  }
-
-  /** A command that changes the source, unless something is in its way. */
-  private String change() {
-    String path = "'" + randomPath() + "'";
-    String fresh = "mkdir -p \"$(dirname " + path + ")\" && rm -rf " + path + " && ";
-    String touch = " && touch -hd @" + ++seconds + ".123456789 " + path;
-    String isNoLink = "[ -e " + path + " -a ! -L " + path + " ] && ";
-    return switch (random.nextInt(14)) {
-      case 0, 1, 2 ->
-          fresh + "seq " + seconds + " " + (seconds + random.nextInt(3)) + " >" + path + touch;
-      case 3 -> fresh + "seq " + random.nextInt(200_000) + " >" + path + touch;
-      case 4 -> fresh + "truncate -s 3M " + path + " && echo " + seconds + " >>" + path + touch;
-      case 5 -> fresh + "ln -s ../" + seconds + " " + path + touch;
-      case 6 -> fresh + "mkdir " + path;
-      case 7 -> "rm -rf " + path;
-      case 8 -> "mv -T " + path + " '" + randomPath() + "'";
-      case 9 -> fresh + "ln \"$(find source -type f | sort | head -n 1)\" " + path;
-      case 10 ->
-          isNoLink + "chmod " + List.of("600", "555", "2750").get(random.nextInt(3)) + " " + path;
-      case 11 -> "chown -h " + random.nextInt(3) + ":" + random.nextInt(3) + " " + path;
-      case 12 ->
-          isNoLink
-              + (random.nextBoolean() ? "setfattr -n user.a -v " + seconds : "setfattr -x user.a")
-              + " "
-              + path;
-      default ->
-          isNoLink
-              + acl(random.nextBoolean() ? "access" : "default", random.nextInt(200))
-              + " "
-              + path;
-    };
-  }
-
+class SyncTest extends SyncFixture {
   @Test
   void randomTreesArriveAsWithRsync() throws Exception {
     for (int step = 0; step < STEPS; step++) {
@@ -205,13 +53,13 @@ class SyncTest {
         "cd source; mkdir d e; touch {d,e}/{1..200}; ln d/1 link; ln -s d symlink; setfattr -n user.a -v 1 d/2");
     for (String line : List.of("sync DIR/source :REMOTE", "sync :REMOTE DIR/actual")) {
       run(line);
-      OPERATIONS.clear();
+      operations.clear();
 
       assertEquals(402, count(line, "unchanged"));
 
       assertEquals(
-          3, OPERATIONS.stream().filter("ReadDir"::equalsIgnoreCase).count(), OPERATIONS::toString);
-      assertTrue(OPERATIONS.size() < 50, OPERATIONS::toString);
+          3, operations.stream().filter("ReadDir"::equalsIgnoreCase).count(), operations::toString);
+      assertTrue(operations.size() < 50, operations::toString);
     }
   }
 
@@ -267,11 +115,11 @@ class SyncTest {
     sh("echo text >source/f");
     run("sync DIR/source REMOTE");
     IntStream.rangeClosed(1, 3).forEach(cluster::stopServer);
-    OPERATIONS.clear();
+    operations.clear();
     var download = new FutureTask<>(() -> run("sync :REMOTE DIR/actual"));
     try {
       Thread.ofPlatform().start(download);
-      InProcessCluster.await("its first read", () -> OPERATIONS.contains("GetExtents"));
+      InProcessCluster.await("its first read", () -> operations.contains("GetExtents"));
       assertEquals(1, attempt("cat REMOTE/f").exit()); // it starts later, and does not wait
     } finally {
       cluster.start();
@@ -388,8 +236,8 @@ class SyncTest {
     sh("head -c 64M /dev/urandom >source/f");
     run("mkdir REMOTE");
     run("quota set REMOTE --bytes 65m");
-    OPERATIONS.clear();
-    kill("sync DIR/source REMOTE/source --bwlimit 8m", () -> OPERATIONS.contains("KeepPart"));
+    operations.clear();
+    kill("sync DIR/source REMOTE/source --bwlimit 8m", () -> operations.contains("KeepPart"));
     run("put -r DIR/source REMOTE");
   }
 
@@ -424,8 +272,8 @@ class SyncTest {
     sh("head -c " + size + " /dev/urandom >source/f; mkdir actual");
     for (boolean changes : List.of(false, true)) {
       String up = "sync DIR/source :REMOTE";
-      OPERATIONS.clear();
-      kill(up + " --bwlimit 8m", () -> OPERATIONS.contains("KeepPart"));
+      operations.clear();
+      kill(up + " --bwlimit 8m", () -> operations.contains("KeepPart"));
       assertEquals("", run("ls REMOTE"));
       if (changes) {
         sh("echo up | dd of=source/f conv=notrunc");

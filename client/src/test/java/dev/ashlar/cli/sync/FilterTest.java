@@ -1,4 +1,4 @@
-package dev.ashlar.cli.transfer;
+package dev.ashlar.cli.sync;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class ExcludesTest {
+class FilterTest {
   @ParameterizedTest
   @CsvSource({
     "*.tmp, /d/a.tmp, true",
@@ -40,15 +40,15 @@ class ExcludesTest {
     "(a, /(a, true"
   })
   void matchesAsRsyncDoes(String pattern, String path, boolean matches) throws UsageException {
-    assertEquals(
-        matches,
-        new Excludes(List.of(pattern)).matches(path.replaceFirst("/$", ""), path.endsWith("/")));
+    Filter filter = new Filter();
+    filter.add(pattern, false);
+    assertEquals(matches, filter.excludes(path.replaceFirst("/$", ""), path.endsWith("/")));
   }
 
   @Test
   void unsupportedPatternIsAUsageError() {
-    for (String pattern : List.of("[z-a]", "[[:word1:]]", "+ a")) {
-      assertThrows(UsageException.class, () -> new Excludes(List.of(pattern)), pattern);
+    for (String pattern : List.of("[z-a]", "[[:word1:]]")) {
+      assertThrows(UsageException.class, () -> new Filter().add(pattern, false), pattern);
     }
   }
 }

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.transfer;
+package dev.ashlar.cli.sync;
 
 import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
@@ -12,7 +12,15 @@ import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.ClusterFiles;
 import dev.ashlar.cli.remote.Connection;
-import dev.ashlar.cli.transfer.SyncTree.Item;
+import dev.ashlar.cli.transfer.ClusterSyncTree;
+import dev.ashlar.cli.transfer.Get;
+import dev.ashlar.cli.transfer.LocalSyncTree;
+import dev.ashlar.cli.transfer.OwnMounts;
+import dev.ashlar.cli.transfer.Put;
+import dev.ashlar.cli.transfer.SyncTree;
+import dev.ashlar.cli.transfer.Tasks;
+import dev.ashlar.cli.transfer.TreeWalk.Node;
+import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.StageOptions;
 import dev.ashlar.linux.Libc;
@@ -20,10 +28,13 @@ import dev.ashlar.linux.Programs;
 import dev.ashlar.protocol.Plural;
 import dev.ashlar.protocol.access.Caller;
 import dev.ashlar.protocol.security.Credentials;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.IntPredicate;
 import org.apache.commons.cli.Options;
+import org.jspecify.annotations.Nullable;
 
 /** {@code ashlar sync}: brings a tree up to date, in the cluster or from it. */
 public final class SyncCommand extends DescribedCommand {
@@ -41,7 +52,27 @@ public final class SyncCommand extends DescribedCommand {
       long deleted,
       long unchanged,
       long errors,
-      boolean dryRun) {}
+      boolean dryRun,
+      long vanished,
+      @Nullable String snapshot) {}
+
+  /**
+   * The operands as they were found.
+   *
+   * @param parent the directory that has or gets the destination; may be the destination itself
+   * @param old null if the destination does not exist yet
+   */
+  private record Ends(Node source, Node parent, String name, @Nullable Node old) {
+    String targetPath() {
+      return old != null ? old.path() : Subtrees.child(parent.path(), name);
+    }
+
+    Safeguard.Scope scope(@Nullable AshlarFileSystem fs) {
+      return old != null && source.attr().isDirectory()
+          ? new Safeguard.Scope(fs, old, "", source.path())
+          : new Safeguard.Scope(fs, parent, name, source.path());
+    }
+  }
 
   public SyncCommand() {
     super(
@@ -49,9 +80,14 @@ public final class SyncCommand extends DescribedCommand {
         "bring a tree up to date, in the cluster or from it",
         """
         The second directory gets the contents of the first, and is created if it is missing. A colon marks the one in
-        the cluster, which is the second by default. A file is copied if its size or its modification time differs.
-        Links, holes, modes, times, ACLs, user.* attributes and your groups are preserved, and owners for root. Nothing
-        is deleted after an error. An interrupted run continues where it stopped, also within a large file.
+        the cluster, which is the second by default. Unlike in rsync, a final slash makes no difference:
+          ashlar sync photos :/backup/photos     is  rsync -aHAX photos/ host:/backup/photos
+          ashlar sync photos :/backup/           is  rsync -aHAX photos/ host:/backup/ (there is no /backup/photos)
+        A file is copied if its size or its modification time differs. Links, holes, modes, times, ACLs, user.*
+        attributes and your groups are preserved, and owners for root. An interrupted run continues where it stopped.
+        A file that vanishes is no error, and one that is being written fails alone. After other errors, nothing is deleted.
+        A run that deletes or replaces more than a tenth of a directory in the cluster first takes a safety snapshot,
+        and prints the command that undoes it. On a terminal, it asks before it deletes most of its destination.
         """,
         "ashlar sync photos :/backup/photos --delete --exclude '*.tmp'",
         "ashlar sync :/backup/photos restored");
@@ -64,7 +100,7 @@ public final class SyncCommand extends DescribedCommand {
 
   @Override
   public Options options() {
-    return Connection.options()
+    return SelectionOptions.addTo(Connection.options())
         .addOption(
             "c",
             "checksum",
@@ -79,11 +115,8 @@ public final class SyncCommand extends DescribedCommand {
         .addOption(
             CommandOptions.value(
                 "max-delete", "N", "fail, and delete nothing, if more than N entries would go"))
-        .addOption(
-            CommandOptions.repeated(
-                "exclude",
-                "PATTERN",
-                "leave out what matches, such as '*.tmp', 'cache/' or '/top/**.o'"))
+        .addOption(CommandOptions.flag("no-snapshot", "take no safety snapshot"))
+        .addOption("y", "yes", false, "do not ask before deleting most of the destination")
         .addOption("n", "dry-run", false, "list the changes, and make none")
         .addOption("v", "verbose", false, "list the changes")
         .addOption(
@@ -103,7 +136,7 @@ public final class SyncCommand extends DescribedCommand {
     boolean down = operands.getFirst().startsWith(REMOTE);
     String local = operands.get(down ? 1 : 0);
     String remote =
-        CommandOptions.remote(operands.get(down ? 0 : 1).replaceFirst("^" + REMOTE, ""));
+        CommandOptions.remote(operands.get(down ? 0 : 1).replaceFirst("^" + REMOTE + "(?!/)", ""));
     if (local.isEmpty() || local.startsWith(REMOTE)) {
       throw new UsageException(
           "One operand must be a local path. Within the cluster, use 'ashlar cp'");
@@ -111,12 +144,12 @@ public final class SyncCommand extends DescribedCommand {
     String absolute =
         LocalPaths.text(LocalPaths.of(local).toAbsolutePath())
             + (down && local.endsWith("/") ? "/" : "");
-    Excludes excludes =
-        new Excludes(in.has("exclude") ? List.of(in.line().getOptionValues("exclude")) : List.of());
+    Filter filter = SelectionOptions.filter(in);
+    FileList list = SelectionOptions.files(in);
     int parallel = in.integer("parallel", PARALLEL, 1, MAX_PARALLEL);
     int maxDeletions = in.integer("max-delete", Integer.MAX_VALUE, 0, Integer.MAX_VALUE);
     long rate = rate(in.text("bwlimit", "0"));
-    Sync.Counts counts = new Sync.Counts();
+    Counts counts = new Counts();
     Summary summary;
     try (Connection connection = Connection.open(in);
         Progress progress = Progress.start("sync", in.terminal())) {
@@ -132,36 +165,52 @@ public final class SyncCommand extends DescribedCommand {
       boolean owners = Libc.isRoot() && !isLimited;
       IntPredicate groups =
           owners ? _ -> true : caller != null && isLimited ? caller::isMember : localGroups();
+      OwnMounts mounts = OwnMounts.of(connection.fs(), Connection.config(in).masters());
+      Safeguard safeguard = null;
       try (Get get = new Get(files, tasks, progress)) {
-        SyncTree here = new LocalSyncTree(get, progress);
+        SyncTree here = new LocalSyncTree(get, tasks, progress);
         SyncTree there =
             new ClusterSyncTree(
-                files,
-                new Put(files, tasks, parallel, progress, StageOptions.DEFAULT),
-                new RemoteTree(files, tasks, new Targets(List.of())));
+                files, new Put(files, tasks, parallel, progress, StageOptions.DEFAULT), tasks);
+        SyncTree from = down ? there : here;
+        SyncTree to = down ? here : there;
         for (boolean copies :
             in.has("delete-before") && !in.has("n") ? List.of(false, true) : List.of(true)) {
+          Ends ends = find(from, down ? remote : absolute, to, down ? absolute : remote);
+          if (in.has("files-from") && !ends.source.attr().isDirectory()) {
+            throw new FailedException(
+                "With --files-from, the source must be a directory, but "
+                    + ends.source.path()
+                    + " is none");
+          }
+          if (safeguard == null) {
+            safeguard = new Safeguard(in, progress, ends.scope(down ? null : connection.fs()));
+          }
           var settings =
-              new Sync.Settings(
+              new SyncSettings(
                   copies,
                   in.has("delete") || in.has("delete-before"),
                   maxDeletions,
                   in.has("c"),
                   in.has("n"),
+                  in.has("x"),
                   owners,
                   groups,
                   down && !owners ? 01777 : 07777, // a set-ID program would run as this user
-                  excludes,
+                  filter,
+                  list,
+                  down
+                      ? mounts.loopsOfDownload(
+                          ends.source.path(), LocalPaths.of(ends.targetPath()), progress)
+                      : mounts.loopsOfUpload(ends.source.path(), ends.targetPath(), progress),
+                  directory -> down && mounts.isMountPoint(directory.path()),
                   line -> log(in, progress, line));
-          SyncTree from = down ? there : here;
-          SyncTree to = down ? here : there;
-          start(
-              new Sync(from, to, settings, tasks, progress, counts),
-              from,
-              down ? remote : absolute,
-              to,
-              down ? absolute : remote);
+          new Sync(new SyncRun(from, to, settings, tasks, progress, counts, safeguard))
+              .run(ends.source, ends.parent, ends.name, ends.old);
         }
+      }
+      if (!tasks.stopped()) {
+        Objects.requireNonNull(safeguard).check();
       }
       summary =
           new Summary(
@@ -171,7 +220,9 @@ public final class SyncCommand extends DescribedCommand {
               counts.deleted().sum(),
               counts.unchanged().sum(),
               tasks.failures(),
-              in.has("n"));
+              in.has("n"),
+              counts.vanished().sum(),
+              Objects.requireNonNull(safeguard).snapshot());
     }
     print(in, summary);
     return summary.errors == 0 ? ExitCode.GOOD : ExitCode.FAILED;
@@ -190,10 +241,9 @@ public final class SyncCommand extends DescribedCommand {
     }
   }
 
-  private static void start(
-      Sync sync, SyncTree from, String sourcePath, SyncTree to, String targetPath)
+  private static Ends find(SyncTree from, String sourcePath, SyncTree to, String targetPath)
       throws IOException {
-    Item source = from.find(sourcePath);
+    Node source = from.find(sourcePath);
     if (source == null) {
       throw new FailedException(
           sourcePath
@@ -202,15 +252,10 @@ public final class SyncCommand extends DescribedCommand {
                   ? " on this host. A colon marks a source in the cluster"
                   : " in the cluster"));
     }
-    Item old = to.find(targetPath);
+    Node old = to.find(targetPath);
     if (old != null && old.attr().isDirectory() && !source.attr().isDirectory()) {
       String name = Paths.name(Paths.normalize(sourcePath));
-      sync.run(
-          source,
-          old,
-          name,
-          to.list(old).stream().filter(item -> item.name().equals(name)).findAny().orElse(null));
-      return;
+      return new Ends(source, old, name, to.lookup(old, name));
     }
     if (old != null
         && !old.attr().isDirectory()
@@ -221,12 +266,12 @@ public final class SyncCommand extends DescribedCommand {
       throw new FailedException("There is no directory " + targetPath + ": create it first");
     }
     String path = old == null ? Paths.normalize(targetPath) : old.path();
-    Item parent = to.find(Paths.parent(path));
+    Node parent = to.find(Paths.parent(path));
     if (parent == null || !parent.attr().isDirectory()) {
       throw new FailedException(
           "There is no directory " + Paths.parent(path) + ": create it first");
     }
-    sync.run(source, parent, Paths.name(path), old);
+    return new Ends(source, parent, Paths.name(path), old);
   }
 
   private static void log(Invocation in, Progress progress, String line) {
@@ -247,12 +292,13 @@ public final class SyncCommand extends DescribedCommand {
     in.terminal()
         .out()
         .printf(
-            "%s%d copied, %d updated, %d deleted, %d unchanged, %s; %s transferred.%n",
+            "%s%d copied, %d updated, %d deleted, %d unchanged, %s%s; %s transferred.%n",
             s.dryRun ? "Dry run: " : "",
             s.copied,
             s.updated,
             s.deleted,
             s.unchanged,
+            s.vanished == 0 ? "" : s.vanished + " vanished, ",
             Plural.of(s.errors, "error"),
             Sizes.human(s.bytes));
   }

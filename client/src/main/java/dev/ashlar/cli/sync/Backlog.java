@@ -1,0 +1,56 @@
+package dev.ashlar.cli.sync;
+
+import dev.ashlar.cli.transfer.Tasks;
+import java.util.ArrayDeque;
+import java.util.Deque;
+
+/**
+ * Holds the changes of a sync back until the comparison has ended, so that the {@link Safeguard}
+ * can judge the whole run before its first change. For one thread.
+ */
+final class Backlog {
+  /** So many changes take about 60 MB. A larger run begins before its impact is known. */
+  private static final int MAX_STEPS = Integer.getInteger("ashlar.sync.backlog", 100_000);
+
+  private record Step(String label, Tasks.Task task) {}
+
+  private final Deque<Step> steps = new ArrayDeque<>();
+  private final Tasks tasks;
+  private final Safeguard safeguard;
+  private boolean released;
+
+  /**
+   * @param released whether nothing has to wait, as in a dry run
+   */
+  Backlog(Tasks tasks, Safeguard safeguard, boolean released) {
+    this.tasks = tasks;
+    this.safeguard = safeguard;
+    this.released = released;
+  }
+
+  boolean isReleased() {
+    return released;
+  }
+
+  /** Runs a change now or later. The label starts its error message. */
+  void add(String label, Tasks.Task task) {
+    if (released) {
+      tasks.guard(label, task);
+      return;
+    }
+    steps.addLast(new Step(label, task));
+    if (steps.size() >= MAX_STEPS) {
+      safeguard.beforeUnknownChanges();
+      release();
+    }
+  }
+
+  /** Runs the changes that have waited, and lets later ones run at once. */
+  void release() {
+    released = true;
+    while (!steps.isEmpty() && !tasks.stopped()) {
+      Step step = steps.removeFirst();
+      tasks.guard(step.label, step.task);
+    }
+  }
+}

@@ -1,0 +1,15 @@
+package dev.ashlar.cli.sync;
+
+import java.util.concurrent.atomic.LongAdder;
+
+/** What a sync has done. Directories count only as deleted or vanished. Thread-safe. */
+record Counts(
+    LongAdder copied,
+    LongAdder updated,
+    LongAdder deleted,
+    LongAdder unchanged,
+    LongAdder vanished) {
+  Counts() {
+    this(new LongAdder(), new LongAdder(), new LongAdder(), new LongAdder(), new LongAdder());
+  }
+}

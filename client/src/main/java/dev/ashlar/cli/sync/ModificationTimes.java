@@ -1,0 +1,30 @@
+package dev.ashlar.cli.sync;
+
+import dev.ashlar.protocol.message.Attr;
+import java.util.stream.LongStream;
+
+/** Compares the time of a source with that of its copy, whose file system may have rounded it. */
+final class ModificationTimes {
+  private static final long EXFAT_NS = 10_000_000;
+  private static final long FAT_NS = 2_000_000_000;
+
+  private ModificationTimes() {}
+
+  static boolean areSame(Attr source, Attr copy) {
+    long ns = source.modifiedNs();
+    if (LongStream.of(1, 100, 1_000, 1_000_000_000)
+        .anyMatch(unit -> copy.modifiedNs() == floor(ns, unit))) {
+      return true;
+    }
+    // On a finer file system, the source could also have been rewritten just after its copy.
+    boolean mayBeRounded =
+        copy.changedNs() % EXFAT_NS == 0 || source.changedNs() <= copy.changedNs();
+    return mayBeRounded
+        && LongStream.of(floor(ns, EXFAT_NS), floor(ns, FAT_NS), -floor(-ns, FAT_NS))
+            .anyMatch(rounded -> copy.modifiedNs() == rounded);
+  }
+
+  private static long floor(long ns, long unit) {
+    return ns - Math.floorMod(ns, unit);
+  }
+}

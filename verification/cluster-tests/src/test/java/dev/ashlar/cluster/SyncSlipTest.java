@@ -1,0 +1,201 @@
+package dev.ashlar.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.ashlar.client.AshlarFileSystem;
+import dev.ashlar.protocol.AshlarException;
+import dev.ashlar.protocol.security.IdentityRole;
+import dev.ashlar.protocol.security.PeerIdentity;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Runs of sync and rm that delete by mistake, and the safety snapshots that undo them. */
+@Tag("extended")
+class SyncSlipTest extends SyncFixture {
+  private static final Pattern UNDO = Pattern.compile("ashlar (snapshot restore [^\\r\\n]*)");
+
+  private void storeDocuments() {
+    sh(
+        "mkdir source/documents photos empty; for i in {10..49}; do echo $i >source/documents/$i; done");
+    sh("echo cat >photos/cat; ln source/documents/{10,link}; touch source/top");
+    run("sync DIR/source :REMOTE");
+  }
+
+  private void undo(String output) {
+    Matcher command = UNDO.matcher(output);
+    assertTrue(command.find(), output);
+    run(command.group(1));
+    run("sync :REMOTE DIR/actual --delete");
+    assertSameTrees("source/documents", "actual/documents");
+    assertEquals(sh("ls -A source"), sh("ls -A actual"));
+  }
+
+  private int safetySnapshots() throws AshlarException {
+    return fs.snapshots().safetySnapshots(fs.resolve(remote).attr().inode()).size();
+  }
+
+  @Test
+  void everyKindOfSlipIsUndoneByThePrintedCommand() {
+    storeDocuments();
+    sh(
+        "cp -a source rotten; cd rotten/documents; for i in *; do echo xx >$i; touch -r ../../source/documents/$i $i; done");
+    sh("mkdir older; cp -r rotten/documents older; mkdir file; touch file/documents");
+    for (String slip :
+        List.of(
+            "DIR/photos :REMOTE/ --delete",
+            "DIR/empty REMOTE --delete-before",
+            "DIR/older :REMOTE",
+            "DIR/rotten :REMOTE --checksum",
+            "DIR/file/documents :REMOTE --delete")) {
+      undo(run("sync " + slip));
+    }
+  }
+
+  @Test
+  void smallRunDryRunAndOptionTakeNoSnapshot() throws IOException {
+    storeDocuments();
+    sh(
+        "rm source/documents/11; echo changed >>source/documents/12; mkdir source/new; touch source/new/{1..50}");
+    assertFalse(run("sync DIR/source :REMOTE --delete").contains("snapshot"));
+    sh("echo 1 >source/documents/13; echo documents/13 >list");
+    run("sync DIR/source :REMOTE --files-from DIR/list");
+    run("sync DIR/empty :REMOTE --delete --dry-run");
+    assertEquals(1, attempt("sync DIR/empty :REMOTE --delete --max-delete 5").exit());
+    assertEquals("", attempt("sync DIR/empty :REMOTE --delete --no-snapshot").err());
+    assertEquals(0, safetySnapshots());
+  }
+
+  @Test
+  void runThatOutgrowsItsBacklogIsProtectedUntilItsImpactIsKnown() throws IOException {
+    storeDocuments();
+    String sync = "JAVA_TOOL_OPTIONS=-Dashlar.sync.backlog=3 " + program("sync") + " ";
+    sh("touch source/{1..9}; mkdir -p source/new/a/b; " + sync + "source :" + remote);
+    assertEquals(0, safetySnapshots());
+    undo(sh("touch photos/new{1..9}; " + sync + "photos :" + remote + " --delete 2>&1"));
+  }
+
+  @Test
+  void safetySnapshotKeepsNoDirectoryFromBeingRemoved() throws IOException {
+    storeDocuments();
+    assertTrue(
+        run("sync DIR/empty :REMOTE/documents --delete --json")
+            .contains("\"snapshot\":\"" + remote + "/documents@before-sync-"));
+    assertTrue(run("snapshot list REMOTE/documents").contains("expires"));
+    assertEquals(List.of(), fs.snapshots().list(fs.resolve(remote + "/documents").attr().inode()));
+    run("sync DIR/photos :REMOTE --delete");
+    assertEquals(1, safetySnapshots());
+    run("rm -r REMOTE");
+    assertFalse(run("snapshot list").contains(remote));
+  }
+
+  @Test
+  void removalWithTheOptionCanBeUndone() {
+    storeDocuments();
+    undo(run("rm -r --snapshot REMOTE/documents"));
+  }
+
+  @Test
+  void personIsAskedBeforeMostOfTheDestinationGoes() throws IOException {
+    storeDocuments();
+    sh("cp -a source expected");
+    String ask =
+        "echo %s | JAVA_TOOL_OPTIONS=-Dashlar.tty.err=true script -qec '"
+            + program("sync")
+            + " %s --delete' /dev/null; echo exit $?";
+    String declined = sh("set +e; " + ask.formatted("n", "photos :" + remote));
+    assertTrue(declined.contains(remote + "/documents/"), declined);
+    assertTrue(declined.contains("nothing was changed") && declined.endsWith("exit 1\n"), declined);
+    assertEquals("documents\ntop\n", run("ls REMOTE"));
+    assertEquals(0, safetySnapshots());
+
+    undo(sh(ask.formatted("y", "photos :" + remote)));
+    run("sync DIR/empty REMOTE/empty");
+    String swapped = sh("set +e; " + ask.formatted("n", ":" + remote + "/empty source"));
+    assertTrue(swapped.contains("cannot be undone"), swapped);
+    assertSameTrees("expected", "source");
+  }
+
+  @Test
+  void credentialsThatCannotTakeSnapshotsAreToldSo() throws IOException {
+    storeDocuments();
+    try (InProcessCluster secure =
+        new InProcessCluster(Files.createDirectory(dir.resolve("secure")), 1, 3).empty()) {
+      secure.secure();
+      secure.start();
+      String admin =
+          " --cluster "
+              + secure.address()
+              + " --credentials "
+              + secure.issueDirectory(PeerIdentity.of("admin", IdentityRole.ADMIN));
+      String user =
+          " --cluster "
+              + secure.address()
+              + " --credentials "
+              + secure.issueDirectory(
+                  PeerIdentity.of("anna", IdentityRole.CLIENT).withUser(1000, 1000));
+      run("chmod 777 /" + admin);
+      run("sync DIR/source :/anna" + user);
+      assertTrue(
+          attempt("rm -r --snapshot /anna/documents" + user).err().contains("Nothing was removed"));
+      String output = run("sync DIR/photos :/anna --delete -v --json" + user);
+      assertTrue(
+          output.indexOf("cannot be undone") >= 0
+              && output.indexOf("cannot be undone") < output.indexOf("delete /"),
+          output);
+
+      Matcher command = UNDO.matcher(run("sync DIR/empty :/anna --delete" + admin));
+      assertTrue(command.find());
+      run(command.group(1));
+      assertEquals("cat\n", run("cat /anna/cat" + user));
+    }
+  }
+
+  @Test
+  void safetySnapshotGivesWayToTheRunThatNeedsItsSpace() throws IOException {
+    try (InProcessCluster small =
+        new InProcessCluster(Files.createDirectory(dir.resolve("small")), 1, 3).empty()) {
+      small.diskBytes(96 << 20);
+      small.start();
+      long each;
+      try (AshlarFileSystem files = small.connect()) {
+        InProcessCluster.await("the disks", () -> files.admin().space("").usableFreeBytes() > 0);
+        each = files.admin().space("").usableFreeBytes() * 6 / 10 / 16;
+      }
+      sh(
+          "mkdir other; for i in {1..16}; do head -c %d /dev/urandom >source/$i; ln source/$i other/new$i; done"
+              .formatted(each));
+      run("sync DIR/source :/data --parallel 1 --cluster " + small.address());
+      String output =
+          run("sync DIR/other :/data --delete-before --parallel 1 --cluster " + small.address());
+      assertTrue(output.contains("can no longer be undone"), output);
+    }
+  }
+
+  @Test
+  void fileCommandsUnderstandTheColon() {
+    sh("echo text >source/f");
+    run("mkdir :REMOTE");
+    run("put DIR/source/f :REMOTE/");
+    run("cp :REMOTE/f :REMOTE/g");
+    run("get :REMOTE/g DIR/g");
+    assertEquals("text\n", sh("cat g"));
+    for (String[] wrong :
+        new String[][] {
+          {"cp DIR/g :REMOTE/h", "ashlar put"},
+          {"cp :REMOTE/f DIR/h", "ashlar get"},
+          {"put :REMOTE/f DIR", "ashlar get"},
+          {"get DIR/g :REMOTE", "ashlar put"}
+        }) {
+      CommandRun result = attempt(wrong[0]);
+      assertEquals(2, result.exit(), result::err);
+      assertTrue(result.err().contains(wrong[1]), result::err);
+    }
+  }
+}
