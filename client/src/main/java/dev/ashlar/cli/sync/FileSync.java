@@ -4,6 +4,7 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.transfer.SourceChangedException;
 import dev.ashlar.cli.transfer.SyncTree;
+import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;

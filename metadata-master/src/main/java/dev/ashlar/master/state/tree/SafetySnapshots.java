@@ -14,6 +14,7 @@ import dev.ashlar.protocol.internal.ScheduledNames;
 import dev.ashlar.protocol.message.Message;
 import dev.ashlar.protocol.message.TreeCommand;
 import dev.ashlar.protocol.message.TreeReply;
+import dev.ashlar.protocol.message.TreeRequest;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
