@@ -149,13 +149,15 @@ class SecondSiteTest {
     assertEquals(
         load.output().lines().count() + "\n", rig.sh("sqlite3 there/db 'select n from total'"));
 
+    rig.mustFail("sqlite3 there/db 'update total set n = -1'", "readonly");
+    rig.sh("./ashlar promote /db" + there);
     rig.sh("sqlite3 there/db 'update total set n = -1'; echo stray >here/stray");
     String back = "./ashlar replicate /db --to " + first.address() + there;
     rig.mustFail(back, "--force");
     assertEquals(
         "db\n-1\n",
         rig.sh(back + " --force >&2; ./ashlar ls /db; sqlite3 here/db 'select n from total'"));
-    rig.sh("./ashlar replicate /db --to " + second.address());
+    rig.sh("./ashlar promote /db; ./ashlar replicate /db --to " + second.address());
   }
 
   @Test
