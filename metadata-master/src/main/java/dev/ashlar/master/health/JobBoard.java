@@ -239,7 +239,7 @@ public final class JobBoard {
               "Bring back any disk that has left the cluster, then run 'ashlar fsck' to see what is damaged";
           default -> "Correct the cause that the message names";
         };
-    return step + ". The job retries by itself, and serves its other items meanwhile";
+    return step + ". The job retries by itself";
   }
 
   /** Jobs report a failure as one text, in which the job and its item precede the error. */
