@@ -58,7 +58,9 @@ public final class DirectorySnapshots {
    */
   public List<Snapshot> list() throws IOException {
     long inode = inode();
-    return session.call(directory, () -> session.client().snapshots().list(inode)).stream()
+    return session
+        .call(directory, () -> session.client().snapshots().listWithSafetySnapshots(inode))
+        .stream()
         .map(this::describe)
         .toList();
   }

@@ -124,7 +124,8 @@ public final class Restorer {
     if (!path.isEmpty() || !roles.undoesTransfer(snapshot.name())) {
       roles.requireNoCopy();
     }
-    try (TreeLock lock = new TreeLock(fs, snapshot.directory())) {
+    try (Snapshots.Hold _ = holdIfExpiring(fs, snapshot);
+        TreeLock lock = new TreeLock(fs, snapshot.directory())) {
       Restorer restorer = new Restorer(fs, world, lock, snapshot);
       restorer.requireFit(path, skipped);
       restorer.restoreOrUndo(path, skipped, onSafety, notices);
@@ -134,6 +135,15 @@ public final class Restorer {
         TreeReceiver.forgetInterrupted(fs, snapshot.directory());
       }
     }
+  }
+
+  /** A safety snapshot must not give way in the middle of its restore. */
+  private static Snapshots.Hold holdIfExpiring(AshlarFileSystem fs, Snapshot snapshot)
+      throws AshlarException {
+    return fs.snapshots().safetySnapshots(snapshot.directory()).stream()
+            .anyMatch(each -> each.snapshot().id() == snapshot.id())
+        ? fs.snapshots().holdWhileOpen(snapshot.directory(), snapshot.name())
+        : () -> {};
   }
 
   /** Returns a copy to an earlier round if it differs, under the lock of its promotion. */

@@ -17,7 +17,6 @@ import dev.ashlar.cli.remote.SnapshotOperand;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.client.Paths;
 import dev.ashlar.client.Snapshots;
-import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Retention;
 import dev.ashlar.protocol.message.TreeCommand;
@@ -282,8 +281,7 @@ public final class SnapshotCommand extends ActionCommand {
         in.operands().size() < 2
             ? List.of()
             : namesBelow(snapshot.path(), CommandOptions.remote(in.operands().getLast()));
-    try (Connection connection = Connection.open(in);
-        Snapshots.Hold _ = holdIfExpiring(connection.fs(), snapshot)) {
+    try (Connection connection = Connection.open(in)) {
       Restorer.restore(
           connection.fs(),
           RealWorld.INSTANCE,
@@ -302,16 +300,6 @@ public final class SnapshotCommand extends ActionCommand {
           },
           notice -> in.terminal().out().println(Terminal.harmless(notice) + "."));
     }
-  }
-
-  /** A safety snapshot must not give way in the middle of its restore. */
-  private static Snapshots.Hold holdIfExpiring(AshlarFileSystem fs, SnapshotOperand operand)
-      throws AshlarException {
-    long directory = SnapshotOperand.directory(fs, operand.path());
-    return fs.snapshots().safetySnapshots(directory).stream()
-            .anyMatch(each -> each.snapshot().name().equals(operand.name()))
-        ? fs.snapshots().holdWhileOpen(directory, operand.name())
-        : () -> {};
   }
 
   /** A path that starts with a slash is absolute; any other is relative to the directory. */
