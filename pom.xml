@@ -147,6 +147,8 @@
           <excludes>
             <exclude>dev.ashlar.protocol.Lmdb*</exclude>
             <exclude>dev.ashlar.cli.internal</exclude>
+            <!-- The member of a package-private interface, which no program could name. -->
+            <exclude>dev.ashlar.cli.transfer.SyncTree$Item</exclude>
             <exclude>dev.ashlar.client.AshlarFileSystem#commandChannel(int,java.lang.String)</exclude>
             <exclude>dev.ashlar.client.internal</exclude>
             <exclude>dev.ashlar.client.nio.internal</exclude>

@@ -2,7 +2,7 @@ package dev.ashlar.cli.command;
 
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.fsck.VolumeLoss;
-import dev.ashlar.cli.sync.SyncCommand;
+import dev.ashlar.cli.transfer.SyncCommand;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

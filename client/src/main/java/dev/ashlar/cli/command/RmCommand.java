@@ -107,6 +107,10 @@ public final class RmCommand extends FileCommand {
         try {
           snapshot = SafetySnapshot.take(fs, found.parent(), Paths.parent(path), "rm");
         } catch (AshlarException e) {
+          for (SafetySnapshot taken :
+              Retry.isOutage(e) ? List.<SafetySnapshot>of() : byParent.values()) {
+            taken.remove();
+          }
           throw new FailedException(
               "Nothing was removed, because %s cannot get a snapshot: %s. Without --snapshot, rm removes for good"
                   .formatted(Paths.parent(path), Program.explain(e)),
@@ -117,7 +121,8 @@ public final class RmCommand extends FileCommand {
       commands.add(snapshot.undoCommand(in, found.name()));
     }
     if (!commands.isEmpty()) {
-      progress.say("ashlar rm: a safety snapshot keeps the files for a week. To undo the removal:");
+      progress.say(
+          "ashlar rm: a safety snapshot keeps the files for up to a week. To undo the removal:");
       commands.forEach(command -> progress.say("  " + command));
     }
   }

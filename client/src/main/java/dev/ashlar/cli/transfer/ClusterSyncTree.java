@@ -1,6 +1,8 @@
 package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.internal.FileAttributes;
+import dev.ashlar.cli.internal.sync.SourceChangedException;
+import dev.ashlar.cli.internal.sync.SyncTree;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.ClusterFiles;
 import dev.ashlar.cli.remote.Place;
@@ -11,6 +13,7 @@ import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.protocol.RealWorld;
 import dev.ashlar.protocol.internal.Calls;
 import dev.ashlar.protocol.internal.ClusterDirectories;
 import dev.ashlar.protocol.message.Attr;
@@ -22,6 +25,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -30,12 +34,15 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** The side of {@code ashlar sync} that is in the cluster. */
-public final class ClusterSyncTree implements SyncTree {
+final class ClusterSyncTree implements SyncTree {
+  /** A download through a mount may still be writing a temporary file that is younger. */
+  private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
+
   private final ClusterFiles files;
   private final Put put;
   private final RemoteTree tree;
 
-  public ClusterSyncTree(ClusterFiles files, Put put, Tasks tasks) {
+  ClusterSyncTree(ClusterFiles files, Put put, Tasks tasks) {
     this.files = files;
     this.put = put;
     tree = new RemoteTree(files, tasks, new Targets(List.of()));
@@ -70,6 +77,11 @@ public final class ClusterSyncTree implements SyncTree {
       throw Objects.requireNonNull(e.getCause());
     }
     return entries;
+  }
+
+  @Override
+  public boolean isTemporary(String name) {
+    return TemporaryFiles.isTemporary(name);
   }
 
   @Override
@@ -171,6 +183,12 @@ public final class ClusterSyncTree implements SyncTree {
 
   @Override
   public void remove(Node item) throws IOException {
+    if (isTemporary(item.name())
+        && item.type() == NodeType.FILE
+        && item.attr().links() == 1
+        && RealWorld.INSTANCE.wallNs() - item.attr().changedNs() < ABANDONED_AFTER.toNanos()) {
+      return;
+    }
     files.protectVolumes(item.parent(), item.name());
     var _ =
         Calls.attempt(

@@ -3,6 +3,8 @@ package dev.ashlar.cli.transfer;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
+import dev.ashlar.cli.internal.sync.OwnMounts;
+import dev.ashlar.cli.internal.sync.SourceChangedException;
 import dev.ashlar.cli.posix.Libc;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.RemoteFiles;

@@ -3,9 +3,11 @@ package dev.ashlar.cli.transfer;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
+import dev.ashlar.cli.internal.sync.SyncTree;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.Paths;
+import dev.ashlar.linux.MountEntry;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.FileNames;
 import dev.ashlar.protocol.NodeType;
@@ -25,19 +27,23 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The local side of {@code ashlar sync}. */
-public final class LocalSyncTree implements SyncTree {
+final class LocalSyncTree implements SyncTree {
   private final Get get;
   private final Progress progress;
   private final Tasks tasks;
+  private final List<String> mountPoints;
 
   /** Its timeout becomes zero after the first wait has expired, so later files fail at once. */
   private volatile Retry retry = Retry.whileServersAreAway(Duration.ofMinutes(1));
 
-  public LocalSyncTree(Get get, Tasks tasks, Progress progress) {
+  LocalSyncTree(Get get, Tasks tasks, Progress progress) throws IOException {
+    mountPoints = MountEntry.all().stream().map(MountEntry::point).toList();
     this.tasks = tasks;
     this.get = get;
     this.progress = progress;
@@ -79,6 +85,23 @@ public final class LocalSyncTree implements SyncTree {
     } catch (UncheckedIOException e) {
       throw Objects.requireNonNull(e.getCause());
     }
+  }
+
+  @Override
+  public boolean isTemporary(String name) {
+    return TemporaryFiles.isTemporary(name);
+  }
+
+  @Override
+  public List<String> lostMountPoints() throws IOException {
+    Set<String> present =
+        MountEntry.all().stream().map(MountEntry::point).collect(Collectors.toSet());
+    return mountPoints.stream().filter(point -> !present.contains(point)).toList();
+  }
+
+  @Override
+  public boolean mayRoundTimes() {
+    return true;
   }
 
   @Override

@@ -5,6 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
+import dev.ashlar.cli.internal.sync.OwnMounts;
+import dev.ashlar.cli.internal.sync.SourceChangedException;
 import dev.ashlar.cli.posix.LocalPaths;
 import dev.ashlar.cli.remote.Destination;
 import dev.ashlar.cli.remote.Place;

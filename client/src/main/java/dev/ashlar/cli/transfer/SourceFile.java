@@ -2,6 +2,7 @@ package dev.ashlar.cli.transfer;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
+import dev.ashlar.cli.internal.sync.SourceChangedException;
 import dev.ashlar.cli.posix.HoleFinder;
 import dev.ashlar.client.DataRange;
 import dev.ashlar.client.FileWriter;

@@ -13,13 +13,13 @@ import java.util.regex.Pattern;
  * Tracks partially written local files, and deletes them in a shutdown hook. They survive a
  * SIGKILL, but never under a final name. Thread-safe.
  */
-public final class TemporaryFiles implements AutoCloseable {
+final class TemporaryFiles implements AutoCloseable {
   private final Set<Path> unfinished = ConcurrentHashMap.newKeySet();
   private final ExitHook stopHook = ExitHook.add("remove-unfinished", this::removeAll);
 
   private static final Pattern NAME = Pattern.compile("\\.ashlar-[-0-9a-f]{36}\\.part");
 
-  public static boolean isTemporary(String name) {
+  static boolean isTemporary(String name) {
     return NAME.matcher(name).matches();
   }
 

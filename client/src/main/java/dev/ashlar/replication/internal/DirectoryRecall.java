@@ -126,7 +126,7 @@ public final class DirectoryRecall {
 
   private String slotsWithVolumes(List<String> names) throws AshlarException {
     StringBuilder slots = new StringBuilder();
-    for (TreeReply.Snapshot snapshot : fs.snapshots().list(directory)) {
+    for (TreeReply.Snapshot snapshot : fs.snapshots().listWithSafetySnapshots(directory)) {
       String path = "/" + SnapshotIds.DIRECTORY + "/" + snapshot.name() + VolumeFiles.DIRECTORY;
       if (names.contains(snapshot.name()) && (directory != Attr.ROOT || find(fs, path) != 0)) {
         slots.append(mention(snapshot.root()));

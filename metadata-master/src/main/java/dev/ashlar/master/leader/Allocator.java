@@ -122,10 +122,7 @@ public record Allocator(
       return new AshlarException(
           ErrorCode.RETRY, "The space that backups have pinned is being freed", e);
     }
-    if (full && safetySnapshots.canFreeSpace()) {
-      return new AshlarException(
-          ErrorCode.RETRY, "The space that safety snapshots keep is being freed", e);
-    }
+
     Optional<Policy> narrow =
         policy == null ? Optional.empty() : groups.narrower(policy, useReserve, acceptsNarrow);
     if (narrow.isPresent()) {
@@ -138,6 +135,13 @@ public record Allocator(
         && pressure.hasNearlyFullDisk()
         && deletions.shouldRetry()) {
       return new AshlarException(ErrorCode.RETRY, "The space of deleted data is being freed", e);
+    }
+    // Also while disks are absent, because the cluster would have had room without the snapshots.
+    if (e.code() == ErrorCode.NO_SPACE
+        && pressure.hasNearlyFullDisk()
+        && safetySnapshots.canFreeSpace(policy != null && policy.ssd())) {
+      return new AshlarException(
+          ErrorCode.RETRY, "The space that safety snapshots keep is being freed", e);
     }
     if (full) {
       String holders = metadata.read(SpaceHolders::describe);

@@ -14,8 +14,8 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
- * Removes the {@link SafetySnapshots} that have expired, and the oldest ones while space is short.
- * Only the duty thread may call {@link #run}; {@link #canFreeSpace} is thread-safe.
+ * Removes the {@link SafetySnapshots} that have expired, and one after the other while space is
+ * short. Only the duty thread may call {@link #run}; {@link #canFreeSpace} is thread-safe.
  */
 public final class SafetySnapshotExpiry {
   /** How long writers wait for the space of a removed snapshot to reach the deletion queue. */
@@ -24,12 +24,19 @@ public final class SafetySnapshotExpiry {
   /** The time in which one removal can end a shortage that no writer has met yet. */
   private static final long PAUSE_NS = Duration.ofMinutes(1).toNanos();
 
+  /** The same while a writer waits. */
+  private static final long SHORT_PAUSE_NS = Duration.ofSeconds(2).toNanos();
+
   private static final int MAX_PER_ENTRY = 16;
 
   private final Metadata metadata;
   private final LongSupplier trustedMs;
   private final Consumer<String> events;
-  private volatile boolean spaceWanted;
+
+  /** Whether a write to the SSDs, or any other, has found no space since the last removal. */
+  private volatile boolean ssdsWanted;
+
+  private volatile boolean disksWanted;
   private volatile long gaveWayNs;
 
   SafetySnapshotExpiry(Metadata metadata, LongSupplier trustedMs, Consumer<String> events) {
@@ -40,41 +47,60 @@ public final class SafetySnapshotExpiry {
   }
 
   /** Records a write that found no space. Returns whether it should wait for snapshots to go. */
-  boolean canFreeSpace() {
-    boolean any = !removable().isEmpty();
-    if (any) {
-      spaceWanted = true;
+  boolean canFreeSpace(boolean onSsds) {
+    boolean any = !removable(onSsds).isEmpty();
+    if (any && onSsds) {
+      ssdsWanted = true;
+    } else if (any) {
+      disksWanted = true;
     }
     return any || metadata.world().nanoTime() - gaveWayNs < FREEING_NS;
   }
 
-  private List<SafetySnapshots.Row> removable() {
+  /**
+   * Those that nothing holds. For the SSDs, only those of directories that keep their files there.
+   */
+  private List<SafetySnapshots.Row> removable(boolean onSsds) {
     return metadata.read(t ->
         SafetySnapshots.all(t).stream()
             .filter(row -> SafetySnapshots.isRemovable(t, row))
+            .filter(row ->
+                !onSsds
+                    || Inodes.policyFor(t, SafetySnapshots.snapshot(t, row).directory(), "").ssd())
             .toList());
   }
 
   void run(BooleanSupplier shortOfSpace) {
-    boolean wanted = spaceWanted;
-    spaceWanted = false;
-    List<SafetySnapshots.Row> rows = removable();
+    boolean wanted = disksWanted || ssdsWanted;
+    List<SafetySnapshots.Row> rows = removable(ssdsWanted && !disksWanted);
     if (rows.isEmpty()) {
+      disksWanted = false;
+      ssdsWanted = false;
       return;
     }
-    long nowNs = metadata.world().nanoTime();
-    if (wanted || (nowNs - gaveWayNs >= PAUSE_NS && shortOfSpace.getAsBoolean())) {
-      gaveWayNs = nowNs;
-      List<SafetySnapshots.Row> oldest = rows.stream().limit(wanted ? MAX_PER_ENTRY : 1).toList();
+    long sinceNs = metadata.world().nanoTime() - gaveWayNs;
+    if (wanted ? sinceNs >= SHORT_PAUSE_NS : sinceNs >= PAUSE_NS && shortOfSpace.getAsBoolean()) {
+      disksWanted = false;
+      ssdsWanted = false;
+      gaveWayNs = metadata.world().nanoTime();
+      // The data of a young one may not be counted yet, so those without any go too, but last.
+      SafetySnapshots.Row victim =
+          metadata.read(t ->
+              rows.stream().filter(row -> keepsData(t, row)).findFirst().orElse(rows.getFirst()));
       metadata
-          .read(t -> oldest.stream().flatMap(row -> name(t, row).stream()).toList())
-          .forEach(name ->
+          .read(t -> name(t, victim))
+          .ifPresent(name ->
               events.accept("Removed the safety snapshot " + name + ", because space is short"));
-      drop(oldest);
+      drop(List.of(victim));
     } else {
       long nowMs = trustedMs.getAsLong();
       drop(rows.stream().filter(row -> row.expiresMs() <= nowMs).limit(MAX_PER_ENTRY).toList());
     }
+  }
+
+  private static boolean keepsData(Tables t, SafetySnapshots.Row row) {
+    SnapshotRow snapshot = SnapshotRow.byId(t, row.id());
+    return snapshot != null && snapshot.heldBytes() > 0;
   }
 
   private static Optional<String> name(Tables t, SafetySnapshots.Row row) {

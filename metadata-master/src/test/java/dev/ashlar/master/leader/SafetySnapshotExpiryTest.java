@@ -63,16 +63,28 @@ class SafetySnapshotExpiryTest {
     nowMs += Duration.ofDays(1).toMillis();
     expiry.run(() -> false);
     assertEquals(List.of(), left());
-    assertFalse(expiry.canFreeSpace());
+    assertFalse(expiry.canFreeSpace(false));
   }
 
   @Test
-  void oldestGivesWayToAShortageAndAllToARefusedWrite() {
+  void oldestGivesWayToAShortage() {
     expiry.run(() -> true);
     assertEquals(List.of("second", "third"), left());
     assertEquals(List.of("Removed the safety snapshot /@first, because space is short"), events);
-    assertTrue(expiry.canFreeSpace());
+  }
+
+  @Test
+  void refusedWriteTakesOneThatKeepsDataOnItsKindOfDisk() throws AshlarException {
+    long second = metadata.read(t -> SafetySnapshots.all(t).get(1).id());
+    metadata.proposeAndWait(
+        new ContentLogCommand.RetainFiles(
+            List.of(
+                new ContentLogCommand.Retained(99, true, 0, new long[] {second}, new long[] {1}))));
+    assertFalse(expiry.canFreeSpace(true));
     expiry.run(() -> false);
-    assertEquals(List.of(), left());
+    assertEquals(3, left().size());
+    assertTrue(expiry.canFreeSpace(false));
+    expiry.run(() -> false);
+    assertEquals(List.of("first", "third"), left());
   }
 }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -75,6 +76,35 @@ class NightlySyncTest extends SyncFixture {
   }
 
   @Test
+  void movedFileThatIsBeingWrittenKeepsItsOldCopy() {
+    sh("mkdir source/old; echo first >source/old/database; touch source/deleted");
+    run("sync DIR/source :REMOTE");
+    sh("cd source; rm deleted; mv old new; head -c 3M /dev/urandom >new/database");
+    assertEquals(
+        1,
+        attemptWith(
+                "sync DIR/source :REMOTE --delete", "Stage", "truncate -s 1M source/new/database")
+            .exit());
+    assertEquals("new\nold\n", run("ls REMOTE"));
+    assertEquals("first\n", run("cat REMOTE/old/database"));
+  }
+
+  @Test
+  void sourceThatIsUnmountedDuringTheRunDeletesNothing() {
+    sh("mkdir -p disk/2024; echo text >disk/2024/f; mount --bind disk source");
+    try {
+      run("sync DIR/source :REMOTE");
+      sh("mv disk/2024 disk/photos");
+      CommandRun result =
+          attemptWith("sync DIR/source :REMOTE --delete", "CreateSafetySnapshot", "umount source");
+      assertEquals(1, result.exit(), result::text);
+      assertEquals("text\n", run("cat REMOTE/2024/f"));
+    } finally {
+      sh("umount source || true");
+    }
+  }
+
+  @Test
   void sourceThatContainsItsDestinationIsCopiedOnce() {
     VolumeRig.require("FUSE", "[ -w /dev/fuse ]");
     sh("mkdir source/data source/cluster; echo text >source/data/f");
@@ -97,6 +127,7 @@ class NightlySyncTest extends SyncFixture {
 
       run("sync DIR/source :REMOTE/backup --one-file-system");
       assertEquals("", run("ls REMOTE/backup/cluster"));
+      run("sync :REMOTE/backup DIR/source --delete"); // its source is an empty directory
       run("sync :REMOTE/backup/data DIR/source --delete"); // the mount point has no source
       assertEquals("backup\nother\n", run("ls REMOTE"));
     } finally {
@@ -146,6 +177,12 @@ class NightlySyncTest extends SyncFixture {
       first.destroyForcibly();
     }
     sh("cmp source/a/large actual/large");
+
+    String part =
+        "REMOTE/b/.ashlar-" + new UUID(1, 2) + ".part"; // as a download into a mount leaves it
+    run("put DIR/source/b/small " + part);
+    run("sync DIR/source :REMOTE --delete");
+    run("stat " + part);
   }
 
   @Test

@@ -463,6 +463,11 @@ public final class HealingService {
     return movement;
   }
 
+  /** Whether rebuilds stand still for lack of space. */
+  public boolean waitsForSpace() {
+    return stalls.stream().anyMatch(stall -> stall.reason() == Stall.Reason.NO_SPACE);
+  }
+
   public long movedBlocks() {
     return movedBlocks.get();
   }

@@ -1,9 +1,7 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.internal.FileAttributes;
-import dev.ashlar.cli.transfer.SourceChangedException;
-import dev.ashlar.cli.transfer.SyncTree;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.protocol.AshlarException;
@@ -107,8 +105,8 @@ final class FileSync {
     return old.type() == source.type() && old.attr().size() == source.attr().size();
   }
 
-  private static boolean isSameTime(Node source, Node old) {
-    return ModificationTimes.areSame(source.attr(), old.attr());
+  private boolean isSameTime(Node source, Node old) {
+    return run.isSameTime(source, old);
   }
 
   private void compare(Pair pair, CompletableFuture<Outcome> outcome) throws IOException {
@@ -233,6 +231,9 @@ final class FileSync {
             attempt(pair, outcome, work, true);
           } catch (SourceChangedException e) {
             run.changing.increment();
+            if (pair.old == null) {
+              run.uncopiedNames.add(pair.name);
+            }
             throw e;
           }
         });

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.replication.internal.Subtrees;
@@ -34,6 +34,9 @@ final class TargetDirectory {
   boolean isChanged;
 
   boolean isWritable;
+
+  /** Whether it is in a mount from which nothing may be deleted. */
+  boolean isMounted;
 
   /** Whether an entry that has to stay keeps it from being deleted. */
   boolean isProtected;

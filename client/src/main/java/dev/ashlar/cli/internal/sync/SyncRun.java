@@ -1,23 +1,28 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
+import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.FileAttributes;
-import dev.ashlar.cli.transfer.SyncTree;
 import dev.ashlar.cli.transfer.Tasks;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
+import dev.ashlar.client.Paths;
 import dev.ashlar.protocol.NodeType;
+import dev.ashlar.replication.internal.Subtrees;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** What the parts of one pass of a {@link Sync} share. */
-final class SyncRun {
+public final class SyncRun {
   final SyncTree from;
   final SyncTree to;
   final SyncSettings settings;
@@ -34,7 +39,15 @@ final class SyncRun {
   /** The failures of files that changed while they were read. They hold back nothing else. */
   final LongAdder changing = new LongAdder();
 
-  SyncRun(
+  /**
+   * The names of those of them that have no copy. They may have been moved from another directory.
+   */
+  final Set<String> uncopiedNames = ConcurrentHashMap.newKeySet();
+
+  /** The source directories from which entries have vanished. */
+  private final Set<String> vanishedFrom = ConcurrentHashMap.newKeySet();
+
+  public SyncRun(
       SyncTree from,
       SyncTree to,
       SyncSettings settings,
@@ -49,7 +62,7 @@ final class SyncRun {
     this.progress = progress;
     this.counts = counts;
     this.safeguard = safeguard;
-    backlog = new Backlog(tasks, safeguard, settings.dryRun());
+    backlog = new Backlog(tasks, safeguard, settings.dryRun() || !safeguard.needsImpactFirst());
   }
 
   /** Whether an error may have kept something of the source from arriving. */
@@ -57,8 +70,24 @@ final class SyncRun {
     return tasks.failures() > changing.sum();
   }
 
+  boolean isSameTime(Node source, Node old) {
+    return ModificationTimes.areSame(source.attr(), old.attr(), to.mayRoundTimes());
+  }
+
+  /** Fails if the source, or a part of it with vanished files, has been unmounted. */
+  void requireMounted(Node top) throws IOException {
+    for (String point : from.lostMountPoints()) {
+      if (Stream.concat(Stream.of(top.path()), vanishedFrom.stream())
+          .anyMatch(path -> Subtrees.enclosing(path, Set.of(point)) != null)) {
+        throw new FailedException(
+            point + " was unmounted during the run: mount it, and run the command again");
+      }
+    }
+  }
+
   /** Thread-safe. */
   void vanished(Node source) {
+    vanishedFrom.add(Paths.parent(source.path()));
     counts.vanished().increment();
     settings.log().accept("vanished " + source.path());
   }

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
@@ -16,10 +16,10 @@ import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 
 /** The options of {@code ashlar sync} that select files. They have the meaning of rsync's. */
-final class SelectionOptions {
+public final class SelectionOptions {
   private SelectionOptions() {}
 
-  static Options addTo(Options options) {
+  public static Options addTo(Options options) {
     return options
         .addOption(
             CommandOptions.repeated(
@@ -49,7 +49,7 @@ final class SelectionOptions {
   }
 
   /** The rules in the order of the command line. */
-  static Filter filter(Invocation in) throws UsageException, IOException {
+  public static Filter filter(Invocation in) throws UsageException, IOException {
     Filter filter = new Filter();
     for (Option option : in.line().getOptions()) {
       String name = Objects.requireNonNullElse(option.getLongOpt(), "");
@@ -66,7 +66,7 @@ final class SelectionOptions {
     return filter;
   }
 
-  static FileList files(Invocation in) throws UsageException, IOException {
+  public static FileList files(Invocation in) throws UsageException, IOException {
     String file = in.text("files-from");
     return file == null
         ? FileList.EVERYTHING

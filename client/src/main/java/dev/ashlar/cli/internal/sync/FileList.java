@@ -1,8 +1,7 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.UsageException;
-import dev.ashlar.cli.transfer.SyncTree;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.protocol.message.MasterReply.Entry;
 import dev.ashlar.replication.internal.Subtrees;
@@ -19,7 +18,7 @@ import java.util.stream.Stream;
  * What is wanted of one directory: everything, or the paths below it that {@code --files-from}
  * names. As in rsync, a directory is named without its entries, unless its path ends with a slash.
  */
-final class FileList {
+public final class FileList {
   static final FileList EVERYTHING = new FileList(Extent.TREE);
   static final FileList NOTHING = new FileList(Extent.ITSELF);
 

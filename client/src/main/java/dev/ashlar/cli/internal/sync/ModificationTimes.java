@@ -1,4 +1,4 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.protocol.message.Attr;
 import java.util.stream.LongStream;
@@ -10,7 +10,10 @@ final class ModificationTimes {
 
   private ModificationTimes() {}
 
-  static boolean areSame(Attr source, Attr copy) {
+  /**
+   * @param isLocal whether the copy is local, and so may be on FAT or exFAT
+   */
+  static boolean areSame(Attr source, Attr copy, boolean isLocal) {
     long ns = source.modifiedNs();
     if (LongStream.of(1, 100, 1_000, 1_000_000_000)
         .anyMatch(unit -> copy.modifiedNs() == floor(ns, unit))) {
@@ -19,7 +22,8 @@ final class ModificationTimes {
     // On a finer file system, the source could also have been rewritten just after its copy.
     boolean mayBeRounded =
         copy.changedNs() % EXFAT_NS == 0 || source.changedNs() <= copy.changedNs();
-    return mayBeRounded
+    return isLocal
+        && mayBeRounded
         && LongStream.of(floor(ns, EXFAT_NS), floor(ns, FAT_NS), -floor(-ns, FAT_NS))
             .anyMatch(rounded -> copy.modifiedNs() == rounded);
   }

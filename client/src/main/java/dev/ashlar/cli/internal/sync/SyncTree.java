@@ -1,4 +1,4 @@
-package dev.ashlar.cli.transfer;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
@@ -24,6 +24,19 @@ public interface SyncTree {
 
   /** Whether a name belongs to the cluster itself, so that neither side's entry is touched. */
   default boolean isReserved(Node directory, String name) {
+    return false;
+  }
+
+  /** Whether a name is that of a file which some transfer has not finished. */
+  boolean isTemporary(String name);
+
+  /** The mount points that have been unmounted since this object was created. */
+  default List<String> lostMountPoints() throws IOException {
+    return List.of();
+  }
+
+  /** Whether it may be on FAT or exFAT. */
+  default boolean mayRoundTimes() {
     return false;
   }
 

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.transfer;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.FailedException;
 
@@ -6,7 +6,7 @@ import dev.ashlar.cli.FailedException;
 public final class SourceChangedException extends FailedException {
   private static final long serialVersionUID = 1L;
 
-  SourceChangedException(String message) {
+  public SourceChangedException(String message) {
     super(message);
   }
 

@@ -1,6 +1,5 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
-import dev.ashlar.cli.transfer.TemporaryFiles;
 import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import java.io.IOException;
@@ -31,13 +30,13 @@ final class Deletions {
 
   /** Decides about an entry without a source. */
   void consider(TargetDirectory parent, Node item) throws IOException {
-    if (isCandidate(parent, item) && run.settings.deletes()) {
+    if (!parent.isMounted && isCandidate(parent, item) && run.settings.deletes()) {
       add(parent, item);
     }
   }
 
   private boolean isCandidate(TargetDirectory parent, Node item) throws IOException {
-    if (TemporaryFiles.isTemporary(item.name())) {
+    if (run.to.isTemporary(item.name())) {
       if (run.settings.copies() || parent.source == null) { // else the next pass may resume it
         temporary.add(new Surplus(parent, item, null));
       }
@@ -54,10 +53,14 @@ final class Deletions {
     return true;
   }
 
+  /** Whether nothing may be deleted below a directory. */
+  boolean isMountPoint(Node directory) throws IOException {
+    return run.settings.isSpared().test(directory)
+        || (run.settings.oneFileSystem() && run.to.isMountPoint(directory));
+  }
+
   private boolean isSpared(Node directory) throws IOException {
-    boolean spared =
-        run.settings.isSpared().test(directory)
-            || (run.settings.oneFileSystem() && run.to.isMountPoint(directory));
+    boolean spared = isMountPoint(directory);
     if (spared) {
       run.progress.warn(directory.path() + " was not deleted: it is a mount point");
     }
@@ -107,6 +110,7 @@ final class Deletions {
   }
 
   void delete() throws IOException {
+    surplus.removeIf(this::mayBeOnlyCopy);
     for (Surplus entry : run.settings.dryRun() ? List.<Surplus>of() : temporary) {
       run.tasks.guard(
           entry.item.path(),
@@ -124,6 +128,16 @@ final class Deletions {
       }
       run.tasks.join();
     }
+  }
+
+  private boolean mayBeOnlyCopy(Surplus entry) {
+    if (entry.directory != null || !run.uncopiedNames.contains(entry.item.name())) {
+      return false;
+    }
+    run.progress.warn(
+        entry.item.path() + " was not deleted: a new file with its name could not be copied");
+    entry.parent.protect();
+    return true;
   }
 
   private void delete(Surplus entry) throws IOException {

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.UsageException;
 import java.util.ArrayList;
@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 
 /** Rules to include and exclude paths, as rsync takes them. The first that matches decides. */
-final class Filter {
+public final class Filter {
   private static final Pattern TOKEN =
       Pattern.compile("\\*\\*+|\\[[!^]?]?(?:\\[:\\w+:]|[^]])*]|\\\\?.", Pattern.DOTALL);
 

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
@@ -6,12 +6,13 @@ import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.internal.Confirmation;
 import dev.ashlar.cli.internal.SafetySnapshot;
-import dev.ashlar.cli.sync.Impact.Amount;
+import dev.ashlar.cli.internal.sync.Impact.Amount;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.client.AshlarFileSystem;
 import dev.ashlar.protocol.AshlarException;
 import dev.ashlar.protocol.ErrorCode;
 import dev.ashlar.protocol.internal.Calls;
+import dev.ashlar.protocol.internal.Retry;
 import dev.ashlar.protocol.message.TreeReply;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * tenth of a directory in the cluster, and asks a person before it deletes more than half of any
  * destination. For one thread.
  */
-final class Safeguard {
+public final class Safeguard {
   /**
    * What a run changes.
    *
@@ -29,35 +30,48 @@ final class Safeguard {
    * @param entry the only name that the run changes in the directory, or an empty string
    * @param source names the source for people
    */
-  record Scope(@Nullable AshlarFileSystem fs, Node directory, String entry, String source) {}
+  public record Scope(@Nullable AshlarFileSystem fs, Node directory, String entry, String source) {}
 
   private final Invocation in;
   private final Progress progress;
   private final Scope scope;
   private @Nullable SafetySnapshot snapshot;
 
-  /** Whether a snapshot has been taken, or its absence has been announced. */
-  private boolean settled;
+  /** Why no snapshot could be taken. */
+  private @Nullable AshlarException obstacle;
 
-  /** Whether the snapshot was taken only because the impact was unknown. */
-  private boolean provisional;
+  /** Whether the user has been told of the snapshot, or of its absence. */
+  private boolean announced;
 
   private boolean hasBegun;
   private boolean confirmed;
 
-  Safeguard(Invocation in, Progress progress, Scope scope) {
+  public Safeguard(Invocation in, Progress progress, Scope scope) {
     this.in = in;
     this.progress = progress;
     this.scope = scope;
   }
 
-  /** Call it if changes begin before the comparison has ended. */
-  void beforeUnknownChanges() {
+  /** Whether the changes have to wait for the {@link #review}. */
+  boolean needsImpactFirst() {
+    return wantsSnapshot() || mayAsk();
+  }
+
+  private boolean wantsSnapshot() {
+    return scope.fs != null && !in.has("no-snapshot") && scope.directory.attr().size() > 0;
+  }
+
+  private boolean mayAsk() {
+    return !confirmed && !in.has("yes") && Confirmation.isPossible(in.terminal());
+  }
+
+  /**
+   * Call it if changes begin before the comparison has ended. The review keeps or removes the
+   * snapshot.
+   */
+  void beforeUnknownChanges() throws AshlarException {
+    takeSnapshot();
     hasBegun = true;
-    if (!settled && scope.fs != null && scope.directory.attr().size() > 0) {
-      provisional = true;
-      protect("may delete or replace much");
-    }
   }
 
   /**
@@ -76,14 +90,10 @@ final class Safeguard {
       protect(
           (lost.equals(deleted) ? "deletes " : "deletes or replaces ")
               + lost.describeAsPartOf(whole));
-    } else if (provisional) {
-      discard("The run has turned out to be small, so its safety snapshot was removed.");
+    } else if (!announced) {
+      discard();
     }
-    provisional = false;
-    if (deleted.exceeds(whole, 2)
-        && !confirmed
-        && !in.has("yes")
-        && Confirmation.isPossible(in.terminal())) {
+    if (deleted.exceeds(whole, 2) && mayAsk()) {
       ask(impact, whole);
     }
     hasBegun = true;
@@ -101,39 +111,55 @@ final class Safeguard {
     return totals == null ? Amount.NONE : new Amount(totals.inodes(), totals.bytes());
   }
 
-  private void protect(String effect) {
-    if (settled || in.has("no-snapshot")) {
-      return;
-    }
-    settled = true;
-    String fact = "this run " + effect + " in " + scope.directory.path();
+  private void takeSnapshot() throws AshlarException {
     AshlarFileSystem fs = scope.fs;
-    if (fs == null) {
-      progress.warn(fact + ". That cannot be undone, because a local directory has no snapshots");
+    if (fs == null || in.has("no-snapshot") || announced || snapshot != null || obstacle != null) {
       return;
     }
     try {
-      SafetySnapshot taken =
+      snapshot =
           SafetySnapshot.take(fs, scope.directory.attr().inode(), scope.directory.path(), "sync");
-      snapshot = taken;
-      progress.say("ashlar sync: " + fact + ".");
-      progress.say("A safety snapshot keeps the present state for a week. To undo the run:");
-      progress.say("  " + taken.undoCommand(in, scope.entry));
     } catch (AshlarException e) {
-      progress.warn(
-          fact
-              + ". That cannot be undone, because no snapshot can be taken: "
-              + Program.explain(e));
+      if (Retry.isOutage(e) || e.code() == ErrorCode.RETRY) { // a later run will get its snapshot
+        throw new AshlarException(
+            ErrorCode.UNAVAILABLE,
+            "The safety snapshot failed: "
+                + Program.explain(e)
+                + ". Try again, or add --no-snapshot",
+            e);
+      }
+      obstacle = e;
     }
   }
 
-  private void discard(String notice) throws AshlarException {
+  private void protect(String effect) throws AshlarException {
+    if (announced || in.has("no-snapshot")) {
+      return;
+    }
+    takeSnapshot();
+    announced = true;
+    String fact = "this run " + effect + " in " + scope.directory.path();
+    SafetySnapshot taken = snapshot;
+    if (taken != null) {
+      progress.say("ashlar sync: " + fact + ".");
+      progress.say(
+          "A safety snapshot keeps the state before for up to a week. To return all of it to that state:");
+      progress.say("  " + taken.undoCommand(in, scope.entry));
+    } else {
+      progress.warn(
+          fact
+              + ". That cannot be undone, because "
+              + (obstacle == null
+                  ? "a local directory has no snapshots"
+                  : "no snapshot can be taken: " + Program.explain(obstacle)));
+    }
+  }
+
+  private void discard() throws AshlarException {
     SafetySnapshot taken = snapshot;
     if (taken != null) {
       taken.remove();
       snapshot = null;
-      settled = false;
-      progress.say(notice);
     }
   }
 
@@ -147,14 +173,14 @@ final class Safeguard {
     confirmed = progress.whilePaused(() -> Confirmation.ask(in.terminal(), "Delete them?"));
     if (!confirmed) {
       if (!hasBegun) {
-        discard("The safety snapshot was removed.");
+        discard();
       }
       throw new FailedException("Not confirmed: nothing was " + (hasBegun ? "deleted" : "changed"));
     }
   }
 
   /** Says so if the run's own writes have made the snapshot give way. */
-  void check() throws AshlarException {
+  public void check() throws AshlarException {
     SafetySnapshot taken = snapshot;
     if (taken != null && !taken.exists()) {
       snapshot = null;
@@ -166,7 +192,7 @@ final class Safeguard {
   }
 
   /** DIR@NAME, or null if the run has no safety snapshot. */
-  @Nullable String snapshot() {
+  public @Nullable String snapshot() {
     return snapshot == null ? null : snapshot.operand();
   }
 }

@@ -1,9 +1,8 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.transfer.Tasks;
-import dev.ashlar.cli.transfer.TemporaryFiles;
 import dev.ashlar.cli.transfer.TreeWalk;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
 import dev.ashlar.protocol.AshlarException;
@@ -21,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * and then it deletes. Memory grows with the largest directory, the changed directories, the
  * deletions and the hard links. For one thread.
  */
-final class Sync {
+public final class Sync {
   private final SyncRun run;
   private final SyncSettings settings;
   private final Tasks tasks;
@@ -31,7 +30,7 @@ final class Sync {
   /** The files that replace directories. */
   private final List<FileSync.Pair> afterDeletion = new ArrayList<>();
 
-  Sync(SyncRun run) {
+  public Sync(SyncRun run) {
     this.run = run;
     settings = run.settings;
     tasks = run.tasks;
@@ -42,7 +41,7 @@ final class Sync {
   /**
    * @param parent the directory of the destination; may be the destination itself if that exists
    */
-  void run(Node source, Node parent, String name, @Nullable Node old) throws IOException {
+  public void run(Node source, Node parent, String name, @Nullable Node old) throws IOException {
     TargetDirectory above = new TargetDirectory(null, "", null, parent, FileList.EVERYTHING);
     above.isWritable = true; // it keeps its attributes
     if (old != null && !source.attr().isDirectory()) {
@@ -69,6 +68,7 @@ final class Sync {
   }
 
   private void delete(Node source) throws IOException {
+    tasks.guard("", () -> run.requireMounted(source));
     if (!run.hasFailed() && deletions.size() > settings.maxDeletions()) {
       tasks.failed(
           source.path(),
@@ -159,12 +159,13 @@ final class Sync {
   }
 
   private void pair(TargetDirectory directory, Node source) throws IOException {
+    run.backlog.releaseIfOverdue();
     String name = source.name();
     if (run.to.isReserved(directory.target, name)
         || (directory.source != null && run.from.isReserved(directory.source, name))) {
       run.progress.warn(source.path() + " was skipped: the cluster reserves its name");
     } else if (!settings.filter().excludes(directory.child(name), source.attr().isDirectory())
-        && !TemporaryFiles.isTemporary(name)) {
+        && !run.from.isTemporary(name)) {
       Node old = directory.unpaired.remove(name);
       if (!source.attr().isDirectory() || !settings.isLoop().test(source)) {
         visit(directory, name, source, old);
@@ -181,6 +182,10 @@ final class Sync {
       directory(parent, name, source, old);
     } else if (old == null || !old.attr().isDirectory()) {
       files.add(new FileSync.Pair(parent, name, source, old));
+    } else if (parent.isMounted || deletions.isMountPoint(old)) {
+      throw new FailedException(
+          old.path()
+              + " is a mounted directory, and its source is none: remove or exclude one of them");
     } else if (settings.deletes() || run.to.list(old).isEmpty()) {
       deletions.add(parent, old);
       afterDeletion.add(new FileSync.Pair(parent, name, source, null));
@@ -201,12 +206,13 @@ final class Sync {
     if (old != null && old.attr().isDirectory()) {
       boolean keepsAttributes = isTop && !wanted.isNamed();
       TargetDirectory directory = new TargetDirectory(parent, path, source, old, wanted);
+      directory.isMounted =
+          parent.isMounted || (!isTop && settings.deletes() && deletions.isMountPoint(old));
       if (keepsAttributes) {
         directory.isChanged = true; // so it never joins those that are finished
         directory.isWritable = true;
       } else if (settings.copies()
-          && (!ModificationTimes.areSame(source.attr(), old.attr())
-              || settings.mayDiffer(source, old))) {
+          && (!run.isSameTime(source, old) || settings.mayDiffer(source, old))) {
         run.markChanged(directory);
       }
       parent.waiting.put(name, directory);

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.transfer.TreeWalk.Node;

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.transfer;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.posix.LocalPaths;

@@ -1,6 +1,8 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.transfer.Tasks;
+import dev.ashlar.protocol.RealWorld;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 
@@ -9,8 +11,11 @@ import java.util.Deque;
  * can judge the whole run before its first change. For one thread.
  */
 final class Backlog {
-  /** So many changes take about 60 MB. A larger run begins before its impact is known. */
+  /** So many changes take about 60 MB. */
   private static final int MAX_STEPS = Integer.getInteger("ashlar.sync.backlog", 100_000);
+
+  /** A run that is stopped each night before its comparison has ended must still get on. */
+  private static final Duration MAX_DELAY = Duration.ofMinutes(5);
 
   private record Step(String label, Tasks.Task task) {}
 
@@ -18,6 +23,7 @@ final class Backlog {
   private final Tasks tasks;
   private final Safeguard safeguard;
   private boolean released;
+  private long firstStepNs;
 
   /**
    * @param released whether nothing has to wait, as in a dry run
@@ -38,9 +44,21 @@ final class Backlog {
       tasks.guard(label, task);
       return;
     }
+    if (steps.isEmpty()) {
+      firstStepNs = RealWorld.INSTANCE.nanoTime();
+    }
     steps.addLast(new Step(label, task));
-    if (steps.size() >= MAX_STEPS) {
-      safeguard.beforeUnknownChanges();
+    releaseIfOverdue();
+  }
+
+  /** Begins before the impact is known, if the changes are too many or have waited too long. */
+  void releaseIfOverdue() {
+    if (!released
+        && !steps.isEmpty()
+        && !tasks.stopped()
+        && (steps.size() >= MAX_STEPS
+            || RealWorld.INSTANCE.nanoTime() - firstStepNs > MAX_DELAY.toNanos())
+        && tasks.guard("", safeguard::beforeUnknownChanges)) {
       release();
     }
   }

@@ -1,4 +1,4 @@
-package dev.ashlar.cli.sync;
+package dev.ashlar.cli.internal.sync;
 
 import dev.ashlar.cli.internal.FileAttributes;
 import dev.ashlar.cli.transfer.TreeWalk.Node;
@@ -19,7 +19,7 @@ import java.util.function.Predicate;
  * @param isSpared recognizes a directory of the destination that must not be deleted
  * @param log receives a line for each change, on any thread
  */
-record SyncSettings(
+public record SyncSettings(
     boolean copies,
     boolean deletes,
     int maxDeletions,
