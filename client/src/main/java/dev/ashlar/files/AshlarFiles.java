@@ -54,15 +54,24 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Nothing is replaced without {@link FileOption#REPLACE}, and nothing below a directory is
  * deleted or cloned without {@link FileOption#RECURSIVE}. For writing within a file, and for
- * creating and reading links, pass a {@link #path} to {@code java.nio.file}.
+ * creating and reading links, pass a {@link #path} to {@code java.nio.file}. A channel's writes are
+ * durable once it is forced or closed. The target of a link may be relative:
+ *
+ * {@snippet :
+ * Path link = files.path("/projects/current");
+ * Files.createSymbolicLink(link, link.getFileSystem().getPath("2027"));
+ * try (FileChannel channel = FileChannel.open(files.path("/projects/data"), WRITE)) {
+ *   channel.write(bytes, 4096);
+ * }
+ * }
  *
  * <h2>Errors</h2>
  *
- * A change is durable when its call returns. Calls wait through a failover of the masters, and fail
- * after a minute without them. They throw the exceptions of {@code java.nio.file}, such as {@link
- * NoSuchFileException}, {@link FileAlreadyExistsException} and {@link
- * java.nio.file.AccessDeniedException}. {@link Failure#of} tells all causes apart, such as an
- * exceeded quota and a full cluster.
+ * A change by a method of this class is durable when the call returns. Calls wait through a
+ * failover of the masters, and fail after a minute without them. They throw the exceptions of
+ * {@code java.nio.file}, such as {@link NoSuchFileException}, {@link FileAlreadyExistsException}
+ * and {@link java.nio.file.AccessDeniedException}. {@link Failure#of} tells all causes apart, such
+ * as an exceeded quota and a full cluster.
  *
  * <p>An interrupt ends waits, uploads and operations on whole trees with an {@link
  * java.io.InterruptedIOException}. Other calls finish first. The thread stays interrupted.
@@ -394,7 +403,8 @@ public final class AshlarFiles implements Closeable {
   /**
    * Creates or replaces an extended attribute.
    *
-   * @param name up to 255 bytes. Start it with {@code user.}, as Linux requires
+   * @param name up to 255 bytes. A mount shows it only if it starts with a prefix of Linux, such as
+   *     {@code user.}
    * @param value up to 64 KiB
    */
   public void setXattr(String path, String name, byte[] value) throws IOException {

@@ -1,5 +1,6 @@
 package dev.ashlar.files;
 
+import dev.ashlar.client.AttrChange;
 import dev.ashlar.client.CommitOptions;
 import dev.ashlar.client.FileWriter;
 import dev.ashlar.client.Owner;
@@ -14,6 +15,7 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 
 /** The stream of {@link AshlarFiles#create}. Closing it only ends the writes. */
 final class AtomicWrite extends OutputStream {
@@ -67,7 +69,13 @@ final class AtomicWrite extends OutputStream {
         content.accept(out);
       }
       Attr attr = session.callInterruptibly(path, () -> writer.commit(commitOptions(options)));
-      return new FileStatus(path.toString(), attr);
+      boolean isEpoch = options.get(Kind.MODIFIED, Long.class).equals(Optional.of(0L));
+      return new FileStatus(
+          path.toString(),
+          isEpoch // a commit cannot express that time
+              ? session.call(
+                  path, () -> session.client().setattr(attr.inode(), AttrChange.NONE.modifiedNs(0)))
+              : attr);
     }
   }
 

@@ -22,9 +22,9 @@ import java.util.concurrent.atomic.AtomicLong;
  * The snapshots of one directory, from {@link AshlarFiles#snapshots}. Each call looks up the
  * directory's path again. Thread-safe.
  *
- * <p>To read a snapshot, use the ordinary operations on its {@link Snapshot#path path}. All methods
- * but {@link #list} need credentials without a uid. A missing snapshot is a {@link
- * java.nio.file.NoSuchFileException}.
+ * <p>To read a snapshot, use the ordinary operations on its {@link Snapshot#path path}. In a
+ * cluster with credentials, those that are limited to a uid can only {@link #list} snapshots. A
+ * missing snapshot is a {@link java.nio.file.NoSuchFileException}.
  */
 public final class DirectorySnapshots {
   private static final int MAX_NOTICES = 1_000;
@@ -80,8 +80,9 @@ public final class DirectorySnapshots {
   /**
    * Reports how the live tree differs from a snapshot, in no particular order. The work grows with
    * the changes, and not with the tree. An added or removed directory is reported with all its
-   * entries, and a renamed one without them. If the tree is changed meanwhile, the result may mix
-   * its states; compare two snapshots to avoid that.
+   * entries, and a renamed one without them. A file that was both renamed and changed is reported
+   * twice. If the tree is changed meanwhile, the result may mix its states; compare two snapshots
+   * to avoid that.
    */
   public void changes(String since, IoConsumer<? super PathChange> action) throws IOException {
     TreeReply.Snapshot from = find(since);
@@ -119,13 +120,15 @@ public final class DirectorySnapshots {
   }
 
   /**
-   * Returns the live tree to a snapshot, which stays. It first takes a snapshot named {@code
+   * Returns the live tree to a snapshot, which stays. Files get back their content, owners, modes,
+   * modification times and extended attributes. It first takes a snapshot named {@code
    * before-restore-TIME} of the present state. It copies no data, and its work grows with the
    * changes.
    *
    * <p>A restore is not atomic: stop the programs that use the tree, and repeat the call after a
    * failure. It changes nothing if the result would exceed a quota, or if it would remove a
-   * directory that has snapshots. Volumes are left as they are.
+   * directory that has snapshots. The files of block volumes, in {@code /.volumes}, are left as
+   * they are.
    */
   public RestoreResult restore(String name) throws IOException {
     return restore(name, directory.toString());

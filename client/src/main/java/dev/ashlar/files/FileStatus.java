@@ -46,7 +46,10 @@ public final class FileStatus {
     return NodeType.of(attr) == NodeType.SYMLINK;
   }
 
-  /** The bytes of a file or of a link's target, or the number of entries of a directory. */
+  /**
+   * The bytes of a file, the length of the path that a link holds, or the number of entries of a
+   * directory.
+   */
   public long size() {
     return attr.size();
   }

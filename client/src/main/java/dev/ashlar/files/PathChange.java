@@ -15,7 +15,10 @@ public final class PathChange {
     ADDED,
     /** The path is gone. */
     REMOVED,
-    /** The content or the attributes differ. A directory does not change with its entries. */
+    /**
+     * The content, the attributes or the extended attributes differ. A directory is not reported
+     * because entries were added or removed.
+     */
     CHANGED,
     /** It was moved here from {@link PathChange#oldPath}. Only snapshots report this. */
     RENAMED,
@@ -40,7 +43,10 @@ public final class PathChange {
     return kind;
   }
 
-  /** The absolute path after the change, or before it for a removal. It is in the live tree. */
+  /**
+   * The absolute path after the change, or before it for a removal. It never leads through {@code
+   * .snapshots}.
+   */
   public String path() {
     return path;
   }

@@ -215,7 +215,10 @@ public final class AshlarFileSystemProvider extends FileSystemProvider {
     return ClusterFileStore.of(ClusterPath.from(path));
   }
 
-  /** Answers as for the superuser, because the library does not enforce permissions. */
+  /**
+   * Asks the cluster what the credentials may do. Without credentials, it answers as for the
+   * superuser.
+   */
   @Override
   public void checkAccess(Path path, AccessMode... modes) throws IOException {
     Attr attr = Lookup.attr(ClusterPath.from(path), true);

@@ -142,6 +142,7 @@ class AshlarFilesTest {
 
   @Test
   void createIsAtomicAndReplacesOnlyOnRequest() throws IOException {
+    assertEquals(Instant.EPOCH, files.create("/epoch", TEXT, modified(Instant.EPOCH)).modified());
     files.mkdirs("/create");
     Instant time = Instant.parse("2020-02-03T04:05:06.000000007Z");
     FileStatus first =
