@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Random S3 requests, file commands, rsync through a mount, restores and lifecycle passes on two
  * sites that take turns. {@code -Dashlar.drill.minutes} repeats it with new buckets.
  */
-@Tag("extended")
+@Tag("slow")
 @SuppressWarnings("unchecked") // the SDK takes builders as varargs
 class FailoverDrillTest {
   private static final int STEPS = Integer.getInteger("ashlar.drill.steps", 40);

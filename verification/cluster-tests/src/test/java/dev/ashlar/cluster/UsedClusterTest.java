@@ -64,7 +64,7 @@ class UsedClusterTest {
   }
 
   @Test
-  @Tag("extended")
+  @Tag("slow")
   void fillSparesOtherDataAndAnInterruptedFillCanBeRemoved() throws IOException {
     try (LocalCluster cluster = LocalCluster.start(1, 3, "rs-2-1", "--capacity", "64m");
         AshlarFileSystem fs = cluster.connect()) {

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The reference cluster with disks that spin down. All times are simulated. */
-@Tag("extended")
+@Tag("slow")
 class SleepingDisksTest {
   private static final long SECOND = Duration.ofSeconds(1).toNanos();
   private static final long MINUTE = 60 * SECOND;
