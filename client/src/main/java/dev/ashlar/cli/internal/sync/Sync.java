@@ -185,7 +185,7 @@ public final class Sync {
     } else if (parent.isMounted || deletions.isMountPoint(old)) {
       throw new FailedException(
           old.path()
-              + " is a mounted directory, and its source is none: remove or exclude one of them");
+              + " is a mounted directory, so a file cannot replace it: unmount or exclude it");
     } else if (settings.deletes() || run.to.list(old).isEmpty()) {
       deletions.add(parent, old);
       afterDeletion.add(new FileSync.Pair(parent, name, source, null));
