@@ -5,6 +5,7 @@ import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Json;
 import dev.ashlar.cli.Sizes;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.ChoiceOption;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.HistoryReport;
@@ -15,6 +16,7 @@ import dev.ashlar.protocol.message.MonitorReply;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.function.LongFunction;
+import java.util.stream.Stream;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar df}: shows raw and usable capacity. */
@@ -42,10 +44,11 @@ public final class DfCommand extends DescribedCommand {
         .addOption("h", "human", false, "print sizes such as 1.5 TiB")
         .addOption(CommandOptions.flag("history", "show the history and the forecast"))
         .addOption(
-            CommandOptions.value(
+            new ChoiceOption(
                 "period",
                 "PERIOD",
-                "the period that --history shows: day, month (default) or year"))
+                "the period that --history shows: day, month (default) or year",
+                Stream.of(HistoryPeriod.values()).map(HistoryPeriod::label).toList()))
         .addOption(CommandOptions.flag("json", "print one JSON object"));
   }
 

@@ -4,11 +4,13 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.ChoiceOption;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.EventSearch;
 import dev.ashlar.cli.internal.PastTime;
 import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.protocol.internal.Event;
 import dev.ashlar.protocol.internal.EventFilter;
 import dev.ashlar.protocol.internal.HistoryEntry;
 import java.io.IOException;
@@ -16,6 +18,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.apache.commons.cli.Options;
 
 /** {@code ashlar events}: prints the history of the cluster. */
@@ -48,8 +51,13 @@ final class EventsCommand extends DescribedCommand {
                 + ". The default is 7d, or all events with --until"),
         CommandOptions.value(
             "until", "WHEN", "show events before this time; a date means the start of that day"),
-        CommandOptions.value(
-            "kind", "KIND,...", "show only these kinds: problem, recovery, cluster, admin or user"),
+        new ChoiceOption(
+            "kind",
+            "KIND,...",
+            "show only these kinds: problem, recovery, cluster, admin or user",
+            Stream.of(Event.Kind.values())
+                .map(kind -> kind.name().toLowerCase(Locale.ROOT))
+                .toList()),
         CommandOptions.value(
             "grep", "TEXT", "show only events that contain this text, in upper or lower case"),
         CommandOptions.flag(

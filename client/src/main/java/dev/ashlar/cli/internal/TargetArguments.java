@@ -37,10 +37,11 @@ public final class TargetArguments {
     return new Option[] {
       CommandOptions.value(
           "webhook", "URL", "POST each message to this URL; - reads the URL from standard input"),
-      CommandOptions.value(
+      new ChoiceOption(
           "format",
           "NAME",
-          "the webhook's service: " + FORMATS + " (default: guessed from the URL, or else json)"),
+          "the webhook's service: " + FORMATS + " (default: guessed from the URL, or else json)",
+          Stream.of(Format.values()).map(Format::label).toList()),
       CommandOptions.value(
           "token",
           "TOKEN",

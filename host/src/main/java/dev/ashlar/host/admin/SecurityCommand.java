@@ -7,6 +7,7 @@ import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.TextTable;
 import dev.ashlar.cli.internal.Action;
+import dev.ashlar.cli.internal.ChoiceOption;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.remote.Connection;
@@ -32,6 +33,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
 import org.jspecify.annotations.Nullable;
 
@@ -75,8 +77,11 @@ public final class SecurityCommand extends CompoundCommand {
             "issue CA",
             "write a key and a certificate for --credentials; needs --role, --name and --out",
             SecurityCommand::issue,
-            CommandOptions.value(
-                "role", "ROLE", "master, chunk-server, admin, client or replication"),
+            new ChoiceOption(
+                "role",
+                "ROLE",
+                "master, chunk-server, admin, client or replication",
+                Stream.of(IdentityRole.values()).map(IdentityRole::label).toList()),
             CommandOptions.value(
                 "name", "NAME", "identifies the holder in logs and for revocation"),
             CommandOptions.value("out", "DIR", "directory for the credentials"),

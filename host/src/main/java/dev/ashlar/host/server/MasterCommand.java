@@ -2,6 +2,7 @@ package dev.ashlar.host.server;
 
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.ChoiceOption;
 import dev.ashlar.cli.internal.CommandOptions;
 import dev.ashlar.cli.internal.DescribedCommand;
 import dev.ashlar.cli.internal.config.Addresses;
@@ -27,6 +28,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.apache.commons.cli.Option;
 import org.apache.commons.cli.Options;
 import org.jspecify.annotations.Nullable;
@@ -118,10 +120,11 @@ public final class MasterCommand extends DescribedCommand {
             "max-locked-volume",
             "SIZE",
             "most data that limited credentials can lock in the snapshots of one volume (default: no limit)"),
-        CommandOptions.value(
+        new ChoiceOption(
             "balance",
             "STRATEGY",
-            "how a new chunk's placement group is chosen: random, round-robin or two-choices (default)"),
+            "how a new chunk's placement group is chosen: random, round-robin or two-choices (default)",
+            Stream.of(BalanceStrategy.values()).map(BalanceStrategy::label).toList()),
         CommandOptions.value(
             "rebalance-rate",
             "SIZE",

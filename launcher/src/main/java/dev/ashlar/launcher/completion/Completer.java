@@ -3,6 +3,7 @@ package dev.ashlar.launcher.completion;
 import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.internal.Action;
+import dev.ashlar.cli.internal.ChoiceOption;
 import dev.ashlar.cli.internal.CompoundCommand;
 import dev.ashlar.cli.internal.Description;
 import dev.ashlar.cli.internal.TimeLimit;
@@ -128,7 +129,7 @@ final class Completer {
 
   private Result offer(String current) {
     if (pending != null) {
-      return values(ValueKind.ofOption(pending), "", current);
+      return optionValues(pending, "", current);
     }
     if (isOption(current)) {
       String[] parts = current.split("=", 2);
@@ -136,9 +137,7 @@ final class Completer {
         return new Result(options(), false);
       }
       Option option = optionWithValue(parts[0]);
-      return option == null
-          ? NOTHING
-          : values(ValueKind.ofOption(option), parts[0] + "=", parts[1]);
+      return option == null ? NOTHING : optionValues(option, parts[0] + "=", parts[1]);
     }
     if (command == null) {
       return new Result(
@@ -153,6 +152,14 @@ final class Completer {
     }
     String usage = command.name() + " " + command.arguments();
     return values(ValueKind.ofOperand(command.name(), usage, operands.size()), "", current);
+  }
+
+  private Result optionValues(Option option, String lead, String value) {
+    if (option instanceof ChoiceOption fixed && !help) {
+      String chosen = fixed.takesList() ? value.substring(0, value.lastIndexOf(',') + 1) : "";
+      return result(lead + chosen, fixed.choices());
+    }
+    return values(ValueKind.ofOption(option), lead, value);
   }
 
   private List<Candidate> options() {

@@ -60,6 +60,14 @@ class CompleterTest {
         "'join ' | files",
         "'mount --log ' | files",
         "acknowledge NO_R | NO_REDUNDANCY",
+        "'events --kind ' | problem recovery cluster admin user",
+        "events --kind=problem,r | --kind=problem,recovery",
+        "notify add --format s | slack",
+        "volume import --format r | raw",
+        "'volume map --driver ' | nbd loop",
+        "df --period d | day",
+        "security issue --role c | chunk-server client",
+        "master --balance r | random round-robin",
         "'nonsense ' | ''"
       })
   void offersWhatFitsThePosition(String line, String expected) {

@@ -4,6 +4,7 @@ import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Program;
 import dev.ashlar.cli.Progress;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.ChoiceOption;
 import dev.ashlar.cli.posix.HoleFinder;
 import dev.ashlar.volume.RawImages;
 import dev.ashlar.volume.VolumeName;
@@ -39,10 +40,11 @@ record ImageImport(String source, @Nullable ImageFormat expected, Path scratch, 
           "create a volume from a disk image; '-' is standard input",
           ImageImport::run,
           VolumeCall.POLICY,
-          VolumeAction.option(
+          new ChoiceOption(
               "format",
               "FORMAT",
-              "'raw' copies the bytes as they are; default: recognize qcow2, vmdk, vhdx, vdi and compressed images"));
+              "'raw' copies the bytes as they are; default: recognize qcow2, vmdk, vhdx, vdi and compressed images",
+              diskFormats().stream().map(ImageFormat::toString).toList()));
 
   private static final int MAX_COMPRESSION_LAYERS = 3;
   private static final String RAW_HINT = "To import its bytes as they are, add --format raw";
@@ -72,15 +74,18 @@ record ImageImport(String source, @Nullable ImageFormat expected, Path scratch, 
     }
   }
 
+  /** The formats that {@code --format} can name. */
+  private static List<ImageFormat> diskFormats() {
+    return Arrays.stream(ImageFormat.values())
+        .filter(format -> format == ImageFormat.RAW || format.kind == ImageFormat.Kind.CONTAINER)
+        .toList();
+  }
+
   private static @Nullable ImageFormat expectedFormat(String text) throws UsageException {
     if (text.equals("auto")) {
       return null;
     }
-    List<ImageFormat> disks =
-        Arrays.stream(ImageFormat.values())
-            .filter(
-                format -> format == ImageFormat.RAW || format.kind == ImageFormat.Kind.CONTAINER)
-            .toList();
+    List<ImageFormat> disks = diskFormats();
     return disks.stream()
         .filter(format -> format.toString().equals(text))
         .findFirst()

@@ -4,6 +4,7 @@ import dev.ashlar.cli.ExitCode;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.UsageException;
+import dev.ashlar.cli.internal.ChoiceOption;
 import dev.ashlar.cli.internal.process.ClientUnits;
 import dev.ashlar.cli.internal.process.Logs;
 import dev.ashlar.cli.remote.CredentialsOption;
@@ -43,8 +44,11 @@ public final class MapAction {
           "attach a volume as a local block device, and print its path",
           List.of(
               VolumeAction.flag("read-only", "refuse writes, and show the volume as it is now"),
-              VolumeAction.option(
-                  "driver", "DRIVER", "nbd or loop; default: nbd if the kernel has it"),
+              new ChoiceOption(
+                  "driver",
+                  "DRIVER",
+                  "nbd or loop; default: nbd if the kernel has it",
+                  List.of("nbd", "loop")),
               MappingProcesses.IO_TIMEOUT,
               VolumeAction.option(
                   "link",
