@@ -24,7 +24,8 @@ public final class DoctorCommand extends DescribedCommand {
         Checks names, ports, clocks, versions, file systems, free space and credentials, and changes nothing.
         Before 'ashlar init' or 'join', it checks whether the host is ready for them. Exits with 1 if it finds a problem.
         It also advises on what a production cluster still lacks: notifications, SMART, snapshot schedules and a second
-        site. Advice does not change the exit code.
+        site. Advice does not change the exit code. A host that has not joined a cluster gets the advice for the cluster
+        in ASHLAR_CLUSTER.
         """,
         "ashlar doctor");
   }

@@ -96,6 +96,7 @@ final class HostChecks {
           "names and ports",
           "Correct the host's name, or give 'ashlar init' or 'ashlar join' an --address whose ports are free",
           this::checkReadiness);
+      findings.addAll(ProductionAdvice.aboutClusterOfEnvironment(host, terminal, TIMEOUT));
       return findings;
     }
     if (client != null && hasCredentials) {

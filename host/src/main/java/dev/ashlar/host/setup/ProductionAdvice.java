@@ -1,7 +1,18 @@
 package dev.ashlar.host.setup;
 
+import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
+import dev.ashlar.cli.remote.Connection;
+import dev.ashlar.cli.remote.HostDefaults;
+import dev.ashlar.client.ClientConfig;
 import dev.ashlar.host.setup.HostChecks.Finding;
+import dev.ashlar.protocol.message.HealthReport;
+import dev.ashlar.protocol.security.Credentials;
+import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -34,6 +45,46 @@ final class ProductionAdvice {
             cluster.secondSite(),
             "No data is replicated to another cluster, so a fire or a theft would destroy every copy",
             "Set up a second cluster, and run 'ssh HOST ashlar invite NAME --replication | ashlar replication add site DIR --volumes' with one of its hosts"));
+  }
+
+  /**
+   * For a host without a configuration, whose commands find their cluster through the environment.
+   * Such a host may also be about to create or join that cluster, so no finding is a problem.
+   *
+   * @param deadline how long each request waits for the cluster
+   */
+  static List<Finding> aboutClusterOfEnvironment(Host host, Terminal terminal, Duration deadline) {
+    String cluster = terminal.variable(Connection.VARIABLE);
+    if (cluster == null) {
+      return List.of();
+    }
+    String check = "the cluster in " + Connection.VARIABLE;
+    String credentials = terminal.variable(Credentials.VARIABLE);
+    try (Masters masters =
+        host.machine.connect(
+            new HostDefaults(
+                ClientConfig.of(cluster).masters(),
+                credentials == null ? null : Path.of(credentials)),
+            deadline)) {
+      HealthReport health = masters.health();
+      List<Finding> findings = new ArrayList<>();
+      findings.add(
+          finding(
+              check,
+              health.reasons().isEmpty(),
+              "Its health is " + health.verdict(),
+              "Run 'ashlar health'"));
+      masters.safeguards().ifPresent(safeguards -> findings.addAll(about(safeguards)));
+      return findings;
+    } catch (IOException | IllegalArgumentException e) {
+      return List.of(
+          finding(
+              check,
+              false,
+              "It could not be checked: " + Program.explain(e),
+              "Start the cluster, or correct %s and %s"
+                  .formatted(Connection.VARIABLE, Credentials.VARIABLE)));
+    }
   }
 
   /** For a host with a chunk server. Health reports a drive whose data cannot be read. */

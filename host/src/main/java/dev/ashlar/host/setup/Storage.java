@@ -85,6 +85,7 @@ record Storage(Host host, Plan plan, EarlierData earlier, boolean encrypted) {
               .filter(other -> !other.path().equals(directory))
               .toList());
       DiskDirectory.requireClass(directory, source.ssd()); // of a disk that is in service
+      advice().checkSize(source);
       disks.add(new DiskDir(directory, source.capacityBytes(), source.ssd()));
     }
     advice().checkClasses(Stream.concat(sources.stream(), configured.stream()).distinct().toList());

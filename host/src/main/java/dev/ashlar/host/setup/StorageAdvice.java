@@ -2,6 +2,9 @@ package dev.ashlar.host.setup;
 
 import dev.ashlar.chunkserver.drive.Medium;
 import dev.ashlar.chunkserver.server.ChunkServerConfig.DiskDir;
+import dev.ashlar.chunkserver.store.directory.DiskHome;
+import dev.ashlar.chunkserver.store.io.Mount;
+import dev.ashlar.cli.Sizes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -25,6 +28,22 @@ record StorageAdvice(Host host, BiConsumer<String, String> problems) {
     if (!type.matches(fileSystems(unit))) {
       problems.accept(
           directory + " is on " + type, "Use " + fileSystems(unit).replace("|", " or "));
+    }
+  }
+
+  /** Checks that the size of a new disk in a directory leaves room on its file system. */
+  void checkSize(DiskDir disk) throws IOException {
+    if (disk.capacityBytes() == 0
+        || host.machine.isBlockDevice(disk.path())
+        || DiskHome.exists(disk.path())) {
+      return;
+    }
+    long free = host.machine.usableBytes(Mount.nearestExisting(disk.path()));
+    if (disk.capacityBytes() > free) {
+      problems.accept(
+          "%s may take %s, but its file system has only %s free, so the cluster could fill it"
+              .formatted(disk.path(), Sizes.human(disk.capacityBytes()), Sizes.human(free)),
+          "Give a smaller size, here or later in " + host.serverConfig);
     }
   }
 

@@ -66,7 +66,7 @@ record FakeCluster(FakeMachine machine, List<String> addresses) implements Maste
 
   @Override
   public Optional<Safeguards> safeguards() {
-    return Optional.empty();
+    return Optional.of(new Safeguards(false, false, false, false));
   }
 
   private Map<String, String> facts() {

@@ -14,6 +14,7 @@ import dev.ashlar.cli.CliCommand;
 import dev.ashlar.cli.FailedException;
 import dev.ashlar.cli.Invocation;
 import dev.ashlar.cli.Program;
+import dev.ashlar.cli.Terminal;
 import dev.ashlar.cli.UsageException;
 import dev.ashlar.cli.command.DiskCommand;
 import dev.ashlar.master.server.MasterConfig;
@@ -70,6 +71,50 @@ class InterruptedPlansTest {
     assertEquals(2, machine.all("disk h1").size());
     assertEquals(2, machine.all("mount").size());
     assertTrue(host.master(machine.terminal).join(), "it must never found a second cluster");
+  }
+
+  @Test
+  void initWarnsOfASizeThatExceedsTheFreeSpace() throws Exception {
+    run("init --address 127.0.0.1 --disk /srv/disk=60g --ssd /srv/ssd=101g --dry-run");
+    List<String> warnings =
+        machine
+            .warnings
+            .toString(StandardCharsets.UTF_8)
+            .lines()
+            .filter(line -> line.contains("has only 100 GiB free"))
+            .toList();
+    assertEquals(1, warnings.size(), warnings::toString);
+    assertTrue(warnings.getFirst().contains("/srv/ssd may take 101 GiB"), warnings::toString);
+  }
+
+  @Test
+  void doctorAdvisesOnAClusterThatOnlyTheEnvironmentNames() throws Exception {
+    addHost("h2");
+    machine.facts.putAll(Map.of("member h2-0000", "h2", "policy", "mirror-2"));
+    List<HostChecks.Finding> findings = doctor(FakeCluster.address("h2", Host.MASTER_PORT));
+    assertEquals(
+        List.of("notifications", "outside monitor", "snapshot schedules", "second site"),
+        advised(findings));
+
+    List<HostChecks.Finding> unreachable = doctor(FakeCluster.address("h3", Host.MASTER_PORT));
+    assertEquals(List.of("the cluster in ASHLAR_CLUSTER"), advised(unreachable));
+    assertTrue(unreachable.getLast().ok(), "a host may be prepared before its cluster runs");
+  }
+
+  private List<HostChecks.Finding> doctor(String cluster) {
+    Terminal own = machine.terminal;
+    Map<String, String> environment = Map.of("ASHLAR_CLUSTER", cluster);
+    return ProductionAdvice.aboutClusterOfEnvironment(
+        host,
+        new Terminal(own.in(), own.out(), own.bytes(), own.err(), false, false, environment),
+        Duration.ZERO);
+  }
+
+  private static List<String> advised(List<HostChecks.Finding> findings) {
+    return findings.stream()
+        .filter(finding -> !finding.advice().isEmpty())
+        .map(HostChecks.Finding::check)
+        .toList();
   }
 
   @Test
