@@ -93,7 +93,7 @@ record StatusPage(
           server.state().equals("up") || server.state().equals("unreachable")
               ? server.state()
               : server.state()
-                  + ", no heartbeat for "
+                  + ", no heartbeat for at least "
                   + Durations.human(Duration.ofMillis(server.silentMs()));
       if (disks.isEmpty()) {
         rows.add(

@@ -79,7 +79,7 @@ public final class ClusterEventLog {
     if (before == null) {
       log.accept(Level.INFO, name + " joined in domain " + server.domain());
     } else if (!before.equals(server.state())) {
-      String silence = "no heartbeat for " + server.silentMs() / 1000 + " s";
+      String silence = "no heartbeat for at least " + server.silentMs() / 1000 + " s";
       switch (server.state()) {
         case "up" -> log.accept(Level.INFO, name + " is back");
         case "suspect" -> log.accept(Level.WARN, name + " left: " + silence);

@@ -8,6 +8,7 @@ import dev.ashlar.master.health.BlockedPorts;
 import dev.ashlar.master.health.CapacityChecks;
 import dev.ashlar.master.health.DiskChecks;
 import dev.ashlar.master.health.DriveRemedy;
+import dev.ashlar.master.health.EarlierAbsences;
 import dev.ashlar.master.health.FailureTolerance;
 import dev.ashlar.master.health.HealthCheck;
 import dev.ashlar.master.health.MasterTolerance;
@@ -193,6 +194,7 @@ public final class HealthEvaluator {
     reasons.addAll(new AbsorptionCheck(topology, view).reasons());
     reasons.addAll(tolerance.reasons());
     StalledRebuild.replaceRemedies(reasons);
+    reasons.replaceAll(earlierAbsences(current)::explain);
     blockedPorts.explain(reasons, current);
     MasterReply.Space space = metadata.read(t -> Topology.load(t).space(view));
     var capacity =
@@ -213,6 +215,12 @@ public final class HealthEvaluator {
         masters.limit(tolerance.figures(StatusChecks.masterMargin(current))),
         capacity.provisioning(),
         Locations.of(current, topology::isSsd));
+  }
+
+  private EarlierAbsences earlierAbsences(ClusterStatus current) {
+    return new EarlierAbsences(
+        current.servers().stream().filter(server -> !liveness.hasReported(server.name())).toList(),
+        metadata.read(t -> new AlertTables(t).openProblems()));
   }
 
   DataTolerance dataTolerance(ClusterView view, Map<String, String> machines) {

@@ -184,8 +184,8 @@ final class StatusChecksTest {
         List.of(
             "INFO Server s1 (s1:1) joined in domain s1",
             "INFO Disk a1 (s1, /d) was added",
-            "WARN Server s1 (s1:1) left: no heartbeat for 12 s",
-            "WARN Server s1 (s1:1) is down: no heartbeat for 12 s",
+            "WARN Server s1 (s1:1) left: no heartbeat for at least 12 s",
+            "WARN Server s1 (s1:1) is down: no heartbeat for at least 12 s",
             "INFO Server s1 (s1:1) is back",
             "WARN Disk a1 (s1, /d) is full",
             "ERROR Disk a1 (s1, /d) failed"),

@@ -305,6 +305,11 @@ public final class LivenessTracker implements ClusterView {
         servers.address(name, row), servers.sinceHeartbeatNs(name, now) / 1_000_000, state);
   }
 
+  /** Whether the server has sent a heartbeat in this term. */
+  public synchronized boolean hasReported(String server) {
+    return servers.hasReported(server);
+  }
+
   /** Returns the servers that have not reported in this term and still have time to do so. */
   public synchronized List<String> awaitedServers() {
     long now = clock.getAsLong();

@@ -60,7 +60,7 @@ export function mastersCard({ masters, term, cluster }) {
 }
 
 function serverTable(servers, cluster) {
-  const silence = server => ['suspect', 'down'].includes(server.state) && ` silent for ${duration(server.silentMs)}`;
+  const silence = server => ['suspect', 'down'].includes(server.state) && ` silent for at least ${duration(server.silentMs)}`;
   return table('Chunk servers', servers, [
     ['Name', server => link('servers', { server: server.name }, name(server.name))],
     ['State', server => [badge(hostState({ servers: [server], disks: server.disks })), silence(server)]],
