@@ -42,10 +42,10 @@ final class CauseGrouping {
           rule == null
               ? roots.getFirst().reason().message()
               : rule.summary(roots, consequences, locations),
-          roots.stream().map(Finding::reason).toList(),
+          roots.stream().map(Finding::reasonToShow).toList(),
           consequences.stream()
               .sorted(Comparator.comparing(each -> !each.isError()))
-              .map(Finding::reason)
+              .map(Finding::reasonToShow)
               .toList());
     }
 
@@ -54,6 +54,7 @@ final class CauseGrouping {
       return rule == null || !rule.isEffect(effect, roots)
           ? OptionalLong.empty()
           : roots.stream()
+              .filter(root -> root.mayExplain(effect))
               .mapToLong(root -> root.hasEnded() ? 0 : root.sinceMs())
               .filter(sinceMs -> effect.hasEnded() || sinceMs <= effect.sinceMs() + DETECTION_MS)
               .max();
@@ -92,7 +93,11 @@ final class CauseGrouping {
     }
     for (Group group : byKey.values()) {
       group.consequences.addAll(
-          take(left, other -> rule.isCompanion(other, group.roots, locations)));
+          take(
+              left,
+              other ->
+                  rule.isCompanion(other, group.roots, locations)
+                      && group.roots.stream().anyMatch(root -> root.mayExplain(other))));
     }
     return byKey.values();
   }

@@ -42,6 +42,7 @@ import static dev.ashlar.protocol.internal.health.HealthCode.SSDS_FILLING_UP;
 import static dev.ashlar.protocol.internal.health.HealthCode.SSDS_NEARLY_FULL;
 import static dev.ashlar.protocol.internal.health.HealthCode.SSD_UNRESPONSIVE;
 import static dev.ashlar.protocol.internal.health.HealthCode.TOO_FEW_DISKS;
+import static dev.ashlar.protocol.internal.health.HealthCode.VOLUMES_OVERCOMMITTED;
 import static dev.ashlar.protocol.internal.health.HealthCode.WRITES_NARROW;
 
 import dev.ashlar.master.health.JobBoard;
@@ -109,6 +110,18 @@ enum CauseRule {
   private static final List<HealthCode> OF_MISSING_HOSTS =
       List.of(REBUILD_STALLED, DRAIN_BLOCKED, SCRUB_OVERDUE, JOURNAL_STUCK);
 
+  /** The free space of an absent server does not count, and the other disks take its data. */
+  static final List<HealthCode> OF_LOST_SPACE =
+      List.of(
+          CLUSTER_FULL,
+          CLUSTER_NEARLY_FULL,
+          CLUSTER_FILLING_UP,
+          SSDS_NEARLY_FULL,
+          SSDS_FILLING_UP,
+          VOLUMES_OVERCOMMITTED,
+          DISK_FULL,
+          DISK_NEARLY_FULL);
+
   private static final List<HealthCode> OUT_OF_SERVICE =
       List.of(DISK_UNRESPONSIVE, SSD_UNRESPONSIVE, DISK_UNAVAILABLE, DISK_HELD_BACK);
 
@@ -158,7 +171,10 @@ enum CauseRule {
     boolean ofDisks = ofRedundancy || other.isAnyOf(OF_MISSING_DISKS);
     return switch (this) {
       case MAINTENANCE, ABSENT_HOST ->
-          ofDisks || other.isAnyOf(OF_MISSING_HOSTS) || JobBoard.waitsForHardware(other.reason());
+          ofDisks
+              || other.isAnyOf(OF_MISSING_HOSTS)
+              || other.isAnyOf(OF_LOST_SPACE)
+              || JobBoard.waitsForHardware(other.reason());
       case FAILED_DISKS -> ofDisks || other.is(DATA_LOST);
       case AILING_DISK -> ofDisks && found.stream().anyMatch(root -> root.isAnyOf(OUT_OF_SERVICE));
       case STALLED_REBUILD, MISSING_BLOCKS, NARROW_WRITES, NARROW_DATA -> ofRedundancy;

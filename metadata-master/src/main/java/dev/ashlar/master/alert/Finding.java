@@ -12,7 +12,19 @@ import java.util.Collection;
  * @param subject see {@link Problem#subject}
  * @param sinceMs has no meaning once the problem has ended
  */
-record Finding(HealthReason reason, String subject, long sinceMs, boolean hasEnded) {
+record Finding(HealthReason reason, String subject, long sinceMs, State state) {
+  /** A problem passes through these states in order, and is present again if it returns. */
+  enum State {
+    /** Health finds the problem at this moment. */
+    PRESENT,
+    /** Health does not find the problem, and the {@link ProblemTracker} holds its recovery back. */
+    UNSEEN,
+    /** The problem has been unseen for so long that it cannot explain a present one. */
+    DORMANT,
+    /** The recovery has been stored. */
+    ENDED
+  }
+
   /** Identifies a problem while its message changes. */
   record Key(String code, String subject) {
     static Key of(Event event) {
@@ -25,7 +37,7 @@ record Finding(HealthReason reason, String subject, long sinceMs, boolean hasEnd
     }
   }
 
-  /** The problem that an event begins or ends. */
+  /** The problem that an event begins or ends, for one that health does not find now. */
   static Finding of(Event event) {
     boolean hasEnded = event.kind() == Event.Kind.RECOVERY;
     HealthReason.Severity severity =
@@ -38,7 +50,30 @@ record Finding(HealthReason reason, String subject, long sinceMs, boolean hasEnd
         new HealthReason(event.code(), severity, event.message(), event.remedy()),
         event.subject(),
         event.timeMs(),
-        hasEnded);
+        hasEnded ? State.ENDED : State.UNSEEN);
+  }
+
+  Finding asDormant() {
+    return new Finding(reason, subject, sinceMs, State.DORMANT);
+  }
+
+  boolean hasEnded() {
+    return state == State.ENDED;
+  }
+
+  boolean mayExplain(Finding other) {
+    return state != State.DORMANT || other.state != State.PRESENT;
+  }
+
+  /** The text of a problem that health does not find is as old as its event, and must say so. */
+  HealthReason reasonToShow() {
+    return state == State.PRESENT || state == State.ENDED
+        ? reason
+        : new HealthReason(
+            reason.code(),
+            reason.severity(),
+            "Earlier, but not at present: " + reason.message(),
+            reason.remedy());
   }
 
   Key key() {

@@ -65,7 +65,10 @@ final class PendingNews {
     Map<Finding.Key, Finding> known = new LinkedHashMap<>();
     open.forEach(event -> known.put(Finding.Key.of(event), Finding.of(event)));
     changes.forEach((key, event) -> known.put(key, Finding.of(event)));
-
+    for (Event event : situation.dormant()) {
+      known.computeIfPresent(
+          Finding.Key.of(event), (_, old) -> old.hasEnded() ? old : old.asDormant());
+    }
     for (Finding finding : situation.findings(open)) {
       present.add(finding.key());
       if (!hasEnded(finding)) {
@@ -91,6 +94,7 @@ final class PendingNews {
             situation.problems().stream()
                 .filter(each -> !Finding.Key.of(each).equals(own))
                 .toList(),
+            situation.dormant(),
             situation.locations(),
             situation.timeMs()),
         open.stream().filter(isOwn.negate()).toList(),
@@ -177,11 +181,13 @@ final class PendingNews {
   private static boolean worsens(Group group, Finding warning, Event change) {
     long delayMs =
         change.timeMs() - group.roots().stream().mapToLong(Finding::sinceMs).max().orElseThrow();
+    boolean isSevereShortage = warning.isAnyOf(CauseRule.OF_LOST_SPACE) && change.count() > 0;
     // On three hosts, the absence of one always takes the last redundancy, so that is no news.
     return switch (group.rule()) {
-      case MAINTENANCE -> false;
+      case MAINTENANCE -> isSevereShortage;
       case ABSENT_HOST ->
-          warning.is(HealthCode.MASTER_DOWN) && delayMs > CauseGrouping.DETECTION_MS;
+          isSevereShortage
+              || (warning.is(HealthCode.MASTER_DOWN) && delayMs > CauseGrouping.DETECTION_MS);
       case null, default ->
           change.count() > 0 || (warning.isAnyOf(LOST_TOLERANCE) && delayMs > SETTLING_MS);
     };

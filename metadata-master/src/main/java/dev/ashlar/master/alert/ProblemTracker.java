@@ -86,6 +86,20 @@ public final class ProblemTracker {
     return events;
   }
 
+  /**
+   * Returns the open problems that have been absent for longer than their effects take to appear.
+   * Only a problem that flaps stays open for so long.
+   */
+  public List<Event> dormant(List<Event> open, long nowNs) {
+    return open.stream()
+        .filter(problem -> {
+          Sighting last = sightings.get(new Key(problem.code(), problem.subject()));
+          return last != null
+              && Duration.ofNanos(nowNs - last.lastNs).toMillis() > CauseGrouping.DETECTION_MS;
+        })
+        .toList();
+  }
+
   /** Returns whether this is not its first sighting. */
   private boolean see(Key key, long nowNs) {
     Sighting sighting = sightings.get(key);

@@ -12,8 +12,18 @@ import java.util.Map;
  * cause.
  *
  * @param problems a bounded number of the problems that nobody has acknowledged
+ * @param dormant see {@link ProblemTracker#dormant}
  */
-public record Situation(List<Problem> problems, Locations locations, long timeMs) {
+public record Situation(
+    List<Problem> problems, List<Event> dormant, Locations locations, long timeMs) {
+  public Situation(List<Problem> problems, Locations locations, long timeMs) {
+    this(problems, List.of(), locations, timeMs);
+  }
+
+  public Situation withDormant(List<Event> events) {
+    return new Situation(problems, events, locations, timeMs);
+  }
+
   /**
    * @param open the stored events of the open problems, which say when each began
    */
@@ -30,7 +40,10 @@ public record Situation(List<Problem> problems, Locations locations, long timeMs
         .map(problem -> {
           Finding.Key key = Finding.Key.of(problem);
           return new Finding(
-              problem.reason(), key.subject(), sinceMs.getOrDefault(key, timeMs), false);
+              problem.reason(),
+              key.subject(),
+              sinceMs.getOrDefault(key, timeMs),
+              Finding.State.PRESENT);
         })
         .toList();
   }

@@ -17,6 +17,10 @@ import org.jspecify.annotations.Nullable;
 public record CapacityChecks(
     MasterReply.Space hardDisks, MasterReply.Space ssds, @Nullable ReportVolumes volumes) {
   private static final int NEARLY_FULL_PERCENT = 80;
+
+  /** From here on the warning counts as worse, so that it is sent again. */
+  private static final int SEVERELY_FULL_PERCENT = 90;
+
   private static final int OVERCOMMITTED_PERCENT = 70;
 
   /**
@@ -28,13 +32,14 @@ public record CapacityChecks(
       long percent = usedPercent(ssd ? ssds : hardDisks);
       String fill = (ssd ? "The SSDs are " : "The cluster is ") + percent + "% full";
       if (percent >= NEARLY_FULL_PERCENT) {
-        reasons.add(
+        Problem nearlyFull =
             ssd
                 ? Problem.of(HealthCode.SSDS_NEARLY_FULL, fill, StatusChecks.addCapacity(true))
                 : Problem.of(
                     HealthCode.CLUSTER_NEARLY_FULL,
                     fill,
-                    "Add disks, or delete files and snapshots"));
+                    "Add disks, or delete files and snapshots");
+        reasons.add(nearlyFull.counting(percent >= SEVERELY_FULL_PERCENT ? 1 : 0));
       }
       if (percent >= OVERCOMMITTED_PERCENT && overcommittedBytes(ssd) > 0) {
         reasons.add(

@@ -49,12 +49,12 @@ public final class EventService {
 
   /** Queues the changes of health. For the duty thread. */
   void observe(List<Problem> reasons, Situation latest) {
-    situation = latest;
     List<Event> open = metadata.read(t -> new AlertTables(t).openProblems());
     World world = metadata.world();
     for (Event event : problems.observe(reasons, open, world.nanoTime(), world.wallMs())) {
       var _ = queued.offer(event); // or it comes again
     }
+    situation = latest.withDormant(problems.dormant(open, world.nanoTime()));
   }
 
   /** Counts an action for a later summary. Returns false for the first of its series. */

@@ -67,7 +67,8 @@ final class OneCauseOneAlertTest {
   }
 
   private Situation situation() {
-    return new Situation(List.copyOf(present), THREE_HOSTS, nowMs);
+    return new Situation(
+        List.copyOf(present), tracker.dormant(open, nowMs * 1_000_000), THREE_HOSTS, nowMs);
   }
 
   /** Health is evaluated every ten seconds. Returns the messages of this time. */
@@ -279,6 +280,91 @@ final class OneCauseOneAlertTest {
     // The problem is still open, so its return sends nothing. An all-clear would be the last word.
     begin(SERVER_DOWN, "h2");
     assertEquals(List.of(), pass(3_600));
+  }
+
+  /** Lets a problem come and go until its next recovery is held back for 1,600 s. */
+  private void flap(HealthCode code, String subject) {
+    for (int i = 0; i < 4; i++) {
+      var _ = pass(600);
+      begin(code, subject);
+      var _ = onlyMessageIn(60);
+      end(code);
+    }
+  }
+
+  private List<String> begunIn(int seconds) {
+    return onlyMessageIn(seconds).begun().stream().map(Cause::summary).toList();
+  }
+
+  @Test
+  void serverThatHasReturnedExplainsNoNewWarningWhileItsRecoveryIsHeldBack() {
+    flap(SERVER_DOWN, "h2");
+    assertEquals(List.of(), pass(300));
+    begin(HOST_LOSS_NOT_SURVIVED);
+    assertEquals(List.of("HOST_LOSS_NOT_SURVIVED"), begunIn(60));
+    begin(MASTER_DOWN, "m2");
+    assertEquals(List.of("MASTER_DOWN m2"), begunIn(60));
+  }
+
+  @Test
+  void maintenanceThatHasEndedHidesNoAbsenceWhileItsRecoveryIsHeldBack() {
+    flap(SERVER_IN_MAINTENANCE, "h2");
+    begin(SERVER_DOWN, "h2");
+    assertEquals(List.of("Server h2 is not responding"), begunIn(180));
+  }
+
+  @Test
+  void consequenceThatEndsSoonAfterAFlappingServerSendsNothing() {
+    for (int i = 0; i < 4; i++) {
+      var _ = pass(600);
+      begin(SERVER_DOWN, "h2");
+      var _ = onlyMessageIn(60);
+      begin(DATA_DEGRADED);
+      assertEquals(List.of(), pass(60));
+      end(SERVER_DOWN);
+      var _ = pass(60);
+      end(DATA_DEGRADED);
+    }
+    assertEquals(List.of(), pass(1_200));
+  }
+
+  @Test
+  void shortageOfSpaceDuringAnAbsenceIsNewsOnlyOnceItIsSevere() {
+    begin(SERVER_DOWN, "h2");
+    var _ = onlyMessageIn(600);
+    begin(HealthCode.VOLUMES_OVERCOMMITTED, CLUSTER_NEARLY_FULL);
+    assertEquals(List.of(), pass(600));
+    assertEquals(List.of("Server h2 is not responding"), summaries());
+    present.add(present.removeLast().counting(1));
+    assertEquals(2, onlyMessageIn(60).begun().getFirst().consequences().size());
+    begin(HealthCode.CLUSTER_FULL);
+    assertEquals(
+        "Server h2 is not responding. CLUSTER_FULL",
+        onlyMessageIn(60).begun().getFirst().headline());
+  }
+
+  @Test
+  void shortageOfSpaceThatCameBeforeAnAbsenceStaysItsOwnEntry() {
+    begin(CLUSTER_NEARLY_FULL);
+    var _ = onlyMessageIn(600);
+    begin(SERVER_DOWN, "h2");
+    var _ = onlyMessageIn(60);
+    assertEquals(List.of("Server h2 is not responding", "CLUSTER_NEARLY_FULL"), summaries());
+  }
+
+  @Test
+  void messageMarksTheTextOfAProblemThatHealthNoLongerFinds() {
+    begin(DISK_FAILED, "a");
+    begin(DATA_DEGRADED);
+    var _ = onlyMessageIn(60);
+    begin(DISK_FAILED, "b");
+    var _ = pass(10);
+    end(DATA_DEGRADED);
+    assertEquals(
+        List.of("Earlier, but not at present: DATA_DEGRADED"),
+        onlyMessageIn(10).begun().getFirst().consequences().stream()
+            .map(HealthReason::message)
+            .toList());
   }
 
   @Test

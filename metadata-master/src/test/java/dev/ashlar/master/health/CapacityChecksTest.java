@@ -13,6 +13,17 @@ import org.junit.jupiter.api.Test;
 
 class CapacityChecksTest {
   @Test
+  void fullnessIsReportedAgainAtNinetyPercent() {
+    for (int free : new int[] {20, 11, 10, 0}) {
+      Space space = new Space(150, free, 100, free, 0, "rs-4-2");
+      assertEquals(
+          free > 10 ? List.of(0L, 0L) : List.of(1L, 1L),
+          new CapacityChecks(space, space, null)
+              .reasons(_ -> false).stream().map(Problem::count).toList());
+    }
+  }
+
+  @Test
   void otherFilesAreSuspectedIfBlocksTakeLittleOfTheUsedSpace() {
     Space full = new Space(1000, 0, 500, 0, 0, "mirror-2");
     CapacityChecks checks = new CapacityChecks(full, full, null);
