@@ -30,7 +30,7 @@ public final class SendCommand extends FileCommand {
     return Connection.options()
         .addOption(SnapshotStreams.sinceOption())
         .addOption(
-            null, "no-clones", false, "send cloned data in full, for a receiver older than 0.5.0");
+            null, "no-clones", false, "send cloned data in full, for an older receiver that cannot read clones");
   }
 
   @Override

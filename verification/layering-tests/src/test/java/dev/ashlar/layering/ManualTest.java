@@ -70,6 +70,20 @@ class ManualTest {
     assertEquals(List.of(), missing);
   }
 
+  @Test
+  void onlyTheUpgradePageAndTheChangelogNameOldReleases() throws IOException {
+    Pattern release = Pattern.compile("(?<![\\d.])0\\.[1-6]\\.0(?!\\.?\\d)");
+    List<Path> naming = new ArrayList<>();
+    for (Path page : pages()) {
+      if (!find(release, page).isEmpty()) {
+        naming.add(DOCS.relativize(page));
+      }
+    }
+    assertEquals(
+        List.of("operate/UPGRADING.md", "reference/CHANGELOG.md"),
+        naming.stream().map(Path::toString).sorted().toList());
+  }
+
   /** Plain {@code wait-healthy} also waits for a rebalancing, which can take days. */
   @Test
   void waitBetweenTwoRestartsIgnoresMoves() throws IOException {
