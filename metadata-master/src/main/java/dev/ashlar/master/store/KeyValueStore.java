@@ -4,6 +4,9 @@ package dev.ashlar.master.store;
  * An ordered map of byte strings with snapshot reads and one writer. Keys have 1 to 511 bytes and
  * compare as unsigned bytes. Any storage failure is a {@link StoreException}, after which the
  * process must stop and the writes since the last snapshot are suspect.
+ *
+ * <p>Only {@link WriteTxn#put} refuses a longer key. To every other method such a key is absent,
+ * because a command may look up a name that a client has chosen, and must not fail in every master.
  */
 public interface KeyValueStore extends AutoCloseable {
   /**

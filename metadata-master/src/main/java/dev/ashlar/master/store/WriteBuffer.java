@@ -3,6 +3,7 @@ package dev.ashlar.master.store;
 import dev.ashlar.master.store.ReadTxn.Visitor;
 import dev.ashlar.protocol.internal.concurrent.WorkerThread;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -262,12 +263,24 @@ final class WriteBuffer implements AutoCloseable {
 
     @Override
     public byte @Nullable [] get(byte[] key) {
-      return rows(key).get(key);
+      return isTooLong(key) ? null : rows(key).get(key);
     }
 
     @Override
     public void scan(byte[] from, byte @Nullable [] toExclusive, Visitor visitor) {
-      rows(from).scan(from, toExclusive, visitor);
+      if (isTooLong(from)) {
+        byte[] before = Arrays.copyOf(from, KeyBuffers.KEY_BYTES); // no key lies between the two
+        scan(
+            before,
+            toExclusive,
+            (key, value) -> Arrays.equals(key, before) || visitor.visit(key, value));
+      } else {
+        rows(from).scan(from, toExclusive, visitor);
+      }
+    }
+
+    private static boolean isTooLong(byte[] key) {
+      return key.length > KeyBuffers.KEY_BYTES;
     }
 
     @Override
@@ -282,6 +295,9 @@ final class WriteBuffer implements AutoCloseable {
 
     @Override
     public void delete(byte[] key) {
+      if (isTooLong(key)) {
+        return;
+      }
       prepare(key);
       if (direct == null) {
         changes = changes.delete(below, key);

@@ -242,12 +242,23 @@ final class LmdbStoreTest {
   }
 
   @Test
-  void keysHaveALimit() {
-    try (LmdbStore store = open();
-        ReadTxn txn = store.read()) {
-      assertThrows(IllegalArgumentException.class, () -> txn.get(new byte[512]));
-      assertThrows(IllegalArgumentException.class, () -> txn.get(new byte[0]));
-      assertNull(txn.get(new byte[511]));
+  void keyAboveTheLimitIsAbsentAndCannotBeStored() {
+    String longest = "m".repeat(511);
+    byte[] tooLong = (longest + "m").getBytes(UTF_8);
+    try (LmdbStore store = open()) {
+      put(store, longest, "before", 1);
+      put(store, "n", "after", 2);
+      try (WriteTxn txn = store.write()) {
+        assertThrows(IllegalArgumentException.class, () -> txn.put(tooLong, new byte[0]));
+        assertThrows(IllegalArgumentException.class, () -> txn.get(new byte[0]));
+        assertNull(txn.get(tooLong));
+        txn.delete(tooLong);
+        List<String> found = new ArrayList<>();
+        txn.scan(tooLong, null, (_, value) -> found.add(new String(value, UTF_8)));
+        assertEquals(List.of("after"), found);
+        txn.commit();
+      }
+      assertEquals("before", get(store, longest));
     }
   }
 

@@ -28,10 +28,12 @@ import dev.ashlar.testing.RandomRecords;
 import dev.ashlar.testing.Seed;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -141,8 +143,13 @@ class HostileWireTest {
     byte[] header = RecordCodec.encodeMessage(request);
     byte[] payload = new byte[random.nextInt(3) * 100];
     for (byte[] each : List.of(header, fuzz.changed(header))) {
-      if (connection.ask(each, payload) instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
-        throw new AssertionError(e.detail() + ": " + request + ", seed " + fuzz.seed());
+      String sent = request + " as " + HexFormat.of().formatHex(each) + ", seed " + fuzz.seed();
+      try {
+        if (connection.ask(each, payload) instanceof Failure e && e.code() == ErrorCode.INTERNAL) {
+          throw new AssertionError(e.detail() + ": " + sent);
+        }
+      } catch (EOFException e) {
+        throw new AssertionError("No answer to " + sent + "\n" + cluster.logs(), e);
       }
     }
   }
