@@ -32,6 +32,7 @@ class HistoryTest {
               "created the volume vm",
               "created the snapshot vm@a",
               "created the volume copy",
+              "created the snapshot vm@before-rollback-TIME",
               "rolled back or replaced the volume vm",
               "renamed the volume copy to web",
               "removed the snapshot vm@a",
@@ -44,6 +45,7 @@ class HistoryTest {
               .dropWhile(line -> !line.endsWith(" vm"))
               .filter(line -> line.contains(" a client at ") && !line.contains("busy"))
               .map(line -> line.replaceFirst(".* a client at \\S+ ", ""))
+              .map(line -> line.replaceFirst("\\d{8}-\\d{6}$", "TIME"))
               .toList());
     }
   }

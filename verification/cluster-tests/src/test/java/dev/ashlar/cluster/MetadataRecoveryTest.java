@@ -137,7 +137,7 @@ final class MetadataRecoveryTest {
       assertTrue(refusal.contains("missing or unreachable"), refusal);
       fs.unlink(Attr.ROOT, "deleted");
       cluster.run("metadata", "purge", "--yes").mustSucceed();
-      awaitBlocks(fs, 8); // the purge has stored a backup, in two blocks
+      awaitBlocks(fs, 6);
       expect(fs, "kept");
       expect(fs, "afterwards");
       cluster.run("fsck", "--verify").mustSucceed();

@@ -42,6 +42,11 @@ class RandomWritesTest {
       Duration.ofSeconds(Long.getLong("ashlar.randomWrites.seconds", 0));
   private static final int BLOCKS = (int) (SIZE / BLOCK_BYTES);
 
+  private static final long MAX_EXTENTS = 3_072 + SIZE / (64 << 10);
+
+  /** The further extents that a writer leaves to the cluster's compactor. */
+  private static final long CLIENT_ALLOWANCE = 262_144;
+
   private static ByteBuffer block(long stamp) {
     byte[] bytes = new byte[BLOCK_BYTES];
     new SplittableRandom(stamp).nextBytes(bytes);
@@ -96,10 +101,15 @@ class RandomWritesTest {
               maxStored >> 20,
               maxRaw >> 20);
       System.out.println(figures);
-      assertTrue(maxExtents <= 3_072 + SIZE / (64 << 10), figures);
-      assertTrue(maxStored <= 2 * SIZE + (16 << 20), figures);
+      assertTrue(maxExtents <= MAX_EXTENTS + CLIENT_ALLOWANCE, figures);
       // The limit allows for parity, and for chunks that await deletion.
       assertTrue(maxRaw <= 5 * SIZE + (1 << 30), figures);
+      Await.until(
+          "the cluster has merged the extents while the file is open",
+          Duration.ofMinutes(2),
+          () ->
+              fs.usage(handle.inode()).usage().extents() <= MAX_EXTENTS
+                  && storedBytes(fs, handle.inode()) <= 2 * SIZE + (16 << 20));
       Await.until(
           "overwritten data leaves the disks while the file is open",
           Duration.ofMinutes(2),
