@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.ashlar.testing.JavaProcess;
 import dev.ashlar.testing.Ports;
 import dev.ashlar.torture.Await;
 import java.io.IOException;
@@ -215,8 +216,8 @@ final class GoingBackTest {
 
   /** The program script(1) provides the terminal. */
   private Shell.Result upgradeOnATerminal(String answer) {
-    List<String> command = Shell.command(inCluster("upgrade"));
-    command.add(1, "-Dashlar.tty.err=true");
+    List<String> command = JavaProcess.ashlar("-Dashlar.tty.err=true");
+    command.addAll(List.of(inCluster("upgrade")));
     String quoted = command.stream().map(word -> "'" + word + "'").collect(Collectors.joining(" "));
     return Shell.run(
         LIMIT, List.of("sh", "-c", "echo $0 | script -qec \"$1\" /dev/null", answer, quoted));

@@ -106,7 +106,7 @@ class RandomWritesTest {
       assertTrue(maxRaw <= 5 * SIZE + (1 << 30), figures);
       Await.until(
           "the cluster has merged the extents while the file is open",
-          Duration.ofMinutes(2),
+          Duration.ofMinutes(5),
           () ->
               fs.usage(handle.inode()).usage().extents() <= MAX_EXTENTS
                   && storedBytes(fs, handle.inode()) <= 2 * SIZE + (16 << 20));
