@@ -30,7 +30,10 @@ public final class SendCommand extends FileCommand {
     return Connection.options()
         .addOption(SnapshotStreams.sinceOption())
         .addOption(
-            null, "no-clones", false, "send cloned data in full, for an older receiver that cannot read clones");
+            null,
+            "no-clones",
+            false,
+            "send cloned data in full, for an older receiver that cannot read clones");
   }
 
   @Override
